@@ -5,11 +5,8 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { freeAddresses } from '../support/addresses.js';
-import { eventually } from '../support/eventually.js';
-import { groupIsAlive, signalGroup } from '../support/process-group.js';
+import { ProcessGroups } from '../support/process-group.js';
 import { REPOSITORY } from '../support/programs.js';
-
-const END_LIMIT_MS = 60_000;
 
 const COMPILER_OPTIONS = {
   target: 'ES2023',
@@ -42,7 +39,7 @@ export interface ScriptResult {
 
 /** A temporary folder with the repository's packages and programs at hand. */
 export class Sandbox implements AsyncDisposable {
-  private readonly groups: number[] = [];
+  private readonly groups = new ProcessGroups('the commands');
 
   private constructor(readonly directory: string) {}
 
@@ -117,7 +114,7 @@ esac
       },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    if (child.pid !== undefined) this.groups.push(child.pid);
+    this.groups.add(child);
     let output = '';
     const keep = (chunk: string) => {
       output += chunk;
@@ -130,14 +127,11 @@ esac
 
   /** Waits until every background process has ended by itself. */
   async idle(): Promise<void> {
-    await eventually('the background processes to end', END_LIMIT_MS, () => {
-      if (this.groups.some(groupIsAlive)) throw new Error('some are alive');
-    });
+    await this.groups.gone();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const group of this.groups) signalGroup(group, 'SIGKILL');
-    await this.idle();
+    await this.groups.destroy();
     await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }

@@ -16,7 +16,9 @@ export async function main(args: readonly string[]): Promise<number> {
     process.stdout.write('interrupted: ending what is under way\n');
     interruption.abort();
   };
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, interrupt);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupt);
+  // Ctrl-C also ends a `tee` that reads this, and namespaces and mounts are still to be removed.
+  process.stdout.on('error', () => interruption.abort());
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   say(`seed ${options.seed}: repeat this run with --seed ${options.seed}`);
   const report = await runUnderFaults({ ...options, signal: interruption.signal, say });

@@ -48,8 +48,8 @@ class Member {
       throw new Error(`${this.name} did not stop cleanly\n${await this.daemon.log()}`);
   }
 
-  destroy(): void {
-    this.#go.destroy();
+  destroy(): Promise<void> {
+    return this.#go.destroy();
   }
 }
 
@@ -126,7 +126,7 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
   let env: Record<string, string>;
   /** The statements of the tables that the hooks of the one in Go write to. */
   let tables: readonly string[];
-  const cleanups: (() => Promise<void> | void)[] = [];
+  const cleanups: (() => Promise<unknown>)[] = [];
 
   afterEach(cleanUp);
 
@@ -138,7 +138,7 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
     const cluster = await TestCluster.prepare(kinds.length, { program, env });
     cleanups.push(() => cluster.close());
     const members = kinds.map((kind, at) => new Member(cluster.member(at + 1), kind));
-    cleanups.push(() => members.forEach((member) => member.destroy()));
+    cleanups.push(() => Promise.all(members.map((member) => member.destroy())));
     await Promise.all(members.map((member) => member.start()));
     return members;
   }

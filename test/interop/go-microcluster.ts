@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import { signalGroup } from '../support/process-group.js';
+import { ProcessGroups } from '../support/process-group.js';
 
 const FOLDER = process.env['GO_MICROCLUSTER'] ?? '';
 const START_LIMIT_MS = 120_000;
@@ -22,6 +22,7 @@ export function missingMicrocluster(): string | undefined {
 
 /** The daemon in Go of a member; ours must not run at the same time. */
 export class GoDaemon {
+  readonly #groups = new ProcessGroups('the daemon in Go');
   #process: ChildProcess | undefined;
 
   constructor(readonly member: Daemon) {}
@@ -35,6 +36,7 @@ export class GoDaemon {
       stdio: ['ignore', log, log],
     });
     closeSync(log);
+    this.#groups.add(child);
     this.#process = child;
     await eventually(`${name} in Go to be ready`, START_LIMIT_MS, async () => {
       const { status, error } = await this.member.request('GET', '/core/1.0/ready');
@@ -52,8 +54,8 @@ export class GoDaemon {
   }
 
   /** Ends it and all that it started at once. */
-  destroy(): void {
-    if (this.#process?.pid !== undefined) signalGroup(this.#process.pid, 'SIGKILL');
+  destroy(): Promise<void> {
+    return this.#groups.destroy();
   }
 }
 

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { groupIsAlive, signalGroup } from './process-group.js';
+import { ProcessGroups } from './process-group.js';
 import { type Answer, overSocket, overTls } from './requests.js';
 import { REPOSITORY, runProgram, type ProgramResult } from './programs.js';
 import { eventually } from './eventually.js';
@@ -51,13 +51,14 @@ export class Daemon {
   /** Added to the environment of the next start; for daemons that change their release. */
   readonly nextEnvironment: Record<string, string> = {};
   private child: ChildProcess | undefined;
-  private readonly groups = new Set<number>();
+  private readonly groups: ProcessGroups;
 
   constructor(private readonly options: DaemonOptions) {
     this.name = options.name;
     this.address = options.address;
     this.stateDir = options.stateDir;
     this.logFile = options.logFile;
+    this.groups = new ProcessGroups(options.name);
   }
 
   get pid(): number {
@@ -90,7 +91,7 @@ export class Daemon {
       { detached: true, stdio: ['ignore', log, log], env: this.environment() },
     );
     closeSync(log);
-    if (child.pid !== undefined) this.groups.add(child.pid);
+    this.groups.add(child);
     this.child = child;
     return child;
   }
@@ -239,15 +240,12 @@ export class Daemon {
 
   /** Waits until nothing that this daemon started is alive. */
   async gone(): Promise<void> {
-    await eventually(`all processes of ${this.name} to end`, EXIT_LIMIT_MS, () => {
-      if ([...this.groups].some(groupIsAlive)) throw new Error('some are alive');
-    });
+    await this.groups.gone();
   }
 
   /** Ends everything at once. */
   async destroy(): Promise<void> {
-    for (const group of this.groups) signalGroup(group, 'SIGKILL');
-    await this.gone();
+    await this.groups.destroy();
   }
 
   /** The last lines that the daemon logged. */

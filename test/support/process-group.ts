@@ -1,8 +1,44 @@
 /** A daemon and what it started: the processes of one process group. */
+import type { ChildProcess } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
+import { keep } from '../../libs/testing/src/cluster/process/keeper.js';
+import { eventually } from './eventually.js';
+
+const END_LIMIT_MS = 120_000;
+
+/** Groups that end with this process at the latest: Ctrl-C does not reach them, and runs no hook of a test. */
+export class ProcessGroups {
+  /** For each group, what lets its keeper go. */
+  private readonly groups = new Map<number, () => void>();
+
+  /** @param owner whose they are, for errors */
+  constructor(private readonly owner: string) {}
+
+  /** @param leader was spawned with `detached` */
+  add(leader: ChildProcess): void {
+    if (leader.pid !== undefined) this.groups.set(leader.pid, keep(leader.pid));
+  }
+
+  /** Waits until all have ended, and forgets them: their numbers may be given to others. */
+  async gone(): Promise<void> {
+    await eventually(`all processes of ${this.owner} to end`, END_LIMIT_MS, () => {
+      for (const [group, release] of this.groups) {
+        if (groupIsAlive(group)) throw new Error(`group ${group} is alive`);
+        release();
+        this.groups.delete(group);
+      }
+    });
+  }
+
+  /** Ends all at once. */
+  async destroy(): Promise<void> {
+    for (const group of this.groups.keys()) signalGroup(group, 'SIGKILL');
+    await this.gone();
+  }
+}
 
 /** Whether a process of the group is alive; one that has ended but was not waited for is not. */
-export function groupIsAlive(group: number): boolean {
+function groupIsAlive(group: number): boolean {
   return readdirSync('/proc').some((entry) => /^\d+$/.test(entry) && isAliveIn(group, entry));
 }
 
