@@ -18,11 +18,12 @@
  *
  * Same work, same run, same machine, and the disk's floor first: only the ratios mean something elsewhere.
  */
-import { cpus, tmpdir } from 'node:os';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cpus } from 'node:os';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
+import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
@@ -66,40 +67,36 @@ const hasEtcd = cases.has('g') && (await hasProgram('etcd'));
 if (cases.has('g') && !hasEtcd) {
   log('etcd is not installed (apt-get install etcd-server): case g has nothing beside it');
 }
-const directory = await mkdtemp(join(tmpdir(), 'microcluster-bench-'));
+const { directory } = openScratch('bench');
 const results = [];
 let memory;
 
-try {
-  if (cases.has('f')) {
-    const { measureHttp } = await import('./bench/http-cases.mjs');
-    results.push(...(await measureHttp({ directory, connections, durationMs, rounds, log })));
-  }
-  if (cases.has('i')) {
-    const { measureHeartbeats } = await import('./bench/heartbeat-cases.mjs');
-    results.push(...(await measureHeartbeats({ durationMs, rounds, log })));
-  }
-  if (cases.has('h')) {
-    const { measureLarge } = await import('./bench/large-results.mjs');
-    results.push(...(await measureLarge(directory, { rounds, log })));
-  }
-  if (cases.has('j')) {
-    const { measureGrowingData } = await import('./bench/growing-data.mjs');
-    results.push(...(await measureGrowingData(directory, { rounds, durationMs, log })));
-  }
-  if (cases.has('k')) {
-    const { measureBackups } = await import('./bench/backups.mjs');
-    results.push(...(await measureBackups(directory, { rounds, log })));
-  }
-  if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
-  console.log(table(results));
-  if (memory !== undefined) console.log(memoryLine(memory));
-  const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-  const report = { machine, durationMs, rounds, memory, results };
-  await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
-} finally {
-  await rm(directory, { recursive: true, force: true, maxRetries: 5 });
+if (cases.has('f')) {
+  const { measureHttp } = await import('./bench/http-cases.mjs');
+  results.push(...(await measureHttp({ directory, connections, durationMs, rounds, log })));
 }
+if (cases.has('i')) {
+  const { measureHeartbeats } = await import('./bench/heartbeat-cases.mjs');
+  results.push(...(await measureHeartbeats({ durationMs, rounds, log })));
+}
+if (cases.has('h')) {
+  const { measureLarge } = await import('./bench/large-results.mjs');
+  results.push(...(await measureLarge(directory, { rounds, log })));
+}
+if (cases.has('j')) {
+  const { measureGrowingData } = await import('./bench/growing-data.mjs');
+  results.push(...(await measureGrowingData(directory, { rounds, durationMs, log })));
+}
+if (cases.has('k')) {
+  const { measureBackups } = await import('./bench/backups.mjs');
+  results.push(...(await measureBackups(directory, { rounds, log })));
+}
+if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
+console.log(table(results));
+if (memory !== undefined) console.log(memoryLine(memory));
+const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
+const report = { machine, durationMs, rounds, memory, results };
+await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 
 async function measureDatabase() {
   const floor = await diskFloor({ directory, durationMs: Math.min(durationMs, 3000) });

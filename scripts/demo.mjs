@@ -7,8 +7,7 @@
  *
  * Exits with 0 only if every step was verified. Leaves nothing behind, also after a failure or Ctrl-C.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clusterStory } from './demo/cluster-story.mjs';
 import { Member } from './demo/member.mjs';
@@ -17,14 +16,13 @@ import { freeAddresses } from './demo/ports.mjs';
 import { singleStory } from './demo/single-story.mjs';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
+import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 import { hasDqlite } from './setup/system-packages.mjs';
 
 const HEARTBEAT = '1s';
-const INTERRUPTED = 130;
 
 const tell = new Narrator();
-let interrupted = false;
 
 async function main() {
   const flags = optionsOf(import.meta.filename, {
@@ -41,7 +39,7 @@ async function main() {
     await build({ log });
   }
 
-  const directory = await mkdtemp(join(tmpdir(), 'microcluster-demo-'));
+  const { directory, keep } = openScratch('demo');
   // From 22 on, Node keeps compiled code in the temporary folder.
   process.env.NODE_COMPILE_CACHE = join(directory, 'compiled');
   const members = await createMembers(directory, single);
@@ -50,7 +48,6 @@ async function main() {
     await Promise.all(members.map((member) => member.waitUntilGone()));
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   };
-  stopOnSignal(cleanUp);
 
   try {
     if (single) {
@@ -61,7 +58,6 @@ async function main() {
       await clusterStory(tell, members, flags);
     }
   } catch (error) {
-    if (interrupted) return INTERRUPTED; // the signal's handler cleans up
     tell.failure(error.message);
     for (const member of members) tell.note(`last lines of ${member.name}:\n${member.log()}`);
     await cleanUp();
@@ -70,6 +66,7 @@ async function main() {
   if (flags.keep) {
     tell.success(`Verified ${tell.verified} facts. The cluster is still running.`);
     explainKept(members, directory);
+    keep();
     return 0;
   }
   await cleanUp();
@@ -91,22 +88,6 @@ async function createMembers(directory, single) {
       env: { ...process.env, MICROCLUSTER_ENGINE: single ? 'sqlite' : 'dqlite', NO_COLOR: '1' },
     });
   });
-}
-
-function stopOnSignal(cleanUp) {
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-    process.once(signal, () => {
-      interrupted = true;
-      tell.failure(`stopped by ${signal}; cleaning up`);
-      cleanUp().then(
-        () => process.exit(INTERRUPTED),
-        (error) => {
-          console.error(error.message);
-          process.exit(1);
-        },
-      );
-    });
-  }
 }
 
 function explainKept(members, directory) {

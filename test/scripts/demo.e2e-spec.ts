@@ -1,0 +1,50 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { type Script, startScript } from './script.js';
+
+const startDemo = (...args: string[]) => startScript('scripts/demo.mjs', '--no-setup', ...args);
+
+it('shows one member on the embedded engine, and leaves nothing behind', async () => {
+  const demo = await startDemo('--single');
+  expect(await demo.code, demo.output()).toBe(0);
+  expect(demo.output()).toContain('left nothing behind');
+  expect(demo.files()).toEqual([]);
+  expect(demo.output()).not.toContain('\u001b');
+});
+
+it.each([
+  { when: 'it is interrupted', code: 130, end: ({ child }: Script) => child.kill('SIGINT') },
+  { when: 'its terminal is closed', code: 130, end: ({ child }: Script) => child.kill('SIGHUP') },
+  { when: 'its reader has gone', code: 141, end: ({ child }: Script) => child.stdout?.destroy() },
+])('cleans up when $when', async ({ code, end }) => {
+  const demo = await startDemo('--single');
+  await expect.poll(demo.output).toContain('its database is open');
+  end(demo);
+  expect(await demo.code).toBe(code);
+  await expect.poll(demo.processes).toEqual([]);
+  expect(demo.files()).toEqual([]);
+});
+
+it('cleans up when it is interrupted again and again', async () => {
+  const demo = await startDemo('--single');
+  await expect.poll(demo.output).toContain('its database is open');
+  const impatience = setInterval(() => demo.child.kill('SIGINT'), 1);
+  onTestFinished(() => clearInterval(impatience));
+  await demo.code;
+  await expect.poll(demo.processes).toEqual([]);
+  expect(demo.files()).toEqual([]);
+});
+
+it('leaves the cluster running with --keep, and says how to stop it', async () => {
+  const demo = await startDemo('--single', '--keep');
+  expect(await demo.code, demo.output()).toBe(0);
+  const args = /microctl (--state-dir \S+ shutdown)/.exec(demo.output())?.[1]?.split(' ') ?? [];
+  const shutdown = await startScript('dist/microctl/main.js', ...args);
+  expect(await shutdown.code, shutdown.output()).toBe(0);
+  await expect.poll(demo.processes).toEqual([]);
+});
+
+it('fails with the reason when something is not true', async () => {
+  const demo = await startDemo('--frobnicate');
+  expect(await demo.code).toBe(1);
+  expect(demo.output()).toContain('--frobnicate');
+});
