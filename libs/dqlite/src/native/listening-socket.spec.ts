@@ -1,0 +1,25 @@
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { expect, it } from 'vitest';
+import { freeAddress } from '../free-address.js';
+import { inspectListener } from '../index.js';
+import { ListeningSocket } from './listening-socket.fixture.js';
+
+it('listens on a free port of which an earlier connection is in TIME_WAIT', async () => {
+  const address = await freeAddress();
+  const port = Number(address.split(':')[1]);
+  // The side that closes first is the one that waits.
+  const earlier = createServer((socket) => socket.end()).listen(port, '127.0.0.1');
+  await once(earlier, 'listening');
+  await once(connect(port, '127.0.0.1').resume(), 'close');
+  await once(earlier.close(), 'close');
+
+  using socket = new ListeningSocket(address);
+
+  expect(inspectListener(socket.descriptor)).toBe(address);
+});
+
+it('says why it cannot listen where somebody does', async () => {
+  using first = new ListeningSocket(await freeAddress());
+  expect(() => new ListeningSocket(first.address)).toThrow('EADDRINUSE');
+});
