@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { makeTemporaryDirectory, removeTemporaryDirectory } from '../../temporary-directory.js';
 import { TestCluster, type ProcessMember } from '../index.js';
 import { compileItems } from './compiled-items.fixture.js';
@@ -140,8 +140,12 @@ it('a member that cannot be started says why, and is gone', async () => {
 });
 
 it('a member does not outlive the process of the test, not even when it stands still', async () => {
+  // A process that is killed removes no files.
+  const TMPDIR = await makeTemporaryDirectory();
+  onTestFinished(() => removeTemporaryDirectory(TMPDIR));
   const test = fork(new URL('./dying-test.fixture.mjs', import.meta.url), [file.href], {
     execArgv: [],
+    env: { ...process.env, TMPDIR },
   });
   const [group]: unknown[] = await once(test, 'message');
   expect(isAlive(Number(group))).toBe(true);
