@@ -6,6 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { keyPairSchema, type WireKeyPair } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { SerialQueue } from '../../state/serial-queue.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
@@ -28,7 +29,7 @@ export interface CertificateRotationParts {
 export type RotationReport = Readonly<Record<string, string>>;
 
 export class CertificateRotation {
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly queue = new SerialQueue();
 
   constructor(private readonly parts: CertificateRotationParts) {}
 
@@ -44,9 +45,7 @@ export class CertificateRotation {
     wire: WireKeyPair,
     { fanOut }: { readonly fanOut: boolean },
   ): Promise<RotationReport> {
-    const result = this.last.then(() => this.run(name, wire, fanOut));
-    this.last = result.catch(() => undefined);
-    return result;
+    return this.queue.run(() => this.run(name, wire, fanOut));
   }
 
   private async run(name: string, wire: WireKeyPair, fanOut: boolean): Promise<RotationReport> {

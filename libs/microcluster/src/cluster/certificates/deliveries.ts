@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
+import { SerialQueue } from '../../state/serial-queue.js';
 import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 /** In the directory of the certificates; holds names alone. */
@@ -13,7 +14,7 @@ const pendingSchema = z.record(z.string(), z.array(z.string()));
 export type PendingDeliveries = Readonly<Record<string, readonly string[]>>;
 
 export class Deliveries {
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly queue = new SerialQueue();
 
   /** @param directory `certificates/` of the state directory */
   constructor(private readonly directory: string) {}
@@ -41,9 +42,7 @@ export class Deliveries {
   }
 
   private change(update: (pending: PendingDeliveries) => PendingDeliveries): Promise<void> {
-    const result = this.last.then(() => this.store(update));
-    this.last = result.catch(() => undefined);
-    return result;
+    return this.queue.run(() => this.store(update));
   }
 
   private async store(update: (pending: PendingDeliveries) => PendingDeliveries): Promise<void> {

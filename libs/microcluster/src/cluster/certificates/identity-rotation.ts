@@ -8,6 +8,7 @@ import { generateKeyPair, type KeyPair } from '../../state/certificates/generate
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
@@ -41,7 +42,7 @@ export interface IdentityRotationParts {
  * The others learn from the table, by the next heartbeat, as do those that were away.
  */
 export class IdentityRotation {
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly queue = new SerialQueue();
 
   constructor(private readonly parts: IdentityRotationParts) {}
 
@@ -51,9 +52,7 @@ export class IdentityRotation {
    *   are away; nothing has changed then
    */
   replace(wire?: WireKeyPair): Promise<void> {
-    const result = this.last.then(() => this.run(wire));
-    this.last = result.catch(() => undefined);
-    return result;
+    return this.queue.run(() => this.run(wire));
   }
 
   /** Another member is about to replace its certificate by `certificate`, PEM: both are believed for a while. */

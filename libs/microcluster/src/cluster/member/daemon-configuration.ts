@@ -8,6 +8,7 @@ import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { DaemonConfig, DaemonConfigPatch, ServerConfigs } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { Peers } from '../peers/peers.js';
 import type { Failpoints } from './failpoints.js';
@@ -33,7 +34,7 @@ export interface ChangeOptions {
 
 /** Changes are made one after the other; each either happens completely or not at all. */
 export class DaemonConfiguration {
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly queue = new SerialQueue();
 
   constructor(private readonly parts: DaemonConfigurationParts) {}
 
@@ -74,9 +75,7 @@ export class DaemonConfiguration {
   }
 
   private async make(change: () => Promise<void>): Promise<void> {
-    const result = this.last.then(change);
-    this.last = result.catch(() => undefined);
-    await result;
+    await this.queue.run(change);
     await this.parts.failpoints.reach('configuration:applied');
     await this.announce();
     await this.parts.failpoints.reach('configuration:completed');

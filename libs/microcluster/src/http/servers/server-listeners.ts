@@ -6,6 +6,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { PRE_INIT_LISTENER } from '../access/listener-names.js';
 import type { ListenerSet } from '../listeners/listener-set.js';
@@ -31,7 +32,7 @@ export interface ServerListenersParts {
 /** Opens and closes them at the points of the daemon's life, and when their configuration changes. */
 export class ServerListeners {
   private readonly open = new Map<string, string>();
-  private last: Promise<void> = Promise.resolve();
+  private readonly queue = new SerialQueue();
   private initialised = false;
 
   constructor(private readonly parts: ServerListenersParts) {}
@@ -90,9 +91,7 @@ export class ServerListeners {
     configured: ServerConfigs,
     commit: () => Promise<void> = async () => undefined,
   ): Promise<void> {
-    const result = this.last.then(() => this.change(this.planned(configured), commit));
-    this.last = result.catch(() => undefined);
-    return result;
+    return this.queue.run(() => this.change(this.planned(configured), commit));
   }
 
   /**

@@ -1,0 +1,22 @@
+/** Changes that are asked for at the same time. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { SerialQueue } from './serial-queue.js';
+
+it('are made in their order, also after one that fails', async () => {
+  const queue = new SerialQueue();
+  const ended: string[] = [];
+  const first = queue.run(async () => {
+    await nextTurn();
+    ended.push('first');
+    throw new Error('the disk is full');
+  });
+  const second = queue.run(async () => ended.push('second'));
+  expect(queue.isIdle).toBe(false);
+
+  await expect(first).rejects.toThrow('the disk is full');
+  await second;
+
+  expect(ended).toEqual(['first', 'second']);
+  expect(queue.isIdle).toBe(true);
+});
