@@ -28,7 +28,7 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * A cluster of `size` ready members with the votes that they will have, the first one bootstrapped and the others
-   * joined in turn. A joiner may leave votes to the leader's next round, when both give one at the same time.
+   * joined in turn. A joiner may leave votes to the leader's next round, when a member is slow to answer.
    */
   static async of(size: number, defaults: Partial<DqliteAppOptions> = {}): Promise<TestCluster> {
     const cluster = new TestCluster(defaults);

@@ -3,7 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { DqliteConnection } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
+import { dialTcp } from '../transport/index.js';
 import { REQUEST_TYPE } from '../wire/constants.js';
 import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 import type { AppRound } from './index.js';
@@ -46,6 +48,30 @@ describe('a new cluster', () => {
       const text = await readFile(join(first.directory, 'cluster.yaml'), 'utf8');
       return text.match(/Role: 0/g)?.length === 3;
     });
+  });
+
+  it('has three voters when the third is ready, though somebody else gave the second its vote', async () => {
+    await using cluster = await TestCluster.of(2, { adjustIntervalMs: 3_600_000 });
+    const [first, second] = cluster.members;
+    if (first === undefined || second === undefined) throw new Error('no members');
+    const promoteSecond = async () => {
+      const leader = await DqliteConnection.connect({ dial: dialTcp, address: first.address });
+      await leader.assign(second.app.id, 'voter').finally(() => leader.close());
+    };
+    let hasJoined = false;
+    let promotion: Promise<void> | undefined;
+
+    await cluster.join({
+      onEvent: ({ type }) => void (hasJoined ||= type === 'joined'),
+      // The joiner probes the members after it has read their roles.
+      dial: async (address, signal) => {
+        if (hasJoined && address === second.address) await (promotion ??= promoteSecond());
+        return dialTcp(address, signal);
+      },
+    });
+
+    expect(promotion).toBeDefined();
+    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'voter', 'voter']);
   });
 
   it('settles at three voters and two stand-bys with five members', async () => {

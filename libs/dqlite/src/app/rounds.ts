@@ -1,5 +1,6 @@
 /** What a member does about its cluster in each round of the main loop. */
 import { performance } from 'node:perf_hooks';
+import { setTimeout as pause } from 'node:timers/promises';
 import { isDqliteError } from '../errors/index.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
@@ -12,6 +13,9 @@ import { untilAbort } from '../until-abort.js';
 
 /** Pause before another look, milliseconds, while something is not as it should be. */
 const RETRY_MS = 1000;
+/** How long a starting node waits for a change of roles that is in the way of its own, and between two looks; milliseconds. */
+const COLLISION_LIMIT_MS = 10_000;
+const COLLISION_PAUSE_MS = 100;
 /** Raft's election timeout in units of the latency (dqlite-protocol.md, "Members in Go"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
 
@@ -62,7 +66,7 @@ export class Rounds {
     const listed = new Set(view.members.map(({ id }) => id));
     const isChanged = this.#isReady
       ? view.leader.id === context.id && (await this.#adjust(session, signal))
-      : await this.#assume(session);
+      : await this.#assume(session, signal);
     this.#settled = listed;
     if (!isChanged) return view;
     const changed = await session.view();
@@ -89,21 +93,26 @@ export class Rounds {
     return isListed;
   }
 
-  /** Takes a role by itself; returns whether it changed something. */
-  async #assume(session: LeaderSession): Promise<boolean> {
+  /** Takes a role by itself; returns whether roles may have changed. */
+  async #assume(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
     const { context } = this.#options;
-    const { members } = await session.states();
-    const steps = decideAssume(members, context.id, context.options);
-    for (const step of steps) {
+    const patience = timeLimit(COLLISION_LIMIT_MS);
+    for (let hasCollided = false; ; hasCollided = true) {
+      const { members } = await session.states();
+      const steps = decideAssume(members, context.id, context.options);
       try {
-        await takeStep(context, session, step);
+        for (const step of steps) await takeStep(context, session, step);
+        return hasCollided || steps.length > 0;
       } catch (error) {
-        // The change of another member may be under way already: the leader's adjustment sees to the rest.
-        if (steps.length === 1 || !isDqliteError(error)) throw error;
-        return true;
+        if (patience.aborted || !isDqliteError(error, 'BUSY', 'MEMBERSHIP')) {
+          // A second voter that cannot be had must not keep this node out: the leader's adjustment sees to the rest.
+          if (steps.length === 1 || !isDqliteError(error)) throw error;
+          return true;
+        }
       }
+      // The leader's adjustment is making the same change, or has made it.
+      await pause(COLLISION_PAUSE_MS, undefined, { signal });
     }
-    return steps.length > 0;
   }
 
   /** Corrects roles, one change at a time, until nothing is left to do; returns whether it changed something. */
