@@ -1,28 +1,57 @@
-/** A rotation of the cluster certificate that ends with its member, and is repeated on another one with another certificate. */
+/** A rotation of the cluster certificate that meets another one: one that runs, is late, or has ended with its member. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Logger } from '@nestjs/common';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
+import { fingerprintOf } from '../../libs/microcluster/src/state/certificates/inspect.js';
 import { eventually } from '../support/eventually.js';
 import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
 
 const LIMIT_MS = 60_000;
 
-beforeAll(() => {
+let three: StoppableCluster;
+
+beforeAll(async () => {
   Logger.overrideLogger(false);
+  three = await StoppableCluster.prepare(3, 3);
+});
+afterAll(() => three[Symbol.asyncDispose]());
+
+async function rotate(number: number, options = {}): Promise<string> {
+  const { certificate, privateKey } = await generateKeyPair({ commonName: 'cluster' });
+  await three.call(three.cluster.member(number), (client) =>
+    client.updateCertificate('cluster', { cert: certificate, key: privateKey, ca: '' }, options),
+  );
+  return certificate;
+}
+
+const fileOf = (number: number, name: string) =>
+  readFile(join(three.cluster.member(number).stateDir, name), 'utf8');
+
+it('is not undone by a certificate that was sent in place of an earlier one', async () => {
+  const replaces = fingerprintOf(await fileOf(2, 'cluster.crt'));
+  const certificate = await rotate(1);
+
+  await rotate(2, { notification: true, query: { replaces } });
+
+  expect(await fileOf(2, 'cluster.crt')).toBe(certificate);
+});
+
+it('stays announced on a member that refuses to begin another one', async () => {
+  let announced = '';
+  three.stops(1).waitAt('rotation:announced', async () => {
+    await expect(rotate(2)).rejects.toMatchObject({ status: 409 });
+    announced = await fileOf(2, 'cluster.announced');
+  });
+
+  const certificate = await rotate(1);
+
+  expect(announced).toBe(certificate);
 });
 
 it('reaches the member that has begun it, when that is back', async () => {
-  await using three = await StoppableCluster.prepare(3, 3);
   const { cluster } = three;
-  const rotate = async (number: number): Promise<string> => {
-    const { certificate, privateKey } = await generateKeyPair({ commonName: 'cluster' });
-    await three.call(cluster.member(number), (client) =>
-      client.updateCertificate('cluster', { cert: certificate, key: privateKey, ca: '' }),
-    );
-    return certificate;
-  };
   const halted = three.stops(1).haltAt('rotation:pair-stored');
   const interrupted = rotate(1).catch(() => undefined);
   await halted;
@@ -36,7 +65,7 @@ it('reaches the member that has begun it, when that is back', async () => {
   const starting = cluster.start(1);
   starting.catch(() => undefined);
   await eventually('the first to show the new certificate', LIMIT_MS, async () => {
-    const shown = await readFile(join(cluster.member(1).stateDir, 'cluster.crt'), 'utf8');
+    const shown = await fileOf(1, 'cluster.crt');
     if (shown !== certificate) throw new Error('it shows another one');
   });
   await starting;

@@ -190,8 +190,9 @@ describe('the certificate of an additional server', () => {
     const half = await pair('metrics');
     await writeFile(join(daemon.stateDir, 'certificates', 'metrics-api.crt'), half.certificate);
 
-    expect(await replace(first, 'cluster', next.body)).toMatchObject({ status: 200 });
+    const answer = await replace(first, 'cluster', next.body);
 
+    expect([answer.status, membersIn(answer.metadata)]).toEqual([200, {}]);
     expect((await shownAt(daemon.address)).fingerprint).toBe(next.fingerprint);
     expect((await shownAt(metrics)).fingerprint).toBe(before);
   });
@@ -200,6 +201,7 @@ describe('the certificate of an additional server', () => {
     const next = await pair('metrics.example');
     await third.daemon.kill();
     const answer = await replace(first, 'metrics-api', next.body);
+    expect([answer.status, answer.error]).toEqual([200, '']);
     expect(Object.keys(membersIn(answer.metadata))).toEqual(['c3']);
     for (const { addresses } of [first, second]) {
       expect((await shownAt(addresses['metrics-api'] ?? '')).fingerprint).toBe(next.fingerprint);

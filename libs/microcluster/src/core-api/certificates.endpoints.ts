@@ -26,7 +26,11 @@ export class CertificatesEndpoints {
     allowedBeforeInit: true,
     doc: {
       summary: 'Replace a certificate on all members; says which member lacks it and why',
-      query: { generate: '`1` has this member make the next certificate of the cluster.' },
+      query: {
+        generate: '`1` has this member make the next certificate of the cluster.',
+        replaces:
+          'In a notification: the fingerprint of the certificate to replace; another one stays.',
+      },
       body: keyPairSchema,
       reply: replacementSchema,
     },
@@ -41,7 +45,10 @@ export class CertificatesEndpoints {
       query.get('generate') === '1'
         ? await this.local.successor(name)
         : parseValue(keyPairSchema, body, 'KeyPair');
-    const late = await this.rotation.replace(name, pair, { fanOut: !context.isNotification });
+    const late = await this.rotation.replace(name, pair, {
+      fanOut: !context.isNotification,
+      replaces: query.get('replaces') ?? undefined,
+    });
     return Object.keys(late).length === 0 ? undefined : { members: late };
   }
 

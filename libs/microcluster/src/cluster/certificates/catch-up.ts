@@ -25,7 +25,7 @@ export interface CatchUpParts {
 }
 
 /** What a member was found to show. */
-type Shown = 'current' | 'previous' | 'unknown' | 'unreachable';
+type Shown = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
 
 /**
  * Every member that knows a replaced cluster certificate looks at what the others show, and sends the new
@@ -48,7 +48,7 @@ export class CertificateCatchUp {
     const shown = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
     const isAgreed = shown.every((what) => what === 'current');
     // Twice in a row, so that what was being dialled at the moment of the replacement has settled.
-    if (isAgreed && this.agreed === current) await this.parts.local.forgetPrevious();
+    if (isAgreed && this.agreed === current) await this.parts.local.forgetPrevious(current);
     this.agreed = isAgreed ? current : undefined;
   }
 
@@ -73,9 +73,10 @@ export class CertificateCatchUp {
     if (what === 'current') this.strangers.delete(member.name);
     if (what === 'previous') {
       const wire = wireOf(identity.cluster);
+      const query = { replaces: fingerprintOf(certificate) };
       try {
         await peers.with(member.address, (client) =>
-          client.updateCertificate('cluster', wire, { notification: true, signal }),
+          client.updateCertificate('cluster', wire, { notification: true, query, signal }),
         );
         logger.log({ event: 'certificate-caught-up', certificate: 'cluster', member: member.name });
       } catch (error) {
@@ -88,8 +89,9 @@ export class CertificateCatchUp {
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
     const { state, peers, deliveries, logger } = this.parts;
     for (const [name, members] of Object.entries(await deliveries.pending())) {
-      const pair = await loadKeyPair(state.certificatesPath, name);
       for (const memberName of members) {
+        // For each anew: it may have been replaced while the member before did not answer.
+        const pair = await loadKeyPair(state.certificatesPath, name);
         const member = peers.others().find((other) => other.name === memberName);
         if (member === undefined || pair === undefined) {
           await deliveries.settle(name, memberName);
@@ -116,6 +118,9 @@ export class CertificateCatchUp {
 function classify(certificate: string, identity: MemberIdentity): Shown {
   const shown = fingerprintOf(certificate);
   if (shown === fingerprintOf(identity.cluster.certificate)) return 'current';
+  const { nextCertificate } = identity;
+  // It is among the replaced ones as well where the cluster goes back to it.
+  if (nextCertificate !== undefined && shown === fingerprintOf(nextCertificate)) return 'announced';
   return identity.previousCertificates.some((previous) => fingerprintOf(previous) === shown)
     ? 'previous'
     : 'unknown';

@@ -28,6 +28,13 @@ export interface CertificateRotationParts {
 /** What became of the members that do not have the new certificate yet, by name; empty when all have it. */
 export type RotationReport = Readonly<Record<string, string>>;
 
+export interface RotationScope {
+  /** Whether all members get the certificate, or this one alone. */
+  readonly fanOut: boolean;
+  /** For this member alone: as in {@link LocalCertificates.replace}. */
+  readonly replaces?: string | undefined;
+}
+
 export class CertificateRotation {
   private readonly queue = new SerialQueue();
 
@@ -40,21 +47,21 @@ export class CertificateRotation {
    * @throws MicroclusterError when the pair is not usable, a member refuses it, or most members are away:
    *   then no file has changed anywhere
    */
-  replace(
-    name: string,
-    wire: WireKeyPair,
-    { fanOut }: { readonly fanOut: boolean },
-  ): Promise<RotationReport> {
-    return this.queue.run(() => this.run(name, wire, fanOut));
+  replace(name: string, wire: WireKeyPair, scope: RotationScope): Promise<RotationReport> {
+    return this.queue.run(() => this.run(name, wire, scope));
   }
 
-  private async run(name: string, wire: WireKeyPair, fanOut: boolean): Promise<RotationReport> {
+  private async run(
+    name: string,
+    wire: WireKeyPair,
+    { fanOut, replaces }: RotationScope,
+  ): Promise<RotationReport> {
     const { local, peers, failpoints, logger } = this.parts;
     const pair = await local.check(name, wire);
     if (fanOut) local.requireNoOwnKey(name, pair);
     if (!fanOut || !this.parts.isOpen()) {
       if (fanOut) logger.warn({ event: 'certificate-replaced-only-here', certificate: name });
-      await local.replace(name, pair);
+      await local.replace(name, pair, replaces);
       return {};
     }
     const others = peers.others();
@@ -67,7 +74,7 @@ export class CertificateRotation {
       await failpoints.reach('rotation:announced');
       await local.replace(name, pair);
     } catch (error) {
-      await this.withdraw(name, replies);
+      await this.withdraw(name, pair.certificate, replies);
       throw error;
     }
     await failpoints.reach('rotation:replaced-here');
@@ -108,9 +115,13 @@ export class CertificateRotation {
     requireMajority(replies);
   }
 
-  private async withdraw(name: string, replies: readonly PeerAnswer<unknown>[]): Promise<void> {
+  private async withdraw(
+    name: string,
+    certificate: string,
+    replies: readonly PeerAnswer<unknown>[],
+  ): Promise<void> {
     const { local, peers } = this.parts;
-    await local.withdraw(name);
+    await local.withdraw(name, certificate);
     await peers.ask(membersThat('ready', replies), (client) =>
       client.request('DELETE', announcementPath(name), { notification: true }),
     );

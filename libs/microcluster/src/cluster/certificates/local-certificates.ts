@@ -10,6 +10,7 @@ import type { KeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf, isSameCertificate } from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
+import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
@@ -29,9 +30,9 @@ export interface LocalCertificatesParts {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: Pick<TrustStore, 'list'>;
-  readonly declared: DeclaredServers;
-  readonly servers: ServerListeners;
-  readonly listeners: ListenerSet;
+  readonly declared: Pick<DeclaredServers, 'additionalNamed'>;
+  readonly servers: Pick<ServerListeners, 'refreshCertificates'>;
+  readonly listeners: Pick<ListenerSet, 'has' | 'setKeyPair'>;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
   /** Whether this daemon belongs to a cluster. */
@@ -44,6 +45,7 @@ export interface LocalCertificatesParts {
 
 /** One certificate at a time is announced; a second announcement has to wait until the first is settled. */
 export class LocalCertificates {
+  private readonly queue = new SerialQueue();
   private forgetting: NodeJS.Timeout | undefined;
 
   constructor(private readonly parts: LocalCertificatesParts) {}
@@ -101,8 +103,54 @@ export class LocalCertificates {
   async announce(name: string, wire: WireKeyPair): Promise<void> {
     const pair = await this.check(name, wire);
     this.requireNoOwnKey(name, pair);
-    const { identity } = this.parts;
     if (name !== 'cluster' || !this.parts.isMember()) return;
+    await this.queue.run(() => this.acceptNext(pair));
+  }
+
+  /**
+   * Takes an announcement back; without one, does nothing.
+   *
+   * @param certificate PEM; the announcement of another one stays
+   */
+  withdraw(name: string, certificate?: string): Promise<void> {
+    return this.queue.run(async () => {
+      const { nextCertificate } = this.parts.identity;
+      if (name !== 'cluster' || nextCertificate === undefined) return;
+      if (certificate !== undefined && !isSameCertificate(certificate, nextCertificate)) return;
+      await this.refuseNext();
+      await this.note((noted) => without(noted, nextCertificate));
+    });
+  }
+
+  /**
+   * Second phase: the pair is stored and shown from now on. Open connections keep theirs.
+   *
+   * @param replaces the fingerprint by which the sender has found this member to be behind. Nothing changes where another
+   *   certificate is in force by now, which may be newer than `pair`
+   */
+  replace(name: string, pair: KeyPair, replaces?: string): Promise<void> {
+    return this.queue.run(() => this.putIntoForce(name, pair, replaces));
+  }
+
+  /**
+   * No longer accepts the replaced certificates, unless the one that all members were seen with has become one of them
+   * or may be about to.
+   *
+   * @param shownByAll its fingerprint
+   */
+  async forgetPrevious(shownByAll: string): Promise<void> {
+    const { state, identity, logger } = this.parts;
+    if (!this.queue.isIdle || fingerprintOf(identity.cluster.certificate) !== shownByAll) return;
+    await this.queue.run(async () => {
+      await storePreviousCertificates(state.path, []);
+      identity.previousCertificates = [];
+      await this.parts.refreshTrust();
+    });
+    logger.log({ event: 'previous-certificates-forgotten' });
+  }
+
+  private async acceptNext(pair: KeyPair): Promise<void> {
+    const { identity } = this.parts;
     const announced = identity.nextCertificate;
     if (announced !== undefined && !isSameCertificate(announced, pair.certificate)) {
       throw new MicroclusterError('CONFLICT', {
@@ -120,20 +168,13 @@ export class LocalCertificates {
     await this.parts.refreshTrust();
   }
 
-  /** Takes an announcement back; without one, does nothing. */
-  async withdraw(name: string): Promise<void> {
-    const { nextCertificate } = this.parts.identity;
-    if (name !== 'cluster' || nextCertificate === undefined) return;
-    await this.refuseNext();
-    await this.note((noted) => without(noted, nextCertificate));
-  }
-
-  /** Second phase: the pair is stored and shown from now on. Open connections keep theirs. */
-  async replace(name: string, pair: KeyPair): Promise<void> {
+  private async putIntoForce(name: string, pair: KeyPair, replaces?: string): Promise<void> {
     const { state, identity, servers, logger } = this.parts;
     const before = await this.fingerprintInForce(name);
+    if (replaces !== undefined && replaces !== before) return;
+    const fingerprint = fingerprintOf(pair.certificate);
     if (name === 'cluster') {
-      await this.replaceCluster(pair);
+      await this.replaceCluster(pair, { isLate: replaces !== undefined || fingerprint === before });
     } else if (name === 'server') {
       await writeKeyPair(state.path, 'server', pair);
       identity.server = pair;
@@ -142,7 +183,6 @@ export class LocalCertificates {
       await writeKeyPair(state.certificatesPath, name, pair);
       await servers.refreshCertificates();
     }
-    const fingerprint = fingerprintOf(pair.certificate);
     logger.log({ event: 'certificate-replaced', certificate: name, fingerprint });
     if (fingerprint !== before) this.parts.onReplaced?.(name, before, fingerprint);
   }
@@ -156,15 +196,6 @@ export class LocalCertificates {
     const directory = isCluster ? state.path : state.certificatesPath;
     const pair = await loadKeyPair(directory, name);
     return pair && fingerprintOf(pair.certificate);
-  }
-
-  /** No member shows a replaced certificate any more: it is no longer accepted. */
-  async forgetPrevious(): Promise<void> {
-    const { state, identity, logger } = this.parts;
-    await storePreviousCertificates(state.path, []);
-    identity.previousCertificates = [];
-    await this.parts.refreshTrust();
-    logger.log({ event: 'previous-certificates-forgotten' });
   }
 
   /** Changes what is noted of announcements. The others have notes as well, so a full disk here does not stop them. */
@@ -184,7 +215,11 @@ export class LocalCertificates {
     await this.parts.refreshTrust();
   }
 
-  private async replaceCluster(pair: KeyPair): Promise<void> {
+  /** A pair that is late may have been overtaken by the announcement of the next one, which stays in force. */
+  private async replaceCluster(
+    pair: KeyPair,
+    { isLate }: { readonly isLate: boolean },
+  ): Promise<void> {
     const { state, identity, listeners, servers, failpoints } = this.parts;
     if (!this.parts.isMember()) {
       // The bootstrap finds it there; a join brings its own.
@@ -192,10 +227,12 @@ export class LocalCertificates {
       return;
     }
     const announced = await loadAnnouncedCertificates(state.path);
-    const place = announced.findIndex((one) => isSameCertificate(one, pair.certificate));
+    const next = identity.nextCertificate;
+    const isOvertaken = isLate && next !== undefined && !isSameCertificate(next, pair.certificate);
     // Whoever shows one that was announced earlier is to be sent this one; one that was announced later will replace it.
-    const earlier = place === -1 ? announced : announced.slice(0, place);
-    const later = place === -1 ? [] : announced.slice(place + 1);
+    const { earlier, later } = isOvertaken
+      ? { earlier: without(announced, next), later: [next] }
+      : splitAt(announced, pair.certificate);
     const replaced = [identity.cluster.certificate, ...identity.previousCertificates, ...earlier];
     const previous = without(replaced, pair.certificate);
     await storePreviousCertificates(state.path, previous);
@@ -205,8 +242,10 @@ export class LocalCertificates {
     await failpoints.reach('rotation:pair-stored');
     identity.previousCertificates = previous;
     identity.cluster = pair;
-    clearTimeout(this.forgetting);
-    identity.nextCertificate = undefined;
+    if (!isOvertaken) {
+      clearTimeout(this.forgetting);
+      identity.nextCertificate = undefined;
+    }
     if (listeners.has(CORE_LISTENER)) listeners.setKeyPair(CORE_LISTENER, pair);
     await servers.refreshCertificates();
     await this.parts.refreshTrust();
@@ -215,6 +254,16 @@ export class LocalCertificates {
 
 function without(certificates: readonly string[], one: string): string[] {
   return certificates.filter((certificate) => !isSameCertificate(certificate, one));
+}
+
+/** Those before and after `one`; all are earlier than one that is not among them. */
+function splitAt(
+  certificates: readonly string[],
+  one: string,
+): Record<'earlier' | 'later', readonly string[]> {
+  const place = certificates.findIndex((certificate) => isSameCertificate(certificate, one));
+  if (place === -1) return { earlier: certificates, later: [] };
+  return { earlier: certificates.slice(0, place), later: certificates.slice(place + 1) };
 }
 
 function badRequest(reason: string): never {

@@ -1,0 +1,135 @@
+/** The cluster certificate is replaced again while members still catch up with the replacement before. */
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { ConsoleLogger } from '@nestjs/common';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { parseDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
+import { fingerprintOf } from '../../state/certificates/inspect.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+import { trustEntry } from '../../state/trust/trusted-member.js';
+import { Failpoints, type Failpoint } from '../member/failpoints.js';
+import { Peers } from '../peers/peers.js';
+import { CertificateCatchUp } from './catch-up.js';
+import { wireOf } from './check-key-pair.js';
+import { Deliveries } from './deliveries.js';
+import { LocalCertificates } from './local-certificates.js';
+import { loadPreviousCertificates } from './previous-certificates.js';
+
+const pair = () => generateKeyPair({ commonName: 'cluster' });
+const [first, second, third, own] = await Promise.all([pair(), pair(), pair(), pair()]);
+
+/** Another member, which notes what it is sent. */
+async function otherShowing({ certificate: cert, privateKey: key }: KeyPair) {
+  const other = { address: '', sent: [] as string[] };
+  const server = createServer({ cert, key }, (request, response) => {
+    other.sent.push(`${request.url}`);
+    response.end(JSON.stringify({ type: 'sync', status: 'Success', status_code: 200 }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  other.address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return other;
+}
+
+/** A member without listeners that has the first certificate. */
+async function memberBeside(shown: KeyPair) {
+  const other = await otherShowing(shown);
+  const directory = await mkdtemp(path.join(tmpdir(), 'rotations-'));
+  const state = await StateDirectory.open(directory);
+  onTestFinished(async () => {
+    await state.close();
+    await rm(directory, { recursive: true, force: true });
+  });
+  const logger = new ConsoleLogger({ logLevels: ['fatal'] });
+  const timeouts = { probe: 60_000 };
+  const args = parseDaemonArgs({ stateDir: directory, version: '1', logger, timeouts }, {});
+  const identity = new MemberIdentity({ name: 'c1', address: '', server: own, cluster: first });
+  const trust = {
+    list: () => [trustEntry({ name: 'c2', address: other.address, certificate: own.certificate })],
+  };
+  const at = new Map<Failpoint, () => Promise<void>>();
+  const common = { args, state, identity, trust, logger };
+  const local = new LocalCertificates({
+    ...common,
+    declared: { additionalNamed: () => undefined },
+    servers: { refreshCertificates: async () => undefined },
+    listeners: { has: () => false, setKeyPair: () => undefined },
+    failpoints: new Failpoints((point) => at.get(point)?.()),
+    isMember: () => true,
+    refreshTrust: async () => undefined,
+  });
+  const peers = new Peers(identity, trust, args, logger);
+  const deliveries = new Deliveries(state.certificatesPath);
+  const catchUp = new CertificateCatchUp({ ...common, peers, local, deliveries });
+  const round = () => catchUp.round(AbortSignal.timeout(60_000));
+  return { other, directory, identity, local, at, round };
+}
+
+describe('what was replaced', () => {
+  it('is forgotten when all were seen twice with the present certificate', async () => {
+    const { identity, local, round } = await memberBeside(second);
+    await local.replace('cluster', second);
+    await round();
+    expect(identity.trustedCluster).toContain(first.certificate);
+    await round();
+    expect(identity.trustedCluster).toEqual([second.certificate]);
+  });
+
+  it('is kept on disk when the second look falls into the next replacement', async () => {
+    const { directory, local, at, round } = await memberBeside(second);
+    await local.replace('cluster', second);
+    await round();
+    at.set('rotation:previous-stored', round);
+
+    await local.replace('cluster', third);
+
+    expect(await loadPreviousCertificates(directory)).toContain(second.certificate);
+  });
+
+  it('is still accepted when the next replacement falls into the second look', async () => {
+    const { other, identity, local, round } = await memberBeside(second);
+    await local.replace('cluster', second);
+    await local.replace('cluster', third);
+
+    await local.forgetPrevious(fingerprintOf(second.certificate));
+
+    expect(identity.trustedCluster).toContain(second.certificate);
+    await round();
+    expect(other.sent).toEqual([
+      `/core/1.0/cluster/certificates/cluster?replaces=${fingerprintOf(second.certificate)}`,
+    ]);
+  });
+});
+
+describe('a member that is early with the announced certificate', () => {
+  it.each([
+    ['late', first, fingerprintOf(first.certificate)],
+    ['once more', second, undefined],
+  ])('is left alone by one that gets the one before %s', async (_, present, replaces) => {
+    const { other, identity, local, round } = await memberBeside(third);
+    await local.replace('cluster', present);
+    await local.announce('cluster', wireOf(third));
+
+    await local.replace('cluster', second, replaces);
+    await round();
+
+    expect(other.sent).toEqual([]);
+    expect(identity.trustedCluster).toEqual([second, third, first].map((one) => one.certificate));
+  });
+
+  it('is left alone when the cluster goes back to the one before', async () => {
+    const { other, local, round } = await memberBeside(first);
+    await local.replace('cluster', second);
+    await local.announce('cluster', wireOf(first));
+
+    await round();
+
+    expect(other.sent).toEqual([]);
+  });
+});
