@@ -50,29 +50,36 @@ describe('a new cluster', () => {
     });
   });
 
-  it('has three voters when the third is ready, though somebody else gave the second its vote', async () => {
-    await using cluster = await TestCluster.of(2, { adjustIntervalMs: 3_600_000 });
-    const [first, second] = cluster.members;
-    if (first === undefined || second === undefined) throw new Error('no members');
-    const promoteSecond = async () => {
-      const leader = await DqliteConnection.connect({ dial: dialTcp, address: first.address });
-      await leader.assign(second.app.id, 'voter').finally(() => leader.close());
-    };
-    let hasJoined = false;
-    let promotion: Promise<void> | undefined;
+  it.each(['gave', 'gives'])(
+    'has three voters at once, though another %s the second its vote',
+    async (when) => {
+      await using cluster = await TestCluster.of(2, { adjustIntervalMs: 3_600_000 });
+      const [first, second] = cluster.members;
+      if (first === undefined || second === undefined) throw new Error('no members');
+      const promoteSecond = async () => {
+        const leader = await DqliteConnection.connect({ dial: dialTcp, address: first.address });
+        // Refused where the joiner is faster after all.
+        const ended = Promise.allSettled([
+          leader.assign(second.app.id, 'voter').finally(() => leader.close()),
+        ]);
+        if (when === 'gave') await ended;
+      };
+      let hasJoined = false;
+      let promotion: Promise<void> | undefined;
 
-    await cluster.join({
-      onEvent: ({ type }) => void (hasJoined ||= type === 'joined'),
-      // The joiner probes the members after it has read their roles.
-      dial: async (address, signal) => {
-        if (hasJoined && address === second.address) await (promotion ??= promoteSecond());
-        return dialTcp(address, signal);
-      },
-    });
+      await cluster.join({
+        onEvent: ({ type }) => void (hasJoined ||= type === 'joined'),
+        // The joiner probes the members after it has read their roles.
+        dial: async (address, signal) => {
+          if (hasJoined && address === second.address) await (promotion ??= promoteSecond());
+          return dialTcp(address, signal);
+        },
+      });
 
-    expect(promotion).toBeDefined();
-    expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'voter', 'voter']);
-  });
+      expect(promotion).toBeDefined();
+      expect(await rolesOf(cluster, first.app)).toEqual(['voter', 'voter', 'voter']);
+    },
+  );
 
   it('settles at three voters and two stand-bys with five members', async () => {
     await using cluster = await TestCluster.of(5);

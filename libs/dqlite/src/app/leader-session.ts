@@ -69,27 +69,23 @@ export class LeaderSession {
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
   }
 
-  /**
-   * Adds a spare. An earlier attempt whose answer was lost counts: a member with this identifier and
-   * address is success.
-   */
+  /** Adds a spare; success also where a member has this identifier and address. */
   async add(id: bigint, address: string): Promise<void> {
-    try {
-      await this.#connection.add(id, address, this.#wait(QUESTION_TIMEOUT_MS));
-    } catch (error) {
-      if (!isDqliteError(error, 'MEMBERSHIP')) throw error;
-      const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
-      if (!members.some((member) => member.id === id && member.address === address)) throw error;
-    }
+    const change = this.#connection.add(id, address, this.#wait(QUESTION_TIMEOUT_MS));
+    await this.#achieve(change, id, (member) => member?.address === address);
   }
 
+  /** Success also where the member has this role. */
   async assign(id: bigint, role: NodeRole): Promise<void> {
     const timeout = role === 'spare' ? QUESTION_TIMEOUT_MS : PROMOTION_TIMEOUT_MS;
-    await this.#connection.assign(id, role, this.#wait(timeout));
+    const change = this.#connection.assign(id, role, this.#wait(timeout));
+    await this.#achieve(change, id, (member) => member?.role === role);
   }
 
+  /** Success also where it is no member. */
   async remove(id: bigint): Promise<void> {
-    await this.#connection.remove(id, this.#wait(QUESTION_TIMEOUT_MS));
+    const change = this.#connection.remove(id, this.#wait(QUESTION_TIMEOUT_MS));
+    await this.#achieve(change, id, (member) => member === undefined);
   }
 
   async transfer(id: bigint): Promise<void> {
@@ -114,6 +110,21 @@ export class LeaderSession {
       }
     }
     throw refusal;
+  }
+
+  /** Raft refuses a change that has been made: by an attempt whose answer was lost, or by another member. */
+  async #achieve(
+    change: Promise<void>,
+    id: bigint,
+    isAsWanted: (member: NodeInfo | undefined) => boolean,
+  ): Promise<void> {
+    try {
+      await change;
+    } catch (error) {
+      if (!isDqliteError(error, 'MEMBERSHIP')) throw error;
+      const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
+      if (!isAsWanted(members.find((member) => member.id === id))) throw error;
+    }
   }
 
   #wait(deadlineMs: number): { signal: AbortSignal; deadlineMs: number } {

@@ -110,7 +110,7 @@ export class Rounds {
           return true;
         }
       }
-      // The leader's adjustment is making the same change, or has made it.
+      // The leader's adjustment may be making the same change.
       await pause(COLLISION_PAUSE_MS, undefined, { signal });
     }
   }
