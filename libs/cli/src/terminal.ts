@@ -30,8 +30,10 @@ export interface Terminal {
 /** The streams of this process. */
 export const terminal: Terminal = {
   out(text) {
+    // Without `bigint`, a look at a pipe keeps imports from following links (nodejs/node#51142).
+    const isFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
     // Node's stream leaves out, without a word, what a disk that is almost full did not take.
-    if (fstatSync(process.stdout.fd).isFile()) writeFileSync(process.stdout.fd, Buffer.from(text));
+    if (isFile) writeFileSync(process.stdout.fd, Buffer.from(text));
     else process.stdout.write(text);
   },
   err: (text) => void process.stderr.write(text),

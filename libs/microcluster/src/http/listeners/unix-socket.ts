@@ -1,5 +1,5 @@
 /** Opening a unix socket: who may use it, and what a killed daemon has left in its place. */
-import { readFile, rm, stat } from 'node:fs/promises';
+import { readFile, stat, unlink } from 'node:fs/promises';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isAccepting } from './listen-address.js';
@@ -44,7 +44,8 @@ async function removeSocket(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined) return;
   if (!found.isSocket()) throw new Error(`"${path}" exists and is not a socket`);
-  await rm(path);
+  // After `rm` has looked at a socket, imports follow no links, such as those of pnpm (nodejs/node#51142).
+  await unlink(path);
 }
 
 /** The file mode of a unix socket is decided by the umask at the moment of binding, which is synchronous. */
