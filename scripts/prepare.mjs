@@ -2,13 +2,17 @@
  * Builds a clone that a package manager has made to install it from a git URL. Such a clone of npm has everything that
  * package-lock.json names; one of pnpm has only what a single workspace needs.
  *
- * No plain `npm install` in the repository runs this, as .npmrc turns lifecycle scripts off.
+ * npm runs it as `prepare` of the root; pnpm and Yarn as `prepack` of the workspace that they select.
  */
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { build } from './build.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
 import { root } from './setup.mjs';
+
+// npm also prepares after an installation in the repository itself, where this would undo `npm ci --omit=dev`.
+const { npm_lifecycle_event: event, npm_config_local_prefix: project } = process.env;
+if (event === 'prepare' && project === root) process.exit(0);
 
 try {
   if (!packagesAreInstalled(root)) await installPackages(root);

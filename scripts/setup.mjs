@@ -9,7 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
-import { buildSqlite3, hasCompiler, hasSqliteLibrary, sqlite3Works } from './setup/sqlite3.mjs';
+import {
+  buildSqlite3,
+  fetchSqlite3,
+  hasCompiler,
+  hasSqliteLibrary,
+  sqlite3Works,
+} from './setup/sqlite3.mjs';
 import { hasDqlite, hasProgram, installSystemPackages } from './setup/system-packages.mjs';
 
 /** The repository. */
@@ -68,6 +74,7 @@ async function install(missing, log) {
       log('installing npm packages');
       await installPackages(root);
     }
+    if (missing.sqlite3) await fetchSqlite3(root);
   } finally {
     await fromSystem;
   }

@@ -6,11 +6,12 @@ import { run, tail } from './run.mjs';
 /**
  * Whether what is installed is what package-lock.json says; optional packages may be missing.
  *
- * @param {string} root the repository
+ * @param {string} root the folder that has node_modules
+ * @param {string} [manifests] the folder that has package-lock.json. Default: `root`
  */
-export function packagesAreInstalled(root) {
+export function packagesAreInstalled(root, manifests = root) {
   const installed = read(join(root, 'node_modules', '.package-lock.json'));
-  const wanted = read(join(root, 'package-lock.json'));
+  const wanted = read(join(manifests, 'package-lock.json'));
   if (!installed || !wanted) return false;
   return Object.entries(wanted.packages).every(([path, entry]) => {
     if (!path.includes('node_modules/') || entry.optional || entry.devOptional) return true;
@@ -29,9 +30,10 @@ export function packagesAreInstalled(root) {
 export async function installPackages(root) {
   const npm = process.env['npm_execpath'];
   const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  // Nest and TypeORM are peers of the packages, and needed here whatever somebody has set for all projects.
-  args.push('--no-legacy-peer-deps');
-  const { code, output } = npm?.endsWith('.js')
+  // The build needs all of them, whatever somebody has set for all projects, or in NODE_ENV.
+  args.push('--no-legacy-peer-deps', '--include=dev');
+  // Yarn puts its own path into that variable.
+  const { code, output } = npm?.endsWith('npm-cli.js')
     ? await run(process.execPath, [npm, ...args], { cwd: root })
     : await run('npm', args, { cwd: root });
   if (code !== 0) throw new Error(`npm ci failed:\n${tail(output)}`);

@@ -1,21 +1,28 @@
 /**
- * Builds the optional sqlite3 package against the headers shipped beside Node, and against the system's SQLite where
+ * Installs sqlite3, and builds it against the headers shipped beside Node, and against the system's SQLite where
  * its headers are: that takes seconds, and gives the embedded engine the very SQLite that libdqlite uses. Elsewhere it
  * is compiled with the SQLite in its package, which takes minutes.
  */
 import { existsSync } from 'node:fs';
+import { cp, realpath, rm, symlink } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { availableParallelism } from 'node:os';
+import { installPackages, packagesAreInstalled } from './npm-packages.mjs';
 import { run, tail } from './run.mjs';
 import { hasProgram } from './system-packages.mjs';
 
 /** Where Debian and most others have the library and its headers. */
 const SYSTEM = '/usr';
+/** Its own manifest and lockfile: in those of the root, every installation from a git URL would compile it. */
+const MANIFESTS = 'scripts/setup/sqlite3-package';
+/** Where in node_modules it is installed with what it needs; `node_modules/sqlite3` links there. */
+const PREFIX = '.sqlite3';
 
-/** Whether sqlite3 can be loaded; true as well when it is not installed at all, as it is optional. */
+/** Whether the sqlite3 of the lockfile is installed and can be loaded. */
 export async function sqlite3Works(root) {
-  if (!existsSync(join(root, 'node_modules', 'sqlite3', 'package.json'))) return true;
+  if (!packagesAreInstalled(join(root, 'node_modules', PREFIX), join(root, MANIFESTS)))
+    return false;
   const { code } = await run(process.execPath, ['-e', "require('sqlite3')"], { cwd: root });
   return code === 0;
 }
@@ -45,6 +52,23 @@ export function nodeHeaders() {
 }
 
 /**
+ * Installs its source.
+ *
+ * @param {string} root
+ * @throws {Error} with npm's last lines
+ */
+export async function fetchSqlite3(root) {
+  const prefix = join(root, 'node_modules', PREFIX);
+  const link = join(root, 'node_modules', 'sqlite3');
+  if (!packagesAreInstalled(prefix, join(root, MANIFESTS))) {
+    await cp(join(root, MANIFESTS), prefix, { recursive: true });
+    await installPackages(prefix);
+  }
+  await rm(link, { recursive: true, force: true });
+  await symlink(join(PREFIX, 'node_modules', 'sqlite3'), link);
+}
+
+/**
  * Compiles it. Its own install script would try to download a binary first.
  *
  * @param {string} root
@@ -55,7 +79,8 @@ export async function buildSqlite3(root) {
   if (!headers) {
     return "Node's headers (include/node) are not installed beside it; set npm_config_nodedir to their folder";
   }
-  const require = createRequire(join(root, 'node_modules', 'sqlite3', 'package.json'));
+  const source = await realpath(join(root, 'node_modules', 'sqlite3'));
+  const require = createRequire(join(source, 'package.json'));
   let gyp;
   try {
     gyp = join(dirname(require.resolve('node-gyp/package.json')), 'bin', 'node-gyp.js');
@@ -66,7 +91,7 @@ export async function buildSqlite3(root) {
     run(
       process.execPath,
       [gyp, 'rebuild', `--nodedir=${headers}`, `--jobs=${availableParallelism()}`, ...options],
-      { cwd: join(root, 'node_modules', 'sqlite3') },
+      { cwd: source },
     );
   if (await hasSqliteLibrary()) {
     const { code } = await compile(`--sqlite=${SYSTEM}`);

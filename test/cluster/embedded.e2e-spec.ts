@@ -30,6 +30,7 @@ describe('a member with the sqlite engine', () => {
     expect(metadata).toEqual([{ id: 1, name: 'kept' }]);
   });
 
+  // The set-up installs sqlite3 behind a link, as pnpm does: it must be found after the old socket was removed.
   it('keeps what is written over kill -9', async () => {
     const created = await member.request('POST', '/1.0/items', { name: 'kept too' });
     expect(created.status, created.error).toBe(200);

@@ -108,8 +108,6 @@ esac
         ...process.env,
         PATH: `${join(this.directory, 'bin')}:${process.env['PATH'] ?? ''}`,
         NO_COLOR: '1',
-        // npm hands the settings of this repository to what it runs; a reader's shell has none of them.
-        npm_config_ignore_scripts: undefined,
         ...env,
       },
       stdio: ['ignore', 'pipe', 'pipe'],

@@ -1,4 +1,4 @@
-/** The packages as npm makes them from a git URL. */
+/** The packages as npm and Yarn make them from a git URL. */
 import { cp } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
@@ -9,8 +9,8 @@ import { PACKAGES_WORK, USE_PACKAGES } from './use-packages.js';
 /** What a clone does not have. */
 const LOCAL = /(^|\/)(\.git|node_modules|dist|build)$/;
 
-it('an application gets all packages from one git URL, and again from its lockfile', async () => {
-  await using sandbox = await Sandbox.empty();
+/** Makes a repository of the files as they are, committed or not, and returns its path. */
+async function cloneInto(sandbox: Sandbox): Promise<string> {
   const clone = join(sandbox.directory, 'clone');
   await cp(REPOSITORY, clone, {
     recursive: true,
@@ -21,7 +21,16 @@ it('an application gets all packages from one git URL, and again from its lockfi
     git init --quiet
     git add --all
     git -c user.name=test -c user.email=test@localhost commit --quiet --message 'As it is'
-    mkdir ../application && cd ../application
+  `);
+  if (code !== 0) throw new Error(`git made no repository: ${output}`);
+  return clone;
+}
+
+it('an application gets all packages from one git URL, and again from its lockfile', async () => {
+  await using sandbox = await Sandbox.empty();
+  const clone = await cloneInto(sandbox);
+  const { code, output } = await sandbox.run(`
+    mkdir application && cd application
     npm init --yes > /dev/null && npm pkg set type=module
     npm install --prefer-offline "git+file://${clone}"
     ${USE_PACKAGES}
@@ -35,4 +44,36 @@ it('an application gets all packages from one git URL, and again from its lockfi
 
   expect(code, output).toBe(0);
   expect(output.split(PACKAGES_WORK)).toHaveLength(4);
+}, 1_800_000);
+
+it('Yarn gets the workspace that it selects with its code', async () => {
+  await using sandbox = await Sandbox.empty();
+  const clone = await cloneInto(sandbox);
+  // Yarn takes no URL without a host, so git is told where this one is.
+  const url = 'https://localhost/microcluster.git';
+  const { code, output } = await sandbox.run(
+    `
+    npm install --prefer-offline --prefix yarn @yarnpkg/cli-dist@4
+    PATH="$PWD/yarn/node_modules/.bin:$PATH"
+    mkdir application && cd application
+    echo '{"private":true}' > package.json
+    yarn config set npmRegistryServer "$(npm config get registry)"
+    yarn config set nodeLinker node-modules
+    yarn config set approvedGitRepositories --json '["${url}"]'
+    yarn add '@microcluster/dqlite@${url}#workspace=@microcluster/dqlite' typeorm reflect-metadata
+    node --input-type=module --eval "
+      import { DqliteApp } from '@microcluster/dqlite';
+      console.log(DqliteApp.name, 'is there');
+    "`,
+    {
+      GIT_CONFIG_COUNT: '1',
+      GIT_CONFIG_KEY_0: `url.file://${clone}.insteadOf`,
+      GIT_CONFIG_VALUE_0: url,
+      YARN_GLOBAL_FOLDER: join(sandbox.directory, 'yarn', 'global'),
+      YARN_ENABLE_TELEMETRY: '0',
+    },
+  );
+
+  expect(code, output).toBe(0);
+  expect(output).toContain('DqliteApp is there');
 }, 1_800_000);

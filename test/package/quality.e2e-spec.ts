@@ -14,6 +14,9 @@ const LIMIT_MS = 180_000;
 const manifestSchema = z.object({
   exports: z.record(z.string(), z.union([z.string(), z.object({ types: z.string() })])),
 });
+const lockfileSchema = z.object({
+  packages: z.record(z.string(), z.object({ hasInstallScript: z.boolean().optional() })),
+});
 
 /** The declarations that a package lets its users see. */
 function entryTypes(folder: string): string[] {
@@ -35,7 +38,13 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
     const { status, stdout } = spawnSync(
       join(REPOSITORY, 'node_modules/.bin/attw'),
       ['--pack', '.', '--profile', 'esm-only', '--no-emoji', '--no-color'],
-      { cwd: join(REPOSITORY, folder), encoding: 'utf8', timeout: LIMIT_MS },
+      {
+        cwd: join(REPOSITORY, folder),
+        // It is built, and other tests run from that build.
+        env: { ...process.env, npm_config_ignore_scripts: 'true' },
+        encoding: 'utf8',
+        timeout: LIMIT_MS,
+      },
     );
     expect(status, stdout).toBe(0);
   });
@@ -51,6 +60,19 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
 
 it('the root asks for what the packages need, so that npm can install it from a git URL', () => {
   expect(requirementsOf('.')).toEqual(expect.arrayContaining(LIBRARIES.flatMap(requirementsOf)));
+});
+
+it('an installation from a git URL runs no install scripts but two that compile nothing', () => {
+  const { packages } = lockfileSchema.parse(
+    JSON.parse(readFileSync(join(REPOSITORY, 'package-lock.json'), 'utf8')),
+  );
+  const withScript = Object.entries(packages).filter(([, entry]) => entry.hasInstallScript);
+
+  // That of Scarf is turned off by `scarfSettings`; that of koffi finds its binary installed.
+  expect(withScript.map(([path]) => path)).toEqual([
+    'node_modules/@scarf/scarf',
+    'node_modules/koffi',
+  ]);
 });
 
 it('an any would be found', () => {
