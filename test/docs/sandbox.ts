@@ -108,6 +108,9 @@ esac
         ...process.env,
         PATH: `${join(this.directory, 'bin')}:${process.env['PATH'] ?? ''}`,
         NO_COLOR: '1',
+        // Reports that no test reads, and that every installation would wait for.
+        npm_config_audit: 'false',
+        npm_config_fund: 'false',
         ...env,
       },
       stdio: ['ignore', 'pipe', 'pipe'],

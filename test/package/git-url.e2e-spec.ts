@@ -53,7 +53,7 @@ it('Yarn gets the workspace that it selects with its code', async () => {
   const url = 'https://localhost/microcluster.git';
   const { code, output } = await sandbox.run(
     `
-    npm install --prefer-offline --prefix yarn @yarnpkg/cli-dist@4
+    npm install --prefix yarn @yarnpkg/cli-dist@4
     PATH="$PWD/yarn/node_modules/.bin:$PATH"
     mkdir application && cd application
     echo '{"private":true}' > package.json
@@ -71,6 +71,7 @@ it('Yarn gets the workspace that it selects with its code', async () => {
       GIT_CONFIG_VALUE_0: url,
       YARN_GLOBAL_FOLDER: join(sandbox.directory, 'yarn', 'global'),
       YARN_ENABLE_TELEMETRY: '0',
+      npm_config_prefer_offline: 'true',
     },
   );
 
