@@ -30,9 +30,9 @@ export function packagesAreInstalled(root, manifests = root) {
 export async function installPackages(root) {
   const npm = process.env['npm_execpath'];
   const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  // The build needs all of them, whatever somebody has set for all projects, or in NODE_ENV.
+  // The build needs peers and development dependencies, whatever ~/.npmrc or NODE_ENV say.
   args.push('--no-legacy-peer-deps', '--include=dev');
-  // Yarn puts its own path into that variable.
+  // Yarn puts its own path into npm_execpath.
   const { code, output } = npm?.endsWith('npm-cli.js')
     ? await run(process.execPath, [npm, ...args], { cwd: root })
     : await run('npm', args, { cwd: root });

@@ -40,7 +40,7 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
       ['--pack', '.', '--profile', 'esm-only', '--no-emoji', '--no-color'],
       {
         cwd: join(REPOSITORY, folder),
-        // It is built, and other tests run from that build.
+        // Its `prepack` would build while other tests run from the build.
         env: { ...process.env, npm_config_ignore_scripts: 'true' },
         encoding: 'utf8',
         timeout: LIMIT_MS,

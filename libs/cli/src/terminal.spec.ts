@@ -7,7 +7,9 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const COMPILED = new URL('../dist/terminal.js', import.meta.url);
 
-it('leaves imports following links, as pnpm needs it, when it has written to a pipe', async () => {
+it('leaves imports following links, as pnpm needs it, when it has written to a pipe', async ({
+  signal,
+}) => {
   const folder = await mkdtemp(join(tmpdir(), 'microcluster-terminal-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, 'target.mjs'), 'console.log(import.meta.url);');
@@ -19,7 +21,10 @@ it('leaves imports following links, as pnpm needs it, when it has written to a p
     await import('./link.mjs');`,
   );
 
-  const { stdout } = await promisify(execFile)(process.execPath, ['command.mjs'], { cwd: folder });
+  const { stdout } = await promisify(execFile)(process.execPath, ['command.mjs'], {
+    cwd: folder,
+    signal,
+  });
 
   expect(stdout).toMatch(/^loaded file:.*\/target\.mjs\n$/);
 });
