@@ -17,8 +17,7 @@ import { singleStory } from './demo/single-story.mjs';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
-import { root, setUp } from './setup.mjs';
-import { hasDqlite } from './setup/system-packages.mjs';
+import { hasDqlite, root, setUp } from './setup.mjs';
 
 const HEARTBEAT = '1s';
 

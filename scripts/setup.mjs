@@ -1,11 +1,13 @@
 /**
- * Makes a fresh clone ready: npm packages, libdqlite, and the compiled sqlite3. Takes nothing from anywhere but
- * npm and the system's packages, does only what is missing, and says exactly what to install where it can't.
+ * Makes a fresh clone ready: npm packages, the pinned engine, and the compiled sqlite3. It does only what is missing,
+ * and says exactly what to install where it can't.
  *
  * `npm run setup`; also called by `npm test`, `npm run demo` and `npm run bench`.
  */
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installEngine, isEngineInstalled } from './engine/cache.mjs';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
@@ -16,7 +18,7 @@ import {
   hasSqliteLibrary,
   sqlite3Works,
 } from './setup/sqlite3.mjs';
-import { hasDqlite, hasProgram, installSystemPackages } from './setup/system-packages.mjs';
+import { hasProgram, hasSystemDqlite, installSystemPackages } from './setup/system-packages.mjs';
 
 /** The repository. */
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
@@ -44,6 +46,13 @@ export async function setUp({
   return { dqlite: await hasDqlite(), sqlite: await sqlite3Works(root) };
 }
 
+/** Whether a daemon of this clone finds a library for clusters. */
+export async function hasDqlite() {
+  const named = process.env['MICROCLUSTER_LIBDQLITE'];
+  if (named) return existsSync(named);
+  return (await isEngineInstalled(root)) || hasSystemDqlite();
+}
+
 function assertNodeVersion() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major < 20 || (major === 20 && minor < 19)) {
@@ -51,17 +60,20 @@ function assertNodeVersion() {
   }
 }
 
-/** What is missing: the npm packages, the compiled sqlite3, and what {@link SYSTEM_NEEDS} names. */
+/** What is missing: the npm packages, the engine, the compiled sqlite3, and what {@link SYSTEM_NEEDS} names. */
 async function whatIsMissing({ embedded, interop, faults }) {
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
+  // Installing the npm packages empties node_modules, where the engine is.
+  const engine =
+    !process.env['MICROCLUSTER_LIBDQLITE'] && (packages || !(await isEngineInstalled(root)));
   return {
     packages,
     sqlite3,
-    dqlite: !(await hasDqlite()),
+    engine,
     interop: interop && !(await hasProgram('dqlite-demo')),
     namespaces: faults && !((await hasProgram('ip')) && (await hasProgram('nft'))),
-    compiler: sqlite3 && !(await hasCompiler()),
+    compiler: (sqlite3 || engine) && !(await hasCompiler()),
     sqliteLibrary: sqlite3 && !(await hasSqliteLibrary()),
   };
 }
@@ -78,7 +90,18 @@ async function install(missing, log) {
   } finally {
     await fromSystem;
   }
+  if (missing.engine) await installEngineOrFallback(log);
   if (missing.sqlite3 && !(await sqlite3Works(root))) await installSqlite3(log);
+}
+
+async function installEngineOrFallback(log) {
+  try {
+    await installEngine(root, { log });
+  } catch (error) {
+    log(`The pinned engine could not be built, so the distribution's libdqlite is used.`);
+    log(error.message);
+    if (!(await hasSystemDqlite())) await installFromSystem(['dqlite'], log);
+  }
 }
 
 /** All at once, which takes a fraction of the time; one by one where that fails, so that one stops no other. */

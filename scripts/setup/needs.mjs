@@ -32,7 +32,7 @@ export const SYSTEM_NEEDS = {
   compiler: {
     packages: ['build-essential', 'python3'],
     explain: (obstacle) =>
-      `A compiler is needed for sqlite3, the embedded engine (${obstacle}).\n` +
+      `A compiler is needed for the pinned engine and for sqlite3 (${obstacle}).\n` +
       'Install it yourself: sudo apt-get install build-essential python3',
   },
   sqliteLibrary: {

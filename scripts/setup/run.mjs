@@ -6,15 +6,20 @@ import { spawn } from 'node:child_process';
  *
  * @param {string} command
  * @param {readonly string[]} args
- * @param {{cwd?: string, env?: NodeJS.ProcessEnv, show?: boolean, input?: string}} [options] `show` passes the
- *   output through; `input` is what is on its standard input
+ * @param {{cwd?: string, env?: NodeJS.ProcessEnv, show?: boolean, input?: string, timeoutMs?: number}} [options]
+ *   `show` passes the output through; `input` is its standard input; after `timeoutMs` it is terminated
  * @returns {Promise<{code: number, output: string}>} exit code (127 when it can't be started) and what was captured
  */
-export function run(command, args, { cwd, env = process.env, show = false, input } = {}) {
+export function run(
+  command,
+  args,
+  { cwd, env = process.env, show = false, input, timeoutMs } = {},
+) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd,
       env,
+      timeout: timeoutMs,
       stdio: [input === undefined ? 'ignore' : 'pipe', ...Array(2).fill(show ? 'inherit' : 'pipe')],
     });
     // It may end without reading.
@@ -28,6 +33,21 @@ export function run(command, args, { cwd, env = process.env, show = false, input
     child.once('error', (error) => resolve({ code: 127, output: error.message }));
     child.once('close', (code, signal) => resolve({ code: code ?? (signal ? 128 : 1), output }));
   });
+}
+
+/**
+ * Runs a program that must succeed, within ten minutes.
+ *
+ * @param {string} command
+ * @param {readonly string[]} args
+ * @param {{cwd?: string, env?: NodeJS.ProcessEnv}} [options]
+ * @returns {Promise<string>} its output
+ * @throws {Error} with the last lines of its output
+ */
+export async function runOrThrow(command, args, options) {
+  const { code, output } = await run(command, args, { ...options, timeoutMs: 10 * 60_000 });
+  if (code !== 0) throw new Error(`${command} failed:\n${tail(output, 8)}`);
+  return output;
 }
 
 /** The last lines of a program's output, for an error message. */

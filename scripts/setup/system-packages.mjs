@@ -13,10 +13,8 @@ const LIBRARY_FOLDERS = [
 ];
 const LIBRARY = /^lib(dqlite|cowsql)\.so\.\d+/;
 
-/** Whether libdqlite, or libcowsql, which is the same, can be loaded. */
-export async function hasDqlite() {
-  const named = process.env['MICROCLUSTER_LIBDQLITE'];
-  if (named) return existsSync(named);
+/** Whether the system has libdqlite, or its fork libcowsql. */
+export async function hasSystemDqlite() {
   if (LIBRARY_FOLDERS.some((folder) => existsSync(folder) && readdirSync(folder).some(isLibrary))) {
     return true;
   }

@@ -118,7 +118,7 @@ export const DQLITE_ERRORS = {
   MISUSE: entry('{what}: {reason}', 'none', 'not-executed'),
   // The native node
   LIBRARY_MISSING: entry(
-    "libdqlite was not found (tried {tried}); install it (on Debian: 'apt install libdqlite0') or name its file in MICROCLUSTER_LIBDQLITE",
+    "libdqlite was not found (tried {tried}); install the engine package that 'npm run pack' writes, or set MICROCLUSTER_LIBDQLITE to the path of a library",
     'none',
     'not-executed',
   ),

@@ -86,7 +86,7 @@ export class DqliteNode {
     const library = findLibrary();
     const lock = DirectoryLock.acquire(directory);
     try {
-      undoInterruptedTruncation(directory);
+      if (library.profile.hasKnownFormats) undoInterruptedTruncation(directory);
       const out = new BigUint64Array(1);
       const code = library.create(options.id, address, directory, out);
       const pointer = out[0] ?? 0n;

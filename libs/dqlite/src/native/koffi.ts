@@ -1,5 +1,6 @@
 /** Loads koffi on first use, so that importing this package costs nothing where no native node runs. */
 import { createRequire } from 'node:module';
+import type { LibraryHandle } from 'koffi';
 
 type Koffi = typeof import('koffi');
 
@@ -13,4 +14,25 @@ export function koffi(): Koffi {
     loaded = module;
   }
   return loaded;
+}
+
+/**
+ * Loads the first of `files` that can be loaded.
+ *
+ * @param missing makes the error to throw, from the reason why the first file could not be loaded
+ */
+export function loadFirst(
+  files: readonly string[],
+  missing: (cause: unknown) => Error,
+): { readonly handle: LibraryHandle; readonly file: string } {
+  let cause: unknown;
+  for (const file of files) {
+    try {
+      // Without `deep`, a library binds to the libuv or the SQLite inside Node (rule 2).
+      return { handle: koffi().load(file, { deep: true }), file };
+    } catch (error) {
+      cause ??= error;
+    }
+  }
+  throw missing(cause);
 }

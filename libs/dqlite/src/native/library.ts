@@ -1,7 +1,9 @@
 /** Finds libdqlite (or its fork libcowsql) and binds the functions that a node needs (rule 2). */
 import type { LibraryHandle, TypeObject } from 'koffi';
 import { DqliteError } from '../errors/index.js';
-import { koffi } from './koffi.js';
+import { koffi, loadFirst } from './koffi.js';
+import { profileOf, type LibraryProfile } from './library-profile.js';
+import { pinnedEngineFiles } from './pinned-engine.js';
 
 /** Address of a native node; 0 is NULL. */
 export type NodePointer = bigint;
@@ -17,6 +19,7 @@ export interface LoadedLibrary {
   readonly file: string;
   /** `dqlite_version_number()`; Debian's 1.11.1 says 11000. */
   readonly versionNumber: number;
+  readonly profile: LibraryProfile;
   /** Type of the connect callback, for `koffi.register`. */
   readonly connectCallback: TypeObject;
   readonly create: (id: bigint, address: string, directory: string, node: BigUint64Array) => number;
@@ -41,55 +44,50 @@ export interface LoadedLibrary {
   readonly errorMessage: (node: NodePointer) => string | null;
 }
 
-const CANDIDATES = [
-  { file: 'libdqlite.so.0', prefix: 'dqlite' },
-  { file: 'libcowsql.so.0', prefix: 'cowsql' },
-] as const;
+const SYSTEM_LIBRARIES = ['libdqlite.so.0', 'libcowsql.so.0'];
+/** Exported only by our build. */
+const PINNED_SYMBOL = 'microcluster_engine_revision';
 
 const found = new Map<string, LoadedLibrary>();
 
 /**
- * Loads the library named by `MICROCLUSTER_LIBDQLITE`, else `libdqlite.so.0`, else `libcowsql.so.0`.
- * Kept for the life of the process.
+ * Loads the library named by `MICROCLUSTER_LIBDQLITE`, else the pinned engine, else the system's `libdqlite.so.0`,
+ * else its `libcowsql.so.0`. Kept for the life of the process.
  *
  * @param environment where to look for `MICROCLUSTER_LIBDQLITE`; a path or a name that the loader knows
  * @throws DqliteError `LIBRARY_MISSING` when none can be loaded, `LIBRARY_SYMBOL_MISSING` when one
  *   was loaded that lacks a function
  */
 export function findLibrary(environment: NodeJS.ProcessEnv = process.env): LoadedLibrary {
-  const named = environment['MICROCLUSTER_LIBDQLITE'];
-  const candidates =
-    named === undefined || named === ''
-      ? CANDIDATES
-      : [{ file: named, prefix: named.includes('cowsql') ? 'cowsql' : 'dqlite' }];
-  const key = candidates.map((candidate) => candidate.file).join();
-  let library = found.get(key);
+  const named = environment['MICROCLUSTER_LIBDQLITE'] ?? '';
+  let library = found.get(named);
   if (library === undefined) {
-    library = load(candidates);
-    found.set(key, library);
+    library = load(
+      named === '' ? [...pinnedEngineFiles('libdqlite.so.0'), ...SYSTEM_LIBRARIES] : [named],
+    );
+    found.set(named, library);
   }
   return library;
 }
 
-function load(candidates: readonly { file: string; prefix: string }[]): LoadedLibrary {
-  const reasons: string[] = [];
-  let cause: unknown;
-  for (const { file, prefix } of candidates) {
-    let handle;
-    try {
-      // `deep`: else the library binds to the libuv inside Node and shares its thread pool (rule 2).
-      handle = koffi().load(file, { deep: true });
-    } catch (error) {
-      cause = error;
-      reasons.push(file);
-      continue;
-    }
-    return bind(handle, file, prefix);
-  }
-  throw new DqliteError('LIBRARY_MISSING', { tried: reasons.join(', ') }, { cause });
+function load(files: readonly string[]): LoadedLibrary {
+  const { handle, file } = loadFirst(
+    files,
+    (cause) => new DqliteError('LIBRARY_MISSING', { tried: files.join(', ') }, { cause }),
+  );
+  return bind(handle, file, hasSymbol(handle, 'cowsql_node_create') ? 'cowsql' : 'dqlite');
 }
 
-function bind(handle: LibraryHandle, file: string, prefix: string): LoadedLibrary {
+function hasSymbol(handle: LibraryHandle, symbol: string): boolean {
+  try {
+    handle.func(symbol, 'int', []);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function bind(handle: LibraryHandle, file: string, prefix: 'dqlite' | 'cowsql'): LoadedLibrary {
   const ffi = koffi();
   const bindFunction = (name: string, result: string, parameters: (string | TypeObject)[]) => {
     const symbol = `${prefix}_${name}`;
@@ -101,9 +99,11 @@ function bind(handle: LibraryHandle, file: string, prefix: string): LoadedLibrar
   };
   const callback = ffi.pointer(ffi.proto('int', ['void *', 'const char *', 'void *']));
   const versionNumber: number = bindFunction('version_number', 'int', [])();
+  const isPinned = hasSymbol(handle, PINNED_SYMBOL);
   return {
     file,
     versionNumber,
+    profile: profileOf({ name: `lib${prefix}`, file, isPinned, versionNumber }),
     connectCallback: callback,
     create: bindFunction('node_create', 'int', ['uint64_t', 'str', 'str', 'void *']),
     destroy: bindFunction('node_destroy', 'void', ['void *']),

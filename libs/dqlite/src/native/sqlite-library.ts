@@ -1,8 +1,8 @@
 /** The functions of libsqlite3 that are used, and how values go in and out of its statements. */
-import type { LibraryHandle } from 'koffi';
 import { DqliteError } from '../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../values.js';
-import { koffi } from './koffi.js';
+import { koffi, loadFirst } from './koffi.js';
+import { pinnedEngineFiles } from './pinned-engine.js';
 
 const LIBRARY = 'libsqlite3.so.0';
 /** SQLite copies what is bound; or it reads it where it is, so that somebody must hold it until the statement has ended. */
@@ -138,12 +138,10 @@ export function sqliteLibrary(): Sqlite {
 }
 
 function load(): Sqlite {
-  let handle: LibraryHandle;
-  try {
-    handle = koffi().load(LIBRARY, { deep: true });
-  } catch (cause) {
-    throw new DqliteError('LIBSQLITE3_MISSING', { library: LIBRARY }, { cause });
-  }
+  const { handle } = loadFirst(
+    [LIBRARY, ...pinnedEngineFiles(LIBRARY)],
+    (cause) => new DqliteError('LIBSQLITE3_MISSING', { library: LIBRARY }, { cause }),
+  );
   const bind = (name: string, result: string, parameters: string[]) =>
     handle.func(`sqlite3_${name}`, result, parameters);
   const aside =

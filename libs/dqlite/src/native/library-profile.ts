@@ -1,0 +1,57 @@
+/** Decides, from the name and version of a library, what it can do and which workarounds it gets. */
+
+/** What is known about the library that runs a node. docs/reference/engine.md has the same facts as a table. */
+export interface LibraryProfile {
+  readonly name: 'libdqlite' | 'libcowsql';
+  /** Such as `1.18.7`. */
+  readonly version: string;
+  /** The name or path that it was loaded from. */
+  readonly file: string;
+  /** Whether it is our build, with our patches. */
+  readonly isPinned: boolean;
+  /**
+   * Whether we know its Raft messages and log files. The workarounds that synthesize a message or repair a file are
+   * disabled otherwise.
+   */
+  readonly hasKnownFormats: boolean;
+  /** The known ways in which it can lose an acknowledged write, one sentence each. */
+  readonly dataLossRisks: readonly string[];
+}
+
+/** What a loaded library says about itself. */
+export interface LibraryIdentity extends Pick<LibraryProfile, 'name' | 'file' | 'isPinned'> {
+  /** Major * 10,000 + minor * 100 + patch. */
+  readonly versionNumber: number;
+}
+
+/** Release 1.11 still reports the number of 1.10.0. */
+const VERSION_1_11 = 1_10_00;
+/** The first release that requires a Raft library whose new leaders commit an empty entry first. */
+const VERSION_1_15 = 1_15_00;
+/** The first series of each library whose formats we have not compared with ours. */
+const FIRST_UNKNOWN = { libdqlite: 1_19_00, libcowsql: 1_16_00 } as const;
+
+const SECOND_VOTE =
+  'A leader that is transferring leadership can vote twice in one term, which can elect two leaders.';
+const STALE_RESPONSE =
+  'A new leader can count a delayed heartbeat response as a copy of a write that the follower never received.';
+
+export function profileOf({
+  name,
+  file,
+  isPinned,
+  versionNumber,
+}: LibraryIdentity): LibraryProfile {
+  const hasKnownFormats = versionNumber >= VERSION_1_11 && versionNumber < FIRST_UNKNOWN[name];
+  const dataLossRisks = [
+    ...(name === 'libdqlite' && !isPinned ? [SECOND_VOTE] : []),
+    ...(versionNumber < VERSION_1_15 ? [STALE_RESPONSE] : []),
+  ];
+  const version = versionText(versionNumber);
+  return { name, version, file, isPinned, hasKnownFormats, dataLossRisks };
+}
+
+function versionText(number: number): string {
+  if (number === VERSION_1_11) return '1.11';
+  return [Math.floor(number / 10_000), Math.floor(number / 100) % 100, number % 100].join('.');
+}

@@ -1,0 +1,18 @@
+/**
+ * Builds the pinned engine again and installs it in this clone: `npm run engine`.
+ *
+ * The other scripts build it when it is missing. Run this one to bundle the distribution's current libuv, liblz4 and
+ * SQLite after a security update.
+ */
+import { engineFolderOf, installEngine } from './engine/cache.mjs';
+import { optionsOf } from './options.mjs';
+import { root } from './setup.mjs';
+
+try {
+  optionsOf(import.meta.filename, {});
+  await installEngine(root, { rebuild: true });
+  console.log(`The engine is in ${engineFolderOf(root)}`);
+} catch (error) {
+  console.error(`Error: ${error.message}`);
+  process.exitCode = 1;
+}

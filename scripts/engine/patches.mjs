@@ -1,0 +1,72 @@
+/** Our changes to libdqlite. docs/reference/engine.md explains each of them and names its test. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
+/** Each `find` must occur exactly once in its file, so that a release that has changed there fails the build. */
+const SUBSTITUTIONS = [
+  {
+    // A leader that is transferring leadership could vote twice in one term, which elects two leaders.
+    file: 'src/raft/election.c',
+    find: ' && !is_transferee) {',
+    replace: ') {',
+  },
+  {
+    // A rejected pre-vote echoed the candidate's term. A candidate with the newest log and an old term then never
+    // learned the current term, and no other voter could win either.
+    file: 'src/raft/recv_request_vote.c',
+    find: 'if (args->pre_vote) {\n\t\tresult->term',
+    replace: 'if (args->pre_vote && args->term > r->current_term) {\n\t\tresult->term',
+  },
+  {
+    // libdqlite does not read a connection while its statement runs, so it never noticed that the client had left.
+    file: 'src/leader.c',
+    find: 'sqlite3_progress_handler(req->leader->conn, 0, NULL, NULL);',
+    replace: 'microcluster_watch_statement(leader);',
+  },
+  {
+    // A query whose client left in the middle of its result was never finished, and kept its locks.
+    file: 'src/conn.c',
+    find: '"write cb status %d", status);\n\t\tgoto abort;',
+    replace: `"write cb status %d", status);
+\t\tconn__stop(c);
+\t\tgateway__resume(&c->gateway, &finished);
+\t\treturn;`,
+  },
+  {
+    // These pragmas work on 1.11, and applications use them: TypeORM sets read_uncommitted, which has no effect here.
+    file: 'src/vfs.c',
+    find: '\t} else if (action == SQLITE_PRAGMA) {',
+    replace:
+      '\t} else if (action == SQLITE_PRAGMA && !microcluster_is_harmless_pragma(third, fourth)) {',
+  },
+  {
+    // Lets a client see how much memory its open read transactions are holding.
+    file: 'src/vfs.c',
+    find: '\tif (sqlite3_stricmp(pragma_name, "page_size") == 0) {',
+    replace: `\tif (sqlite3_stricmp(pragma_name, "microcluster_wal_pages") == 0) {
+\t\tfcntl[0] = sqlite3_mprintf("%u", f->database->wal.n_frames);
+\t\treturn SQLITE_OK;
+\t}
+\tif (sqlite3_stricmp(pragma_name, "page_size") == 0) {`,
+  },
+];
+
+/**
+ * Applies the substitutions to an unpacked release.
+ *
+ * @param {string} tree
+ * @throws {Error} when one does not apply
+ */
+export async function applyPatches(tree) {
+  for (const { file, find, replace } of SUBSTITUTIONS) {
+    const parts = (await readFile(join(tree, file), 'utf8')).split(find);
+    if (parts.length !== 2) {
+      throw new Error(
+        `A patch does not apply to ${file} of this release of libdqlite. ` +
+          'Set MICROCLUSTER_ENGINE_SOURCE to the tarball of the pinned release.',
+      );
+    }
+    const notice = '/* Modified for @microcluster/dqlite: see microcluster/patches.mjs. */\n';
+    await writeFile(join(tree, file), parts.join(replace) + notice);
+  }
+}
