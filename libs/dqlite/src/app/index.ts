@@ -6,10 +6,14 @@ export {
   adoptRecovered,
   comparePositions,
   describeLastEntry,
+  hasEntriesMissingFrom,
+  readLogHistory,
   rewriteMembership,
   type Adoption,
+  type LogHistory,
   type LogPosition,
   type MembershipRewrite,
+  type RecoveryPoint,
 } from './recovery/index.js';
 export {
   decideAdjust,

@@ -1,4 +1,4 @@
-/** Finds the last entry of a node's log, which says whose data is newest (dqlite-protocol.md, "Files of a node"). */
+/** Finds the last entry of a node's log (dqlite-protocol.md, "Files of a node"). */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { listRaftFiles, segmentsOf, snapshotsOf } from './raft-files.js';
@@ -18,6 +18,7 @@ export function comparePositions(a: LogPosition, b: LogPosition): number {
 
 /**
  * The last entry in `directory`, or `undefined` for a node that never had one. libdqlite offers this itself from 1.17 on.
+ * To choose a node for a recovery, use `readLogHistory`: the entry that an earlier recovery appended has term 1.
  *
  * @param read `skimSegment` while the node runs
  */

@@ -5,11 +5,21 @@ import { raftCrc } from './raft-crc.js';
 export const SEGMENT_FORMAT = 1n;
 /** Bytes of an entry's term, type and size. */
 const ENTRY_HEADER = 16;
+/** The type of an entry that holds a Raft configuration. */
+const CONFIGURATION = 3;
 
 /** What a segment holds. */
 export interface SegmentContent {
   readonly entries: number;
   readonly lastTerm: bigint | undefined;
+}
+
+/** One entry of the log. */
+export interface SegmentEntry {
+  readonly term: bigint;
+  readonly isConfiguration: boolean;
+  /** A view of the segment's bytes. */
+  readonly data: Buffer;
 }
 
 /** One batch: two checksums, the number of entries, their headers (term, type, size), their data. */
@@ -48,6 +58,24 @@ export function skimSegment(segment: Buffer): SegmentContent {
   }
   if (last === undefined || !isIntact(segment, last)) return { entries, lastTerm };
   return { entries: entries + last.entries, lastTerm: last.lastTerm };
+}
+
+/** The entries that {@link readSegment} counts, in order. */
+export function* entriesOf(segment: Buffer): Generator<SegmentEntry> {
+  for (const batch of batchesOf(segment)) {
+    if (!isIntact(segment, batch)) return;
+    let start = batch.data;
+    const firstHeader = batch.data - batch.entries * ENTRY_HEADER;
+    for (let header = firstHeader; header < batch.data; header += ENTRY_HEADER) {
+      const end = start + segment.readUInt32LE(header + 12);
+      yield {
+        term: segment.readBigUInt64LE(header),
+        isConfiguration: segment.readUInt8(header + 8) === CONFIGURATION,
+        data: segment.subarray(start, end),
+      };
+      start = end;
+    }
+  }
 }
 
 function* batchesOf(segment: Buffer): Generator<Batch> {

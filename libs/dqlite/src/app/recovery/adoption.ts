@@ -2,6 +2,7 @@
 import { cp, mkdir, open, rename, rm } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { DqliteError } from '../../errors/index.js';
 import { DirectoryLock } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
 import { listRaftFiles } from '../../native/raft-files.js';
@@ -14,6 +15,7 @@ import {
   writeDurably,
 } from '../files/index.js';
 import { readIfExists } from '../files/durable-file.js';
+import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
 import { findSelf } from './membership-rewrite.js';
 
 /** Where the new data waits inside the survivor's directory. */
@@ -30,18 +32,24 @@ export interface Adoption {
   readonly directory: string;
   /** The members that the source was given. */
   readonly members: readonly NodeInfo[];
+  /** Replace the survivor's log even if it has entries that the source lacks. Default `false`. */
+  readonly discardNewerData?: boolean;
 }
 
 /**
  * Replaces the Raft data in `directory` by the source's. Either nothing has happened after a crash, or
  * the next start of the node goes on where it was.
+ *
+ * @throws DqliteError `MISUSE` if the survivor's log has entries that the source lacks; nothing has changed then
  */
-export async function adoptRecovered({ source, directory, members }: Adoption): Promise<void> {
+export async function adoptRecovered(adoption: Adoption): Promise<void> {
+  const { source, directory, members, discardNewerData = false } = adoption;
   const sourceLock = DirectoryLock.acquire(source);
   try {
     const lock = DirectoryLock.acquire(directory);
     try {
       await findSelf(new NodeDirectory(directory), members);
+      if (!discardNewerData) await refuseStaleSource(source, directory);
       await stage(source, directory, members);
       await finishAdoption(directory);
     } finally {
@@ -88,6 +96,16 @@ async function finishAdoption(directory: string): Promise<void> {
     await removeDurably(plan);
   }
   await rm(staging, { recursive: true, force: true });
+}
+
+async function refuseStaleSource(source: string, directory: string): Promise<void> {
+  const [own, offered] = [await readLogHistory(directory), await readLogHistory(source)];
+  if (!hasEntriesMissingFrom(own, offered)) return;
+  const end = ({ position }: LogHistory) => `term ${position.term}, index ${position.index}`;
+  throw new DqliteError('MISUSE', {
+    what: `The log in ${directory} (${end(own)}) has entries that ${source} (${end(offered)}) lacks`,
+    reason: `recover from ${directory} instead, or set discardNewerData`,
+  });
 }
 
 async function stage(

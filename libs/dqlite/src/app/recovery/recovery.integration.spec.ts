@@ -10,7 +10,14 @@ import { timeLimit } from '../../time-limit.js';
 import type { NodeInfo } from '../../values.js';
 import { eventually, TestCluster, type TestMember } from '../app.fixture.js';
 import { skimSegment } from '../../native/segment.js';
-import { adoptRecovered, comparePositions, describeLastEntry, rewriteMembership } from './index.js';
+import {
+  adoptRecovered,
+  comparePositions,
+  describeLastEntry,
+  hasEntriesMissingFrom,
+  readLogHistory,
+  rewriteMembership,
+} from './index.js';
 
 const codeOf = (error: unknown): string => (isDqliteError(error) ? error.code : String(error));
 
@@ -49,8 +56,13 @@ describe('rewriting the membership', () => {
 
   it('lets two survivors go on with the data of the newest, also under a new address', async () => {
     await using cluster = await TestCluster.of(3);
-    const [source, other] = await closedCluster(cluster);
-    if (source === undefined || other === undefined) throw new Error('no members');
+    const [first, second] = await closedCluster(cluster);
+    if (first === undefined || second === undefined) throw new Error('no members');
+    const isSecondNewer = hasEntriesMissingFrom(
+      await readLogHistory(second.directory),
+      await readLogHistory(first.directory),
+    );
+    const [source, other] = isSecondNewer ? [second, first] : [first, second];
     const spare = await TestCluster.of(1);
     const moved = { ...record(other, 'voter'), address: spare.members[0]?.address ?? '' };
     await spare[Symbol.asyncDispose]();
@@ -161,6 +173,30 @@ async function rewriteWithoutLibrary(member: TestMember): Promise<string> {
 }
 
 describe('adopting recovered data', () => {
+  it('refuses a source that lacks entries of the survivor, unless discardNewerData is set', async () => {
+    await using cluster = await TestCluster.of(1);
+    const [only] = await closedCluster(cluster);
+    if (only === undefined) throw new Error('no member');
+    const { directory } = only;
+    const source = cluster.directory();
+    await cp(directory, source, { recursive: true });
+    const { app } = await cluster.open(only.address, directory);
+    await app.ready(timeLimit(60_000));
+    await app.client('test').exec('INSERT INTO t VALUES (43)');
+    await app.close();
+    const members = [record(only, 'voter')];
+    await rewriteMembership({ directory: source, host: new DqliteProcess(), members });
+    const before = await readLogHistory(directory);
+
+    await expect(adoptRecovered({ source, directory, members })).rejects.toThrow(
+      `recover from ${directory} instead, or set discardNewerData`,
+    );
+    expect(await readLogHistory(directory)).toEqual(before);
+
+    await adoptRecovered({ source, directory, members, discardNewerData: true });
+    expect(await readLogHistory(directory)).toEqual(await readLogHistory(source));
+  });
+
   it('goes on at the next start when it was interrupted between two files', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
