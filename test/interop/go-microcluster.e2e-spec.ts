@@ -235,7 +235,9 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
       const [first, second, lost] = await form(kind, other(kind), kind);
       if (!first || !second || !lost) throw new Error('there are three members');
       await settled(first, ['c1', 'c2', 'c3']);
-      await Promise.all([first.stop(), second.stop(), lost.stop()]);
+      // c2 stops first, because it refuses an archive that is behind its own log.
+      await second.stop();
+      await Promise.all([first.stop(), lost.stop()]);
 
       const list = await control(kind, first, ['cluster', 'list', '--local', '--format', 'yaml']);
       const edited = list

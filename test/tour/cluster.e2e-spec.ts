@@ -171,7 +171,11 @@ describe('the loss of a majority', () => {
       code: 1,
       text: `Error: cluster edit: Daemon is running (socket path exists: "${first.socketPath}")\n`,
     });
-    await Promise.all([first.kill(), second.kill()]);
+    // c2 refuses an archive that is behind its own log, so c1 commits one more write without it.
+    await second.kill();
+    await cluster.leader([first, third]);
+    await first.control('sql', 'CREATE TABLE newest (id INTEGER); DROP TABLE newest');
+    await first.kill();
     expect(await edit(first, list)).toEqual({
       code: 1,
       text: 'Error: cluster edit: Contacted cluster member at "c3"; please shut down all cluster members\n',

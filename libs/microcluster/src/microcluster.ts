@@ -11,6 +11,9 @@ import type { BackupHeader } from './operations/backup/backup-format.js';
 import type { CollectOptions } from './operations/doctor/collect.js';
 import type { Finding, Fix } from './operations/doctor/finding.js';
 import type { RemovalPlan } from './operations/doctor/removal-plan.js';
+import type { LoadOptions } from './operations/recovery/load.js';
+import type { LoadOutcome } from './operations/recovery/load-archive.js';
+import type { MemberLogPosition } from './operations/recovery/log-position.js';
 import type { DqliteMember } from './operations/recovery/member-records.js';
 import type { RecoveryOptions, RecoveryOutcome } from './operations/recovery/recover.js';
 import { durationFromMilliseconds } from './protocol/duration.js';
@@ -241,6 +244,17 @@ export class Microcluster {
   }
 
   /**
+   * Reads the end of this member's Raft log from its files; works without a daemon. Recover from the member with the
+   * highest term and, among those, the highest index.
+   *
+   * @returns `undefined` if the state directory holds no member, or a member with the `sqlite` engine
+   */
+  async getLogPosition(): Promise<MemberLogPosition | undefined> {
+    const { readLogPosition } = await import('./operations/recovery/log-position.js');
+    return readLogPosition(this.stateDir);
+  }
+
+  /**
    * Lets the cluster go on with the data of this member after a majority is lost: gives it `members`, the
    * list of {@link getDqliteClusterMembers} with other addresses or roles. No daemon of the cluster may run.
    * A call that was interrupted is completed by the next one, or by the next start of the daemon.
@@ -254,6 +268,17 @@ export class Microcluster {
   ): Promise<RecoveryOutcome> {
     const { recoverFromQuorumLoss } = await import('./operations/recovery/recover.js');
     return recoverFromQuorumLoss(this.stateDir, members, options);
+  }
+
+  /**
+   * Loads the recovery archive in the state directory now, instead of at the next start. The daemon must be stopped.
+   *
+   * @throws MicroclusterError `RECOVERY_ARCHIVE_STALE` or `RECOVERY_ARCHIVE_DIVERGED` if this member has data that the
+   *   archive lacks, unless `discardNewerData` is set; nothing has changed then
+   */
+  async loadRecoveryArchive(options?: LoadOptions): Promise<LoadOutcome> {
+    const { loadRecoveryArchive } = await import('./operations/recovery/load-archive.js');
+    return loadRecoveryArchive(this.stateDir, options);
   }
 
   /**

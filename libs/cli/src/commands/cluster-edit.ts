@@ -8,7 +8,7 @@ import type { Settings } from '../settings.js';
 const WARNING = `You should run this command only if
  - a majority of the voters is lost for good,
  - the daemons of all members are stopped, and
- - the data of this member is the newest that is left.
+ - the data of this member is the newest that is left (compare "cluster list --local" on each member).
 
 It gives the database of this member the list of members that you write; the data of the others is replaced
 by this member's. A backup of the database is kept in the state directory.
@@ -92,7 +92,7 @@ function describe({ tarball, backup }: RecoveryOutcome): string {
 
 *Before* starting any cluster member, copy ${tarball} to ${tarball} on all remaining cluster members.
 
-The daemon loads this file at its start.
+The daemon loads this file at its start, and refuses it if its own data is newer.
 The database of this member as it was before is in ${backup}
 `;
 }

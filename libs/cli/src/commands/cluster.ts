@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { appOf, parseAnswer, withDaemon, type Connection } from '../connection.js';
+import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
@@ -47,15 +48,26 @@ export async function printMembers(
   );
 }
 
-/** Prints what this machine has on disk of the members; works without a running daemon. */
+/** Prints the members as this machine's files list them, and the log position of this member. Needs no daemon. */
 export async function listLocalMembers(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const members = await (await appOf(settings)).getDqliteClusterMembers();
+  const app = await appOf(settings);
+  const members = await app.getDqliteClusterMembers();
+  // The list is needed to recover from another member, so an unreadable log must not hide it.
+  const own = await app.getLogPosition().catch((error: unknown) => {
+    settings.terminal.err(`Warning: the log position is unknown. ${describeError(error)}\n`);
+    return undefined;
+  });
   settings.terminal.out(
     await render(format, {
-      header: ['ID', 'NAME', 'ADDRESS', 'ROLE'],
-      rows: members.map((m) => [String(m.id), m.name, m.address, m.role]),
-      objects: members,
+      header: ['ID', 'NAME', 'ADDRESS', 'ROLE', 'LOG TERM', 'LOG INDEX'],
+      rows: members.map((m) => {
+        const position = m.id === own?.id ? [String(own.term), String(own.index)] : ['', ''];
+        return [String(m.id), m.name, m.address, m.role, ...position];
+      }),
+      objects: members.map((m) =>
+        m.id === own?.id ? { ...m, log_term: own.term, log_index: own.index } : m,
+      ),
     }),
   );
 }

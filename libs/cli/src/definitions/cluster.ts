@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { commaList, groupOf, isLimitGiven, leaf } from '../command-line.js';
 import type { EditOptions } from '../commands/cluster-edit.js';
+import type { LoadFlags } from '../commands/cluster-load.js';
 import type { InitOptions } from '../commands/init.js';
 import type { RemoveOptions } from '../commands/remove.js';
 import type { Settings } from '../settings.js';
@@ -44,7 +45,11 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
     .option('-l, --local', 'only what this machine knows, without asking the daemon')
     .option('-f, --format <format>', FORMATS, 'table')
     .option('-w, --watch', 'print the list again whenever something happens to the cluster')
-    .addHelpText('after', '\nWith an address, it is the list of the member there.')
+    .addHelpText(
+      'after',
+      '\nWith an address, it is the list of the member there.' +
+        "\nWith --local, this member's row also shows the position of its Raft log.",
+    )
     .action((address: string | undefined, options: ListOptions, command: Command) => {
       if (options.local && address !== undefined) {
         throw new Error('--local shows what this machine knows; leave out the address');
@@ -72,6 +77,19 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
       perform(command, async (of) => {
         const { editCluster } = await import('../commands/cluster-edit.js');
         return editCluster(of, options);
+      }),
+    );
+  leaf(cluster, 'load', 'Load the recovery archive of another member', '0')
+    .option('--discard-newer-data', 'load it even if this member has data that it lacks')
+    .addHelpText(
+      'after',
+      '\nCopy recovery_db.tar.gz into the state directory first. The daemon must be stopped.' +
+        '\nA daemon also loads the archive at its start, but never discards newer data.',
+    )
+    .action((flags: LoadFlags, command: Command) =>
+      perform(command, async (of) => {
+        const { loadArchive } = await import('../commands/cluster-load.js');
+        return loadArchive(of, flags);
       }),
     );
   leaf(cluster, 'remove <name>', 'Remove a member from the cluster', '5m')

@@ -61,6 +61,10 @@ export type {
 export type { CollectOptions } from '../operations/doctor/collect.js';
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';
 export type { RemovalPlan } from '../operations/doctor/removal-plan.js';
+export type { LoadOptions } from '../operations/recovery/load.js';
+export type { LoadOutcome } from '../operations/recovery/load-archive.js';
+export type { MemberLogPosition } from '../operations/recovery/log-position.js';
+export type { NewerData } from '../operations/recovery/newer-data.js';
 export type { DqliteMember } from '../operations/recovery/member-records.js';
 export type { RecoveryOptions, RecoveryOutcome } from '../operations/recovery/recover.js';
 export type { BackupHeader } from '../operations/backup/backup-format.js';

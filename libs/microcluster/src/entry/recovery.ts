@@ -1,10 +1,14 @@
 /** `@microcluster/nest/recovery`: recovery of a cluster that has lost its majority, without a running daemon. */
 export { recoverAtStart, type RecoveryLog } from '../operations/recovery/at-start.js';
+export type { LoadOptions } from '../operations/recovery/load.js';
+export { loadRecoveryArchive, type LoadOutcome } from '../operations/recovery/load-archive.js';
+export { readLogPosition, type MemberLogPosition } from '../operations/recovery/log-position.js';
 export {
   formatMembers,
   parseMembers,
   type DqliteMember,
 } from '../operations/recovery/member-records.js';
+export type { NewerData } from '../operations/recovery/newer-data.js';
 export { readOfflineMembers } from '../operations/recovery/offline-members.js';
 export {
   recoverFromQuorumLoss,

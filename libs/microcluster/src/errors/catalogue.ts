@@ -150,6 +150,15 @@ export const MICROCLUSTER_ERRORS = {
     507,
     'The database has {database} MiB, for which a member needs {needed} MiB of memory, and this one can have {reachable} MiB, so no rows are added; delete what is not needed, or give the members more memory',
   ),
+  // Recovery
+  RECOVERY_ARCHIVE_STALE: entry(
+    409,
+    'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, but the archive ends at {archivePosition}. Nothing was changed. Recover from "{name}", unless "microctl cluster list --local" shows a higher position on another member: stop all daemons, delete this archive, run "microctl --state-dir {stateDir} cluster edit" with the same changes, and copy the new archive to the other members. To discard the newer data instead, run "microctl --state-dir {stateDir} cluster load --discard-newer-data".',
+  ),
+  RECOVERY_ARCHIVE_DIVERGED: entry(
+    409,
+    'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, the archive ends at {archivePosition}, and they have diverged since an earlier recovery, so each has entries that the other lacks. Nothing was changed. Stop all daemons, and save the data of "{name}" with "microctl --state-dir {stateDir} backup". To keep the data of the archive, run "microctl --state-dir {stateDir} cluster load --discard-newer-data". To recover from "{name}" instead, delete this archive, run "microctl --state-dir {stateDir} cluster edit", and copy the new archive to the other members.',
+  ),
   // With a text of the thrower's own
   BAD_REQUEST: entry(400, '{reason}'),
   FORBIDDEN: entry(403, '{reason}'),

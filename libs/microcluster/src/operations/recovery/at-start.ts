@@ -42,7 +42,7 @@ export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promis
     const reason = `${TARBALL} is in the state directory ${stateDir}, but no member's database that it could replace; remove it`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
-  const plan = await prepareLoad(stateDir, new Date());
+  const { plan } = await prepareLoad(stateDir, new Date());
   await runSteps(loadSteps(stateDir, plan));
   log.warn({ event: 'recovery-loaded', members: plan.members.map(({ name }) => name) });
 }

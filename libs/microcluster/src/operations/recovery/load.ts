@@ -9,10 +9,11 @@ import { isPresent } from '../../state/file-presence.js';
 import { moveAside } from '../../state/placed-directory.js';
 import { withTrash } from '../../state/wipe.js';
 import { removeFileDurably, syncDirectory } from '../../state/write-file-atomic.js';
-import { backUpDatabase, syncFile, unpackDatabase } from './archives.js';
+import { backUpDatabase, digestOfContents, syncFile, unpackDatabase } from './archives.js';
 import { checkEdit } from './check-edit.js';
 import { parseMembers, type RecoveredMember } from './member-records.js';
-import { writeOwnAddress, writeTrustedMembers } from './own-records.js';
+import { findNewerData, newerDataError, type NewerData } from './newer-data.js';
+import { dropMemberTablePatch, writeOwnAddress, writeTrustedMembers } from './own-records.js';
 import { removePlan, writePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { readOwnId } from './rewrite.js';
 import { rememberArchive, TARBALL } from './own-archive.js';
@@ -20,20 +21,44 @@ import { rememberArchive, TARBALL } from './own-archive.js';
 /** Where the archive is unpacked. */
 const STAGING = 'recovery_db';
 
+/** Options for loading a recovery archive. */
+export interface LoadOptions {
+  /** Load the archive even if this member has data that it lacks. The backup keeps that data. Default `false`. */
+  readonly discardNewerData?: boolean;
+  /** Aborts the load while nothing has been changed. After that, the load runs to its end. */
+  readonly signal?: AbortSignal;
+}
+
+/** A load that has passed its checks. */
+export interface PreparedLoad {
+  readonly plan: RecoveryPlan;
+  /** The backup of the database that the plan replaces. */
+  readonly backup: string;
+  readonly discarded: NewerData | undefined;
+}
+
 /**
  * Checks and unpacks the archive, keeps a backup of the present database, and writes the plan; until then
  * nothing of the member has changed.
  *
- * @throws MicroclusterError when the archive is damaged, or of a cluster that this member is not part of
+ * @throws MicroclusterError when the archive is damaged, is from another cluster, or lacks data that this member has
  */
-export async function prepareLoad(stateDir: string, now: Date): Promise<RecoveryPlan> {
-  const plan = await unpackForLoad(stateDir, now);
+export async function prepareLoad(
+  stateDir: string,
+  now: Date,
+  options: LoadOptions = {},
+): Promise<PreparedLoad> {
+  const prepared = await unpackForLoad(stateDir, now, options);
   // From here on the unpacked data belong to the plan, which may be on the disk although writing it failed.
-  await writePlan(stateDir, plan);
-  return plan;
+  await writePlan(stateDir, prepared.plan);
+  return prepared;
 }
 
-async function unpackForLoad(stateDir: string, now: Date): Promise<RecoveryPlan> {
+async function unpackForLoad(
+  stateDir: string,
+  now: Date,
+  { discardNewerData = false, signal }: LoadOptions,
+): Promise<PreparedLoad> {
   const staging = path.join(stateDir, STAGING);
   await unpackDatabase(path.join(stateDir, TARBALL), staging);
   try {
@@ -49,10 +74,14 @@ async function unpackForLoad(stateDir: string, now: Date): Promise<RecoveryPlan>
       const reason = `${TARBALL} is of another cluster, since it has none of the other members that this one knows; remove ${path.join(stateDir, TARBALL)}, or copy the one of this member's cluster there`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
+    const newer = await findNewerData(stateDir, staging);
+    if (newer !== undefined && !discardNewerData) throw newerDataError(stateDir, own.name, newer);
+    const archive = await digestOfContents(path.join(stateDir, TARBALL));
+    signal?.throwIfAborted();
     await new NodeDirectory(staging).writeInfo(own);
     await removeFileDurably(path.join(staging, 'recovery.yaml'));
-    await backUpDatabase(stateDir, now);
-    return { kind: 'load', self: own.id, members };
+    const backup = await backUpDatabase(stateDir, now);
+    return { plan: { kind: 'load', self: own.id, members, archive }, backup, discarded: newer };
   } catch (error) {
     await rm(staging, { recursive: true, force: true });
     throw error;
@@ -71,7 +100,7 @@ function isOfOneCluster(
 /** The steps of a `load`. The plan and the unpacked data must be on the disk. */
 export function loadSteps(
   stateDir: string,
-  { self, members }: RecoveryPlan,
+  { self, members, archive }: RecoveryPlan,
 ): readonly RecoveryStep[] {
   const database = path.join(stateDir, 'database');
   const staging = path.join(stateDir, STAGING);
@@ -89,10 +118,16 @@ export function loadSteps(
       run: () => writeTrustedMembers(stateDir, members),
     },
     {
+      name: 'drop the member table changes of a superseded recovery',
+      run: () => dropMemberTablePatch(stateDir),
+    },
+    {
       name: 'remove the archive',
       async run() {
         const file = path.join(stateDir, TARBALL);
         if (!(await isPresent(file))) return;
+        // The operator may have copied another archive here after an interruption. That one is loaded next.
+        if (archive !== undefined && archive !== (await digestOfContents(file))) return;
         await rememberArchive(stateDir, file);
         await removeFileDurably(file);
       },

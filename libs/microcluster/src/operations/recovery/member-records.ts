@@ -50,6 +50,9 @@ const memberList = z.array(
     name: z
       .union([z.string(), z.bigint(), z.number(), z.boolean()], { error: 'name must be a text' })
       .transform(String),
+    // `cluster list --local` prints these two, and its output is valid input.
+    log_term: z.unknown().optional(),
+    log_index: z.unknown().optional(),
   }),
   { error: 'it must be a list of members' },
 );
@@ -69,7 +72,9 @@ export function parseMembers(text: string, source: string): DqliteMember[] {
     throw badRequest(`${source} is not YAML: ${shortened(yamlFault(cause, text))}`, cause);
   }
   const result = memberList.safeParse(content);
-  if (result.success) return result.data;
+  if (result.success) {
+    return result.data.map(({ id, address, role, name }) => ({ id, address, role, name }));
+  }
   const [issue] = result.error.issues;
   const where =
     issue === undefined || issue.path.length === 0 ? '' : ` (member ${issuePath(issue)})`;

@@ -8,12 +8,15 @@ import {
   readTrustFiles,
   writeTrustFile,
 } from '../../state/trust/trust-files.js';
-import { writeFileAtomic } from '../../state/write-file-atomic.js';
+import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { trustEntry } from '../../state/trust/trusted-member.js';
 import type { RecoveredMember } from './member-records.js';
 import type { LostMember } from './plan.js';
 
 const PATCH_FILE = 'patch.global.sql';
+/** The statements that {@link patchMemberTable} writes. */
+const MEMBER_UPDATES =
+  /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
 
 /** Writes this member's own address into `daemon.yaml`; everything else there stays. */
 export async function writeOwnAddress(stateDir: string, self: RecoveredMember): Promise<void> {
@@ -59,6 +62,19 @@ export async function patchMemberTable(
   // What an operator has closed to others stays so.
   const mode = before === '' ? 0o644 : (await stat(file)).mode & 0o777;
   await writeFileAtomic(file, `${before}${separator}${patch}`, mode);
+}
+
+/**
+ * Removes the statements of {@link patchMemberTable}, and keeps all others. A member that was edited and then loads the
+ * archive of another member would otherwise apply its abandoned edit to the recovered cluster.
+ */
+export async function dropMemberTablePatch(stateDir: string): Promise<void> {
+  const file = path.join(stateDir, PATCH_FILE);
+  const before = (await readWithoutLossIfPresent(file)) ?? '';
+  const rest = before.replaceAll(MEMBER_UPDATES, '');
+  if (rest === before) return;
+  if (rest === '') await removeFileDurably(file);
+  else await writeFileAtomic(file, rest, (await stat(file)).mode & 0o777);
 }
 
 function quoted(text: string): string {

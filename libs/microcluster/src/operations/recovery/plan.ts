@@ -22,6 +22,8 @@ export interface RecoveryPlan {
   readonly members: readonly RecoveredMember[];
   /** Those of them that are lost for good. */
   readonly lost?: readonly LostMember[] | undefined;
+  /** The digest of the archive that a `load` has unpacked. Plans of earlier releases have none. */
+  readonly archive?: string | undefined;
 }
 
 /** A member that is a stranger from now on: its certificate is replaced by one to which nobody has the key. */
@@ -50,13 +52,14 @@ const planSchema = z.object({
     }),
   ),
   lost: z.array(z.object({ name: z.string(), certificate: z.string() })).optional(),
+  archive: z.string().optional(),
 });
 
 /** Writes the plan; from now on it will be carried out. */
 export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<void> {
-  const { kind, self, lost } = plan;
+  const { kind, self, lost, archive } = plan;
   const members = plan.members.map((member) => ({ ...member, id: String(member.id) }));
-  const text = `${JSON.stringify({ kind, self: String(self), members, lost }, null, 2)}\n`;
+  const text = `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
   await writeFileAtomic(path.join(stateDir, PLAN_FILE), text, 0o600);
 }
 
@@ -70,9 +73,9 @@ export async function readPlan(stateDir: string): Promise<RecoveryPlan | undefin
   const text = await readIfPresent(file);
   if (text === undefined) return undefined;
   try {
-    const { kind, self, members, lost } = planSchema.parse(JSON.parse(text));
+    const { kind, self, members, lost, archive } = planSchema.parse(JSON.parse(text));
     if (!members.some(({ id }) => id === self)) throw new Error('it is not about this member');
-    return { kind, self, members: checkEdit(members, members), lost };
+    return { kind, self, members: checkEdit(members, members), lost, archive };
   } catch (cause) {
     const reason =
       'it says that a recovery was interrupted, but not which; restore the directory "database" from its db_backup archive, delete this file and repeat the recovery';

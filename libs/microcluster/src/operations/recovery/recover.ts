@@ -111,7 +111,7 @@ async function ownId(stateDir: string): Promise<bigint> {
 /** The archive of another member would be lost, and with it the newer data, perhaps. */
 async function refuseWaitingTarball(stateDir: string): Promise<void> {
   if ((await waitingTarball(stateDir)) !== 'foreign') return;
-  const reason = `${path.join(stateDir, TARBALL)} waits to be loaded at the next start, and would be written over; start the daemon, or move the file away`;
+  const reason = `${path.join(stateDir, TARBALL)} waits to be loaded at the next start, and would be written over; start the daemon to load it, or delete it to recover from this member instead`;
   throw new MicroclusterError('CONFLICT', { reason });
 }
 

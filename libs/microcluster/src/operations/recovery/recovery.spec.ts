@@ -338,7 +338,7 @@ describe('another member', () => {
     'that is killed after step %i (%s) of the load completes it at its next start',
     async (count) => {
       const state = await waiting();
-      const load = await prepareLoad(state, new Date());
+      const { plan: load } = await prepareLoad(state, new Date());
       await runSteps(loadSteps(state, load).slice(0, count));
       await recoverAtStart(state, silent);
       expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));

@@ -1,0 +1,55 @@
+/** Loads the recovery archive of a stopped member on request, instead of at the daemon's next start. */
+import path from 'node:path';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { refuseMisnamedFiles } from '../../state/misnamed-files.js';
+import { completeInterrupted } from './at-start.js';
+import { loadSteps, prepareLoad, type LoadOptions } from './load.js';
+import type { NewerData } from './newer-data.js';
+import { readOfflineMembers } from './offline-members.js';
+import { TARBALL, waitingTarball } from './own-archive.js';
+import { runSteps } from './plan.js';
+import { withStoppedState } from './running-daemon.js';
+
+/**
+ * - `loaded`: the archive replaced the member's database;
+ * - `resumed`: an interrupted load was completed;
+ * - `unchanged`: the member made this archive, or has loaded it before.
+ */
+export type LoadOutcome =
+  | {
+      readonly status: 'loaded';
+      /** The backup of the database that was replaced. */
+      readonly backup: string;
+      /** Set if `discardNewerData` took effect. */
+      readonly discarded: NewerData | undefined;
+    }
+  | { readonly status: 'resumed' | 'unchanged' };
+
+/**
+ * Loads `recovery_db.tar.gz` from the state directory. The daemon must be stopped. If the load is interrupted after its
+ * checks, the next call or the next start completes it.
+ *
+ * @throws MicroclusterError `RECOVERY_ARCHIVE_STALE` or `RECOVERY_ARCHIVE_DIVERGED` if the member has data that the
+ *   archive lacks, and other codes if the archive is missing, damaged or from another cluster. Nothing has changed then.
+ */
+export async function loadRecoveryArchive(
+  stateDir: string,
+  options: LoadOptions = {},
+): Promise<LoadOutcome> {
+  // Fails on a mistyped path before the lock creates a file there.
+  await readOfflineMembers(stateDir);
+  return withStoppedState(stateDir, async () => {
+    await refuseMisnamedFiles(stateDir);
+    const completed = await completeInterrupted(stateDir);
+    const waiting = await waitingTarball(stateDir);
+    if (waiting === 'own') return { status: 'unchanged' };
+    if (waiting === 'none') {
+      if (completed !== undefined) return { status: 'resumed' };
+      const reason = `${path.join(stateDir, TARBALL)} does not exist. Copy it from the member on which you ran microctl cluster edit.`;
+      throw new MicroclusterError('BAD_REQUEST', { reason });
+    }
+    const { plan, backup, discarded } = await prepareLoad(stateDir, new Date(), options);
+    await runSteps(loadSteps(stateDir, plan));
+    return { status: 'loaded', backup, discarded };
+  });
+}

@@ -1,0 +1,42 @@
+/** Reads how far the Raft log of a member or of an unpacked archive reaches. */
+import path from 'node:path';
+import { readLogHistory, type LogHistory } from '@microcluster/dqlite';
+import { recordedEngine } from '../../database/engine/recorded-engine.js';
+import { errorMessage } from '../../errors/causes.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { readOwnId } from './rewrite.js';
+
+/** The end of a member's Raft log. The higher term is newer; with equal terms, the higher index is newer. */
+export interface MemberLogPosition {
+  /** The ID of the member's database node. */
+  readonly id: bigint;
+  /** 0 if the member has no log. */
+  readonly term: bigint;
+  /** 0 if the member has no log. */
+  readonly index: bigint;
+}
+
+/**
+ * Reads the log position from the files of a state directory, whether or not its daemon runs. The entry that a recovery
+ * appends does not count.
+ *
+ * @returns `undefined` if the directory holds no member, or a member with the `sqlite` engine, which has no Raft log
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` if the log cannot be read
+ */
+export async function readLogPosition(stateDir: string): Promise<MemberLogPosition | undefined> {
+  const database = path.join(stateDir, 'database');
+  const id = await readOwnId(stateDir);
+  if (id === undefined || (await recordedEngine(database)) === 'sqlite') return undefined;
+  const { position } = await historyOf(database);
+  return { id, ...position };
+}
+
+/** @throws MicroclusterError `STATE_FILE_UNREADABLE` if a Raft file in `directory` cannot be read */
+export async function historyOf(directory: string): Promise<LogHistory> {
+  try {
+    return await readLogHistory(directory);
+  } catch (cause) {
+    const parameters = { file: `The Raft log in ${directory}`, reason: errorMessage(cause) };
+    throw new MicroclusterError('STATE_FILE_UNREADABLE', parameters, { cause });
+  }
+}
