@@ -1,12 +1,15 @@
 /**
- * Makes the golden state directories of this version, which every later version must be able to open:
- * `node scripts/golden.mjs`. Run it once for a release, after a build, and commit what it wrote.
+ * Writes the golden state directories and backups of a release, which every later version must be able to open:
  *
- * Writes test/golden/<version>/dqlite.tar.gz and sqlite.tar.gz. They contain private keys, which are made here and
- * serve nothing else.
+ *   node scripts/golden.mjs [--name FOLDER] [--checkout DIR]
+ *
+ * `--checkout` is a built checkout whose `microd` and `microctl` write the files; the default is this one. `--name` is
+ * the new folder in test/golden; the default is the version of that checkout. test/golden/README.md lists the files.
  */
-import { mkdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { cp, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { Member } from './demo/member.mjs';
 import { waitFor } from './demo/wait.mjs';
 import { openScratch } from './scratch.mjs';
@@ -14,54 +17,161 @@ import { root } from './setup.mjs';
 import { run } from './setup/run.mjs';
 
 const LIMIT_MS = 60_000;
-/** Nobody else uses these loopback addresses, so that the test can open copies at them. */
+/** No other test uses these loopback addresses, so the test can open copies at them. */
 const ADDRESSES = {
   dqlite: '127.87.65.1:18443',
   spare: '127.87.65.2:18443',
   sqlite: '127.87.65.3:18443',
 };
 const ITEMS = ['anvil', 'bellows', 'crucible'];
+/** A new member takes its first snapshot after about 2,000 log entries. */
+const MAX_WRITES = 10_000;
+/** Every storage class of SQLite, with an index, a view and a trigger. */
+const SAMPLES = `
+  CREATE TABLE counter (value INTEGER NOT NULL);
+  INSERT INTO counter VALUES (0);
+  CREATE TABLE samples (label TEXT NOT NULL, value);
+  CREATE INDEX samples_label ON samples (label);
+  CREATE VIEW sample_labels AS SELECT label FROM samples;
+  CREATE TRIGGER count_samples AFTER INSERT ON samples BEGIN UPDATE counter SET value = value + 1; END;
+  INSERT INTO samples VALUES
+    ('null', NULL), ('integer', 9223372036854775807), ('real', 1.5), ('text', 'Grüße 世界'), ('blob', x'00ff10')`;
+/** Their results are recorded, and a later version must return the same. */
+const QUERIES = {
+  application: [
+    'SELECT id, name FROM items ORDER BY id',
+    'SELECT value FROM counter',
+    'SELECT label, quote(value) FROM samples ORDER BY rowid',
+    "SELECT type, name FROM sqlite_master WHERE name LIKE '%sample%' ORDER BY name",
+  ],
+  cluster: ['SELECT name, address FROM core_cluster_members ORDER BY name'],
+};
 
-const { version } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
-const target = join(root, 'test/golden', version);
-const { directory } = openScratch('golden');
-const member = (name, engine, place = name) =>
-  new Member({
-    name,
-    address: ADDRESSES[place],
-    stateDir: join(directory, name),
-    logFile: join(directory, `${name}.log`),
-    root,
-    arguments: ['--heartbeat', '1s'],
-    env: { ...process.env, NO_COLOR: '1', MICROCLUSTER_ENGINE: engine },
+try {
+  await main();
+} catch (error) {
+  console.error(`Error: ${error.message}`);
+  // Also ends the daemons that are still running.
+  process.exit(1);
+}
+
+async function main() {
+  const { values } = parseArgs({
+    options: { name: { type: 'string' }, checkout: { type: 'string', default: root } },
   });
-const members = [member('dqlite', 'dqlite'), member('spare', 'dqlite'), member('sqlite', 'sqlite')];
-
-await mkdir(target, { recursive: true });
-const [dqlite, spare, sqlite] = members;
-for (const one of members) await one.start();
-for (const founder of [dqlite, sqlite]) {
-  await founder.control('init', founder.name, founder.address, '--bootstrap');
-  for (const name of ITEMS) await founder.overSocket('POST', '/1.0/items', { name });
+  const checkout = resolve(values.checkout);
+  if (!existsSync(join(checkout, 'dist/microd/main.js'))) {
+    throw new Error(`${checkout} is not a built checkout. Run "npm run build" there.`);
+  }
+  const { version } = JSON.parse(await readFile(join(checkout, 'package.json'), 'utf8'));
+  const name = values.name ?? version;
+  if (!/^\w[\w.+-]*$/.test(name)) throw new Error(`"${name}" is not a valid folder name.`);
+  const target = join(root, 'test/golden', name);
+  if (existsSync(target)) {
+    throw new Error(`${target} exists, and golden files never change. Pass another --name.`);
+  }
+  const { directory } = openScratch('golden');
+  const output = join(directory, 'output');
+  await mkdir(output);
+  await generate(checkout, directory, output);
+  await publish(output, target);
 }
-// Of two members one votes, so that its copy can be started without the other.
-const token = (await dqlite.control('tokens', 'add', spare.name)).trim();
-await spare.join(token);
-// A token that expires would be gone from the copies one day.
-await dqlite.control('tokens', 'add', 'unspent', '--expire-after', '0');
-await waitFor('both members to have a role', LIMIT_MS, async () => {
-  const rows = await dqlite.overSocket('GET', '/core/1.0/cluster');
-  const roles = rows.map(({ name, role }) => `${name} ${role}`).sort();
-  return roles.join() === 'dqlite voter,spare spare' ? true : undefined;
-});
-for (const one of [spare, dqlite, sqlite]) {
-  await one.control('shutdown');
-  await one.waitUntilGone();
-}
-for (const { name } of [dqlite, sqlite]) await pack(name);
 
-async function pack(name) {
-  const file = join(target, `${name}.tar.gz`);
+async function generate(checkout, directory, output) {
+  const member = (name, engine) =>
+    new Member({
+      name,
+      address: ADDRESSES[name],
+      stateDir: join(directory, name),
+      logFile: join(directory, `${name}.log`),
+      root: checkout,
+      arguments: ['--heartbeat', '1s'],
+      env: { ...process.env, NO_COLOR: '1', MICROCLUSTER_ENGINE: engine },
+    });
+  const dqlite = member('dqlite', 'dqlite');
+  const spare = member('spare', 'dqlite');
+  const sqlite = member('sqlite', 'sqlite');
+  const founders = [dqlite, sqlite];
+
+  for (const one of [dqlite, spare, sqlite]) await one.start();
+  for (const founder of founders) {
+    await founder.control('init', founder.name, founder.address, '--bootstrap');
+    for (const name of ITEMS) await founder.overSocket('POST', '/1.0/items', { name });
+    await sql(founder, SAMPLES);
+  }
+  await addSpareAndToken(dqlite, spare);
+  await writeUntilSnapshot(dqlite);
+  await writeGroupCommit(dqlite);
+
+  const expected = {};
+  for (const founder of founders) {
+    // On dqlite, only the log after the snapshot has this row.
+    await sql(founder, "INSERT INTO samples VALUES ('last', 'written last')");
+    const commits = founder === dqlite ? ['SELECT count(*) FROM core_commits'] : [];
+    expected[founder.name] = {
+      application: await resultsOf(founder, QUERIES.application),
+      cluster: await resultsOf(founder, [...QUERIES.cluster, ...commits]),
+    };
+    await founder.control('backup', join(output, `${founder.name}-online.mcb`));
+  }
+  await writeFile(join(output, 'expected.json'), `${JSON.stringify(expected, null, 2)}\n`);
+
+  for (const one of [spare, dqlite, sqlite]) {
+    await one.control('shutdown');
+    await one.waitUntilGone();
+  }
+  for (const founder of founders) {
+    await pack(directory, founder.name, join(output, `${founder.name}.tar.gz`));
+    await founder.control('backup', join(output, `${founder.name}-offline.mcb`));
+  }
+}
+
+/** In a cluster of two only one member votes, so its copy can start without the other. */
+async function addSpareAndToken(founder, spare) {
+  await spare.join((await founder.control('tokens', 'add', spare.name)).trim());
+  // A token that expires would disappear from the copies one day.
+  await founder.control('tokens', 'add', 'unspent', '--expire-after', '0');
+  await waitFor('both members to have a role', LIMIT_MS, async () => {
+    const rows = await founder.overSocket('GET', '/core/1.0/cluster');
+    const roles = rows.map(({ name, role }) => `${name} ${role}`).sort();
+    return roles.join() === 'dqlite voter,spare spare' ? true : undefined;
+  });
+}
+
+/** Updates one row again and again, because log entries that are almost equal compress well. */
+async function writeUntilSnapshot(member) {
+  for (let writes = 0; writes < MAX_WRITES; writes += 1) {
+    const names = await readdir(join(member.stateDir, 'database'));
+    if (names.some((name) => /^snapshot-.*\.meta$/.test(name))) return;
+    await sql(member, 'UPDATE counter SET value = value + 1');
+  }
+  throw new Error(`${member.name} took no snapshot in ${MAX_WRITES} writes.`);
+}
+
+/** Concurrent writes share a commit, which creates the table `core_commits`. */
+async function writeGroupCommit(member) {
+  await waitFor('a group commit', LIMIT_MS, async () => {
+    const post = (_, at) => member.overSocket('POST', '/1.0/items', { name: `concurrent ${at}` });
+    await Promise.all(Array.from({ length: 8 }, post));
+    await sql(member, "DELETE FROM items WHERE name LIKE 'concurrent %'");
+    const [[count]] = await sql(member, 'SELECT count(*) FROM core_commits');
+    return count > 0 ? true : undefined;
+  });
+}
+
+/** Returns the rows of the first statement. */
+async function sql(member, query) {
+  const { Results } = await member.overSocket('POST', '/core/internal/sql', { query });
+  return Results[0].rows;
+}
+
+async function resultsOf(member, queries) {
+  const results = {};
+  for (const query of queries) results[query] = await sql(member, query);
+  return results;
+}
+
+async function pack(directory, name, file) {
   const { code, output } = await run(
     'tar',
     `--create --gzip --sort=name --owner=0 --group=0 --numeric-owner --exclude=*.socket`
@@ -69,6 +179,19 @@ async function pack(name) {
       .concat('--file', file, '--directory', directory, name),
   );
   if (code !== 0) throw new Error(`tar failed: ${output}`);
-  const { size } = await stat(file);
-  process.stdout.write(`${file}: ${Math.ceil(size / 1024)} KiB\n`);
+}
+
+/** The folder appears complete or not at all. The rename fails if another run has filled it in the meantime. */
+async function publish(output, target) {
+  const partial = join(root, 'test/golden', `.partial-${process.pid}`);
+  try {
+    await cp(output, partial, { recursive: true });
+    await rename(partial, target);
+  } finally {
+    await rm(partial, { recursive: true, force: true });
+  }
+  for (const name of await readdir(target)) {
+    const { size } = await stat(join(target, name));
+    console.log(`${join(target, name)}: ${Math.ceil(size / 1024)} KiB`);
+  }
 }
