@@ -3,6 +3,7 @@ import { copyFile, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
+import { databaseProcess } from '../cluster/processes.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
@@ -22,14 +23,23 @@ async function write(member: Daemon, name: string): Promise<void> {
   expect(await member.request('POST', '/1.0/items', { name })).toMatchObject({ status: 200 });
 }
 
+/** Kills the database process too, so that it leaves its segments open. The frozen daemon cannot restart it. */
+async function cutPower(member: Daemon): Promise<void> {
+  const database = databaseProcess(member.pid);
+  member.signal('SIGSTOP');
+  process.kill(database, 'SIGKILL');
+  await member.kill();
+  expect((await readdir(join(member.stateDir, 'database'))).join()).toContain('open-');
+}
+
 /** Kills all members, c3 first. Only c1 and c2 have the item "newest". */
 async function stopWithStaleThird(cluster: TestCluster): Promise<[Daemon, Daemon, Daemon]> {
   await cluster.settled();
   const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
-  await third.kill();
+  await cutPower(third);
   await cluster.leader([first, second]);
   await write(first, 'newest');
-  await Promise.all([first.kill(), second.kill()]);
+  await Promise.all([cutPower(first), cutPower(second)]);
   return [first, second, third];
 }
 

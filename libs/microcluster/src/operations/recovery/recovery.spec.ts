@@ -297,7 +297,8 @@ describe('another member', () => {
       const state = await copyOf('c2');
       const source = path.join(recovered, 'database');
       const names = (await readdir(source)).filter(
-        (name) => !['info.yaml', 'engine', 'node.lock', 'recovery.yaml'].includes(name),
+        (name) =>
+          !['info.yaml', 'engine', 'node.lock', 'dqlite-lock', 'recovery.yaml'].includes(name),
       );
       const data = await Promise.all(
         names.map(async (name) => ({ name, content: await readFile(path.join(source, name)) })),
