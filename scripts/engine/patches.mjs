@@ -18,6 +18,34 @@ const SUBSTITUTIONS = [
     replace: 'if (args->pre_vote && args->term > r->current_term) {\n\t\tresult->term',
   },
   {
+    // SQLite enables automatic checkpoints after the hook in which libdqlite disables them. They copied a transaction
+    // into the database before Raft had committed it.
+    file: 'src/db.c',
+    find: '\t*out = conn;',
+    replace: '\tsqlite3_wal_autocheckpoint(conn, 0);\n\t*out = conn;',
+  },
+  {
+    // A connection published its copy of the WAL index after it had released the write lock, so it could overwrite
+    // the index of the next writer. This substitution and the next one publish it before.
+    file: 'src/vfs.c',
+    find: '\t\t\trv = vfsShmUnlock(&f->database->shm, ofst, n,',
+    replace: `\t\t\tif (ofst == VFS__WAL_WRITE_LOCK && n == 1 && flags & SQLITE_SHM_EXCLUSIVE) {
+\t\t\t\tvfsPublishShm(f);
+\t\t\t}
+\t\t\trv = vfsShmUnlock(&f->database->shm, ofst, n,`,
+  },
+  {
+    file: 'src/vfs.c',
+    find: 'vfsRedirectShm(f) : vfsPublishShm(f);',
+    replace: 'vfsRedirectShm(f) : SQLITE_OK;',
+  },
+  {
+    // A database above 500 MiB could not be sent to a new member, nor be restored. Release 1.11 has no such limit.
+    file: 'src/raft/uv_recv.c',
+    find: '(500 * 1024 * 1024) /* 500 MiB */',
+    replace: '(SIZE_MAX / 2)',
+  },
+  {
     // libdqlite does not read a connection while its statement runs, so it never noticed that the client had left.
     file: 'src/leader.c',
     find: 'sqlite3_progress_handler(req->leader->conn, 0, NULL, NULL);',
