@@ -77,6 +77,8 @@ export interface NodeHost {
    * as it was, or does as soon as it can be started. A host without this method cannot change a node.
    */
   restart?(change: NodeChange, signal: AbortSignal): Promise<void>;
+  /** Says whether the application is inside a transaction. A host that supervises this process is more patient then. */
+  reportTransaction?(isOpen: boolean): void;
   /** Drains clients, then stops the node. Idempotent. */
   stop(signal?: AbortSignal): Promise<void>;
   /** Rewrites the Raft configuration of a stopped node. */

@@ -58,7 +58,9 @@ export function connectedPair(): readonly [theirs: number, ours: number] {
  */
 export function connectAbstract(bindAddress: string, named: boolean): number {
   const c = libc();
-  const fd = c.socket(LINUX.AF_UNIX, LINUX.SOCK_STREAM | LINUX.SOCK_CLOEXEC, 0);
+  // A blocking connect would stop this process's event loop once a busy engine's accept queue is full.
+  const type = LINUX.SOCK_STREAM | LINUX.SOCK_CLOEXEC | LINUX.SOCK_NONBLOCK;
+  const fd = c.socket(LINUX.AF_UNIX, type, 0);
   if (fd < 0) throw systemError('socket');
   if (named) {
     const family = Buffer.alloc(2);

@@ -28,11 +28,15 @@ export interface LibraryIdentity extends Pick<LibraryProfile, 'name' | 'file' | 
 const VERSION_1_11 = 1_10_00;
 /** The first release that requires a Raft library whose new leaders commit an empty entry first. */
 const VERSION_1_15 = 1_15_00;
+/** The last release that we know to disable SQLite's automatic checkpoints. 1.18.7 does not. */
+const VERSION_1_18_1 = 1_18_01;
 /** The first series of each library whose formats we have not compared with ours. */
 const FIRST_UNKNOWN = { libdqlite: 1_19_00, libcowsql: 1_16_00 } as const;
 
 const SECOND_VOTE =
   'A leader that is transferring leadership can vote twice in one term, which can elect two leaders.';
+const EARLY_CHECKPOINT =
+  'A checkpoint can copy a transaction into the database before Raft has committed it, which can corrupt the database of a former leader.';
 const STALE_RESPONSE =
   'A new leader can count a delayed heartbeat response as a copy of a write that the follower never received.';
 
@@ -45,6 +49,9 @@ export function profileOf({
   const hasKnownFormats = versionNumber >= VERSION_1_11 && versionNumber < FIRST_UNKNOWN[name];
   const dataLossRisks = [
     ...(name === 'libdqlite' && !isPinned ? [SECOND_VOTE] : []),
+    ...(name === 'libdqlite' && !isPinned && versionNumber > VERSION_1_18_1
+      ? [EARLY_CHECKPOINT]
+      : []),
     ...(versionNumber < VERSION_1_15 ? [STALE_RESPONSE] : []),
   ];
   const version = versionText(versionNumber);

@@ -6,6 +6,7 @@ import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DqliteError } from '../errors/index.js';
+import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { revive } from './carried-error.js';
 import { parseFromChild, type ToChild } from './messages.js';
@@ -41,6 +42,12 @@ const ALLOCATOR = {
   MALLOC_TRIM_THRESHOLD_: String(32 * 1024 * 1024),
 };
 
+/**
+ * The pinned engine runs statements and disk writes on libuv's pool, which has four threads by default. Four slow
+ * statements would then stop the node.
+ */
+const THREAD_POOL = { UV_THREADPOOL_SIZE: '32' };
+
 /** What a bundler is to call the program of this process. */
 const BUNDLED = new URL(`./database-process${extname(import.meta.url)}`, import.meta.url);
 
@@ -56,6 +63,8 @@ export class DatabaseChild {
   #unconfirmed: Handle | undefined;
   #nextRequest = 1;
   #output = '';
+  #library: LibraryProfile | undefined;
+  #killReason: string | undefined;
 
   private constructor(child: ChildProcess) {
     this.#process = child;
@@ -87,7 +96,7 @@ export class DatabaseChild {
   }
 
   static spawn(): DatabaseChild {
-    const environment: NodeJS.ProcessEnv = { ...ALLOCATOR, ...process.env };
+    const environment: NodeJS.ProcessEnv = { ...ALLOCATOR, ...process.env, ...THREAD_POOL };
     for (const name of NOT_INHERITED) delete environment[name];
     return new DatabaseChild(
       fork(databaseProgram(), [], {
@@ -101,6 +110,16 @@ export class DatabaseChild {
 
   get pid(): number | undefined {
     return this.#process.pid;
+  }
+
+  /** The library that runs the node; `undefined` until the node has started. */
+  get library(): LibraryProfile | undefined {
+    return this.#library;
+  }
+
+  /** Tells the dead man's switch whether the application is inside a transaction. */
+  reportTransaction(isOpen: boolean): void {
+    this.#send({ type: 'transaction', isOpen });
   }
 
   /**
@@ -145,8 +164,9 @@ export class DatabaseChild {
     if (!this.#send({ type: 'accept', head }, socket, sent)) forget();
   }
 
-  /** Ends the process at once, as a crash does, which Raft's files survive. */
-  kill(): void {
+  /** Ends the process at once, as a crash does, which Raft's files survive. @param reason explains its end */
+  kill(reason?: string): void {
+    this.#killReason = reason;
     this.#process.kill('SIGKILL');
   }
 
@@ -203,6 +223,10 @@ export class DatabaseChild {
       this.#send({ type: 'pong' });
       return;
     }
+    if (message.type === 'library') {
+      this.#library = profileOf(message.library);
+      return;
+    }
     const pending = this.#pending.get(message.request);
     if (pending === undefined) {
       // Given up meanwhile.
@@ -213,6 +237,7 @@ export class DatabaseChild {
   }
 
   #describeEnd(code: number | null, signal: string | null): string {
+    if (this.#killReason !== undefined) return this.#killReason;
     const how = signal === null ? `exit code ${code}` : `signal ${signal}`;
     const lastWords = this.#output.trim().split('\n').at(-1) ?? '';
     return lastWords === '' ? how : `${how}: ${lastWords}`;

@@ -1,11 +1,11 @@
-/** Watches whether the application still answers: one that hangs must not keep the leadership. */
+/** Watches whether the daemon still responds. A frozen one accepts no connections and may hold the write lock. */
 import { timerMs } from '../time-limit.js';
 import type { ParentWatch } from './messages.js';
 
 interface Actions {
-  /** Asks for a sign of life. */
+  /** Asks the daemon for a response. */
   readonly ping: () => void;
-  /** Called while the application is silent, one call at a time. */
+  /** Called while the daemon is silent, one call at a time. */
   readonly onSilent: () => Promise<void>;
 }
 
@@ -14,6 +14,8 @@ interface Actions {
  * for silence. At most one ping is unanswered at any time.
  */
 export class DeadMansSwitch {
+  /** Whether the application is inside a transaction, where it may be silent for longer. */
+  isInTransaction = false;
   readonly #watch: ParentWatch;
   readonly #actions: Actions;
   readonly #timer: NodeJS.Timeout;
@@ -27,7 +29,7 @@ export class DeadMansSwitch {
     this.#timer = setInterval(this.#tick, timerMs(watch.intervalMs));
   }
 
-  /** The application answered. */
+  /** The daemon has responded. */
   answered(): void {
     this.#isWaiting = false;
     this.#silentTicks = 0;
@@ -44,8 +46,9 @@ export class DeadMansSwitch {
       return;
     }
     this.#silentTicks += 1;
-    const { intervalMs, silenceMs } = this.#watch;
-    if (this.#silentTicks * intervalMs < silenceMs || this.#isActing) return;
+    const { intervalMs, silenceMs, transactionSilenceMs = silenceMs } = this.#watch;
+    const limitMs = this.isInTransaction ? transactionSilenceMs : silenceMs;
+    if (this.#silentTicks * intervalMs < limitMs || this.#isActing) return;
     this.#isActing = true;
     void this.#actions.onSilent().finally(() => {
       this.#isActing = false;

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import type { LibraryProfile } from '../native/library-profile.js';
 import type {
   NodeChange,
   NodeHost,
@@ -18,15 +19,16 @@ import { AcceptedStreams } from './peers/accepted-streams.js';
 import { Backoff } from './backoff.js';
 import { DatabaseChild } from './database-child.js';
 import type { ParentWatch } from './messages.js';
+import { StallWatch } from './stall-watch.js';
 import { StatusReport } from './status-report.js';
 import { Suspension } from './suspension.js';
 import { Trust } from './peers/trust.js';
 
 export interface DqliteProcessOptions {
   /**
-   * The dead man's switch, milliseconds: how often the child asks for a sign of life, and after how
-   * long a silence it gives up leadership. Default 1,000 and 10,000. A shorter silence punishes
-   * pauses of the application's event loop, a longer one keeps a hung member in charge.
+   * The dead man's switch, in milliseconds: how often the child pings this process, and after how long a silence it
+   * gives up leadership. Default: every 250, after 3,500, and after 10,000 inside a transaction. A shorter silence
+   * turns pauses of the event loop into elections; a longer one lets a frozen member block writers for longer.
    */
   readonly watch?: ParentWatch;
   /**
@@ -34,9 +36,27 @@ export interface DqliteProcessOptions {
    * the database process of a killed application needs a moment to stop cleanly.
    */
   readonly lockWaitMs?: number;
+  /** How long the engine may not respond before its process is restarted, in milliseconds. Default 60,000. */
+  readonly stallLimitMs?: number;
 }
 
-const DEFAULT_WATCH: ParentWatch = { intervalMs: 1_000, silenceMs: 10_000 };
+/** What the supervisor knows about stalls of the database process. */
+export interface StallReport {
+  /** How long the engine has not responded, in milliseconds; 0 while it does. */
+  readonly unresponsiveMs: number;
+  /** It is restarted after this long. */
+  readonly limitMs: number;
+  /** How often it was restarted for that reason. */
+  readonly restarts: number;
+  readonly msSinceRestart: number | undefined;
+}
+
+const DEFAULT_WATCH: ParentWatch = {
+  intervalMs: 250,
+  silenceMs: 3_500,
+  transactionSilenceMs: 10_000,
+};
+const DEFAULT_STALL_LIMIT_MS = 60_000;
 const DEFAULT_LOCK_WAIT_MS = 15_000;
 const LOCK_POLL_MS = 50;
 const RECOVER_MS = 60_000;
@@ -48,6 +68,7 @@ interface Run {
   readonly stopping: AbortController;
   readonly backoff: Backoff;
   child: DatabaseChild | undefined;
+  stallWatch: StallWatch | undefined;
   /** On the clock of `performance.now()`, which a change of the machine's time does not touch. */
   startedAt: number;
   /** Settles when nothing is being launched. */
@@ -55,24 +76,31 @@ interface Run {
 }
 
 /**
- * {@link NodeHost} over a supervised child process: it is restarted with back-off when it dies, stops
+ * {@link NodeHost} over a supervised child process: it is restarted with back-off when it dies or stalls, stops
  * cleanly when this process dies, and gives up leadership when this process hangs.
  */
 export class DqliteProcess implements NodeHost {
   readonly #watch: ParentWatch;
   readonly #lockWaitMs: number;
+  readonly #stallLimitMs: number;
   readonly #report = new StatusReport();
   readonly #streams = new AcceptedStreams((signal) => this.dialLocal(signal));
   readonly #suspension = new Suspension();
   #run: Run | undefined;
   #stopped: Promise<void> = Promise.resolve();
+  #library: LibraryProfile | undefined;
+  #stallRestarts = 0;
+  /** By `performance.now()`. */
+  #lastStallAt: number | undefined;
 
   constructor({
     watch = DEFAULT_WATCH,
     lockWaitMs = DEFAULT_LOCK_WAIT_MS,
+    stallLimitMs = DEFAULT_STALL_LIMIT_MS,
   }: DqliteProcessOptions = {}) {
     this.#watch = watch;
     this.#lockWaitMs = lockWaitMs;
+    this.#stallLimitMs = stallLimitMs;
   }
 
   get status(): NodeStatus {
@@ -84,6 +112,25 @@ export class DqliteProcess implements NodeHost {
     return this.#run?.child?.pid;
   }
 
+  /** The library that the child loaded last; `undefined` before the first start. */
+  get library(): LibraryProfile | undefined {
+    return this.#library;
+  }
+
+  get stalls(): StallReport {
+    const at = this.#lastStallAt;
+    return {
+      unresponsiveMs: this.#run?.stallWatch?.unresponsiveMs ?? 0,
+      limitMs: this.#stallLimitMs,
+      restarts: this.#stallRestarts,
+      msSinceRestart: at === undefined ? undefined : performance.now() - at,
+    };
+  }
+
+  reportTransaction(isOpen: boolean): void {
+    this.#run?.child?.reportTransaction(isOpen);
+  }
+
   async start(options: NodeStartOptions, signal?: AbortSignal): Promise<void> {
     this.#requireIdle('start it');
     if (options.transport.kind === 'tunnel') this.#streams.setTrust(checked(options.transport));
@@ -92,6 +139,7 @@ export class DqliteProcess implements NodeHost {
       stopping: new AbortController(),
       backoff: new Backoff(),
       child: undefined,
+      stallWatch: undefined,
       startedAt: 0,
       launching: Promise.resolve(),
     };
@@ -243,8 +291,23 @@ export class DqliteProcess implements NodeHost {
       throw error;
     }
     run.startedAt = performance.now();
+    this.#library = child.library;
+    run.stallWatch = this.#watchForStall(child);
     void child.exited.then((reason) => this.#onExit(run, reason));
     this.#report.set('running');
+  }
+
+  #watchForStall(child: DatabaseChild): StallWatch {
+    const limitMs = this.#stallLimitMs;
+    return new StallWatch({
+      dial: (signal) => this.dialLocal(signal),
+      limitMs,
+      onStalled: () => {
+        this.#stallRestarts += 1;
+        this.#lastStallAt = performance.now();
+        child.kill(`it was killed because it had not responded for ${limitMs} ms`);
+      },
+    });
   }
 
   async #startNode(run: Run, child: DatabaseChild, signal: AbortSignal): Promise<void> {
@@ -262,6 +325,8 @@ export class DqliteProcess implements NodeHost {
 
   #onExit(run: Run, reason: DqliteError): void {
     run.child = undefined;
+    run.stallWatch?.close();
+    run.stallWatch = undefined;
     if (this.status !== 'running') return;
     this.#streams.closeAll();
     this.#report.set('restarting', reason);

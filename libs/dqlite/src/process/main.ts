@@ -3,6 +3,7 @@
  * application that started it. It has no life of its own: when the channel closes, it stops and ends.
  */
 import { Socket } from 'node:net';
+import { findLibrary } from '../native/library.js';
 import { endLostPeers } from '../native/lost-peers.js';
 import { carry } from './carried-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
@@ -42,6 +43,8 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'start':
       await answer(message.request, async () => {
         await runner.start(message.options);
+        const { profile, versionNumber } = findLibrary();
+        send({ type: 'library', library: { ...profile, versionNumber } });
         guard = new DeadMansSwitch(message.watch, {
           ping: () => send({ type: 'ping' }),
           onSilent: async () => {
@@ -69,6 +72,9 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'accept':
       if (socket !== undefined) runner.acceptRaw(socket, Buffer.from(message.head));
+      break;
+    case 'transaction':
+      if (guard !== undefined) guard.isInTransaction = message.isOpen;
       break;
     case 'pong':
       guard?.answered();

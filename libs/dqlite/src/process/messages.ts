@@ -1,8 +1,10 @@
 /** The control channel between the application and its database process: every message, and its parsing. */
+import type { LibraryIdentity } from '../native/library-profile.js';
 import type { NodeStartOptions, NodeTransport, TlsIdentity, TunnelTrust } from '../node-host.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import {
   bigintIn,
+  booleanIn,
   bytesIn,
   fieldsOf,
   listIn,
@@ -16,6 +18,8 @@ import {
 export interface ParentWatch {
   readonly intervalMs: number;
   readonly silenceMs: number;
+  /** Replaces `silenceMs` while the application is inside a transaction. Default: the same. */
+  readonly transactionSilenceMs?: number;
 }
 
 /** What the application asks for; those with a `request` are answered. */
@@ -38,6 +42,7 @@ export type ToChild =
   | { readonly type: 'dial'; readonly request: number }
   /** Comes with a socket. */
   | { readonly type: 'accept'; readonly head: Uint8Array }
+  | { readonly type: 'transaction'; readonly isOpen: boolean }
   | { readonly type: 'pong' };
 
 /** What the database process says. */
@@ -50,6 +55,8 @@ export type FromChild =
       readonly code: string;
       readonly message: string;
     }
+  /** Sent before the response to `start`. */
+  | { readonly type: 'library'; readonly library: LibraryIdentity }
   | { readonly type: 'ping' };
 
 /** @throws TypeError when it is none of the messages */
@@ -82,6 +89,8 @@ export function parseToChild(value: unknown): ToChild {
       };
     case 'accept':
       return { type, head: bytesIn(fields, 'head') };
+    case 'transaction':
+      return { type, isOpen: booleanIn(fields, 'isOpen') };
     case 'pong':
       return { type };
     default:
@@ -104,6 +113,8 @@ export function parseFromChild(value: unknown): FromChild {
         code: textIn(fields, 'code'),
         message: textIn(fields, 'message'),
       };
+    case 'library':
+      return { type, library: parseLibrary(fields['library']) };
     case 'ping':
       return { type };
     default:
@@ -139,6 +150,19 @@ function parseWatch(value: unknown): ParentWatch {
   return {
     intervalMs: numberIn(fields, 'intervalMs'),
     silenceMs: numberIn(fields, 'silenceMs'),
+    ...(fields['transactionSilenceMs'] !== undefined && {
+      transactionSilenceMs: numberIn(fields, 'transactionSilenceMs'),
+    }),
+  };
+}
+
+function parseLibrary(value: unknown): LibraryIdentity {
+  const fields = fieldsOf(value, 'library');
+  return {
+    name: textIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
+    file: textIn(fields, 'file'),
+    isPinned: booleanIn(fields, 'isPinned'),
+    versionNumber: numberIn(fields, 'versionNumber'),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import { DqliteError } from '../errors/index.js';
 import { connectingTcpSocket } from '../native/dial-fd.js';
 import { DEFAULT_LATENCY_MS, DqliteNode } from '../native/dqlite-node.js';
+import { findLibrary } from '../native/library.js';
 import { countAccepted, shutdownAccepted, silenceListener } from '../native/node-sockets.js';
 import { ipv4SocketAddress, parseHostAndPort } from '../native/socket-address.js';
 import type { NodeStartOptions, TunnelTrust } from '../node-host.js';
@@ -12,16 +13,13 @@ import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
 import { openEngineForClient, openEngineForPeer } from './peers/engine-port.js';
 import { EngineRequests } from './elections/engine-requests.js';
-import { HeardPeers } from './peers/heard-peers.js';
 import { InboundGate } from './peers/inbound-gate.js';
-import { BusyEngine } from './elections/busy-engine.js';
-import { LostLeader } from './elections/lost-leader.js';
+import { RaftWorkarounds } from './elections/raft-workarounds.js';
 import { OwnListener } from './peers/own-listener.js';
 import type { OwnNode } from './elections/own-node.js';
-import { askForLeader, dialOver } from './peers/peer-dial.js';
+import { askForLeaderOver, dialOver } from './peers/peer-dial.js';
 import { PeerDialler } from './peers/peer-dialler.js';
 import { Trust } from './peers/trust.js';
-import { UnheardPromotion } from './elections/unheard-promotion.js';
 
 /** Longest wait for libdqlite to close all connections, and the part of it that clients have to get their answers. */
 const DRAIN_MS = 2_000;
@@ -37,10 +35,7 @@ interface Running {
   readonly dialler: PeerDialler;
   readonly gate: InboundGate | undefined;
   readonly listener: OwnListener | undefined;
-  readonly busyEngine: BusyEngine;
-  readonly heard: HeardPeers;
-  readonly lostLeader: LostLeader;
-  readonly unheardPromotion: UnheardPromotion;
+  readonly workarounds: RaftWorkarounds;
 }
 
 /** Runs at most one node at a time. */
@@ -66,8 +61,7 @@ export class NodeRunner {
       if (running.node.state !== 'running') {
         throw new DqliteError('NODE_STATE', { action: 'go on', state: running.node.state });
       }
-      void this.#greetPeers(running).catch(() => undefined);
-      void running.unheardPromotion.watch();
+      running.workarounds.start();
     } catch (error) {
       await this.#dismantle(running);
       throw error;
@@ -158,7 +152,11 @@ export class NodeRunner {
     try {
       if ((await engine.leader()).address !== address) return false;
       const others = (await engine.members()).filter((member) => member.address !== address);
-      if (!others.some(({ isVoter }) => isVoter)) return false;
+      if (!others.some(({ isVoter }) => isVoter)) {
+        // This node stays the leader, but its own clients must not keep the write lock from the other members.
+        if (others.length > 0) this.#cutLocalClients(running);
+        return false;
+      }
     } finally {
       engine.close();
     }
@@ -172,21 +170,6 @@ export class NodeRunner {
     }
   }
 
-  /** Until then, votes and answers for this node get lost on connections that ended with its last run. */
-  async #greetPeers({ options, dialler }: Running): Promise<void> {
-    const signal = timeLimit(ENGINE_MS);
-    const engine = new EngineRequests(await this.dialLocal(signal), signal);
-    try {
-      const addresses = (await engine.members()).map(({ address }) => address);
-      await dialler.greet(
-        options,
-        addresses.filter((address) => address !== options.address),
-      );
-    } finally {
-      engine.close();
-    }
-  }
-
   #assemble(options: NodeStartOptions): Running {
     const { transport, address, networkLatencyMs: latencyMs = DEFAULT_LATENCY_MS } = options;
     const target = parseHostAndPort(address);
@@ -197,36 +180,23 @@ export class NodeRunner {
     const dial = dialOver(transport, trust);
     const dialler = new PeerDialler(dial);
     const ownNode: OwnNode = {
+      id: options.id,
       address,
       directory: options.directory,
       openEngine: (signal) => this.dialLocal(signal),
       openEngineForPeer: () => openEngineForPeer(bound()),
       dial,
-      askForLeader: (peer, signal) => askForLeader(trust, peer, signal),
+      askForLeader: askForLeaderOver(transport, trust),
     };
-    const busyEngine = new BusyEngine(ownNode, () => dialler.links, latencyMs);
-    const heard = new HeardPeers(latencyMs, () => lostLeader.lookAfterLeader());
-    const lostLeader = new LostLeader(ownNode, heard);
-    const unheardPromotion = new UnheardPromotion(ownNode);
-    const raftWatch = {
-      began: (stream: Duplex, peer: bigint) => heard.listen(stream, peer),
-      ended: () => lostLeader.lookAfterLeader(),
-    };
+    const workarounds = new RaftWorkarounds(findLibrary().profile, ownNode, dialler, latencyMs);
+    const gated = { bindAddress: bound, ...workarounds.inbound };
     let gate: InboundGate | undefined;
     let listener: OwnListener | undefined;
     if (transport.kind === 'tunnel') {
       this.#trust = new Trust(transport);
-      gate = new InboundGate(this.#trust, {
-        bindAddress: bound,
-        heardLeader: () => lostLeader.heardLeader(),
-        raftWatch,
-      });
+      gate = new InboundGate(this.#trust, gated);
     } else if (!isDirect) {
-      listener = new OwnListener(
-        bound,
-        raftWatch,
-        transport.kind === 'tls' ? transport : undefined,
-      );
+      listener = new OwnListener(gated, transport.kind === 'tls' ? transport : undefined);
     }
     const throughUs = dialler.connect;
     const node = DqliteNode.create({
@@ -235,31 +205,24 @@ export class NodeRunner {
       connect:
         transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? throughUs(to) : throughUs,
     });
-    return {
-      node,
-      options,
-      dialler,
-      gate,
-      listener,
-      busyEngine,
-      heard,
-      lostLeader,
-      unheardPromotion,
-    };
+    return { node, options, dialler, gate, listener, workarounds };
   }
 
   /** Cuts SQL clients, ours and those of other members; Raft peers stay. */
-  #cutClients({ node, gate, listener }: Running): void {
-    gate?.connections.cut((_, kind) => kind !== 'raft');
-    listener?.connections.cut((_, kind) => kind !== 'raft');
+  #cutClients(running: Running): void {
+    running.gate?.connections.cut((_, kind) => kind !== 'raft');
+    running.listener?.connections.cut((_, kind) => kind !== 'raft');
+    this.#cutLocalClients(running);
+  }
+
+  #cutLocalClients({ node }: Running): void {
     if (node.bindAddress.startsWith('@')) shutdownAccepted(node.bindAddress, 'unnamed');
   }
 
   /** Ends everything inbound, clients first, and waits until libdqlite has closed it. */
   async #drain(running: Running): Promise<void> {
     this.#isDraining = true;
-    running.lostLeader.close();
-    running.unheardPromotion.close();
+    running.workarounds.close();
     const { node, gate, listener } = running;
     const end = performance.now() + DRAIN_MS;
     if (!node.bindAddress.startsWith('@')) silenceListener(node.bindAddress);
@@ -277,10 +240,7 @@ export class NodeRunner {
   }
 
   async #dismantle(running: Running): Promise<void> {
-    running.busyEngine.close();
-    running.heard.close();
-    running.lostLeader.close();
-    running.unheardPromotion.close();
+    running.workarounds.close();
     try {
       await running.node.stop();
     } finally {

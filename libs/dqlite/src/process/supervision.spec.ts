@@ -43,6 +43,18 @@ describe('DeadMansSwitch', () => {
     guard.close();
   });
 
+  it('waits longer while the application is inside a transaction', async () => {
+    const onSilent = vi.fn<() => Promise<void>>(async () => undefined);
+    const watch = { intervalMs: 1_000, silenceMs: 3_000, transactionSilenceMs: 10_000 };
+    const guard = new DeadMansSwitch(watch, { ping: () => undefined, onSilent });
+    guard.isInTransaction = true;
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(onSilent).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(onSilent).toHaveBeenCalledTimes(1);
+    guard.close();
+  });
+
   it('does not act while it is answered, and forgives a silence that ended', async () => {
     const { ping, onSilent, guard } = make();
     for (let second = 0; second < 60; second += 1) {

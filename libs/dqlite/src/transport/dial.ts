@@ -42,12 +42,27 @@ export async function dialTcp(address: string, signal: AbortSignal): Promise<Dup
  *
  * @throws DqliteError `CONNECTION_LOST`, `ABORTED`
  */
-export async function dialTls({
-  address,
-  identity,
-  trusted,
-  signal,
-}: TlsDialOptions): Promise<TLSSocket> {
+export function dialTls(options: TlsDialOptions): Promise<TLSSocket> {
+  return connectSigned(options, []);
+}
+
+/**
+ * Dials the database process of a node, as {@link dialTls} does, to speak another protocol with it.
+ *
+ * @param protocol - an ALPN name
+ * @throws DqliteError `CONNECTION_LOST` also where the node does not know the protocol, `ABORTED`
+ */
+export async function dialTlsProcess(
+  options: TlsDialOptions,
+  protocol: string,
+): Promise<TLSSocket> {
+  return speaking(protocol, await connectSigned(options, [protocol]), options.address);
+}
+
+async function connectSigned(
+  { address, identity, trusted, signal }: TlsDialOptions,
+  protocols: readonly string[],
+): Promise<TLSSocket> {
   const ca = typeof trusted === 'string' ? [trusted] : trusted;
   const name = firstDnsName(certificateFrom(ca[0], address));
   const socket = connectTlsSocket({
@@ -56,6 +71,7 @@ export async function dialTls({
     key: identity.privateKey,
     ca: [...ca],
     minVersion: 'TLSv1.2',
+    ALPNProtocols: [...protocols],
     ...(name === undefined ? { host: parseHostAndPort(address)?.host } : { servername: name }),
   });
   await established(socket, 'secureConnect', address, signal);
@@ -107,9 +123,14 @@ export async function dialProcess(
 ): Promise<PinnedConnection> {
   // By the name of the database, a member knows whom to hand the connection to.
   const connection = await connectPinned(options, [protocol, DQLITE_ALPN]);
-  if (connection.stream.alpnProtocol === protocol) return connection;
-  connection.stream.destroy();
-  throw lost(options.address, new Error(`the peer does not speak ${protocol}`));
+  return { ...connection, stream: speaking(protocol, connection.stream, options.address) };
+}
+
+/** Returns `stream` if its peer has selected `protocol`, and closes it otherwise. */
+function speaking(protocol: string, stream: TLSSocket, address: string): TLSSocket {
+  if (stream.alpnProtocol === protocol) return stream;
+  stream.destroy();
+  throw lost(address, new Error(`the peer does not speak ${protocol}`));
 }
 
 async function connectPinned(

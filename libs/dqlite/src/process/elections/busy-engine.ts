@@ -1,41 +1,69 @@
 /**
- * Keeps a leader and its followers in touch while libdqlite is too busy for it.
+ * Keeps a leader and its followers in contact while libdqlite handles a very large transaction.
  *
- * It sends heartbeats in turn with everything else: not while a statement runs, and behind a transaction that is on its way.
- * Its followers answer none while they check a long transaction. Where that takes longer than an election timeout, there
- * would be another leader, the statement or the transaction would be lost, and would depose the next leader when it is
- * repeated: a large table could never get an index, nor a large backup be restored.
+ * libdqlite encodes, checks and applies a log entry on the thread that also sends heartbeats, and sends it on the
+ * same connection. If that takes longer than an election timeout, the leader is replaced and the transaction is lost:
+ * a backup of 400 MB could not be restored.
+ *
+ * This is for the pinned engine only. Other libraries also run statements on that thread, and a statement that never
+ * ends must cost its node the leadership.
  */
-import { SHORTEST_LOOK_MS } from '../peers/heard-peers.js';
-import type { PeerLink } from '../peers/peer-link.js';
 import { timeLimit } from '../../time-limit.js';
+import { SHORTEST_LOOK_MS, type HeardPeers } from '../peers/heard-peers.js';
+import type { PeerLink } from '../peers/peer-link.js';
 import { viewOf, type OwnNode } from './own-node.js';
 
-/** In units of the network's latency: libdqlite sends a heartbeat each 1.5, and is missed after 15. */
+/** In units of the network latency: libdqlite sends a heartbeat every 1.5, and the election timeout is 15. */
 const SILENCE_LATENCIES = 4;
-/**
- * How long the others wait for the end of one statement, milliseconds. Lower: an index on a large table is never made. Higher:
- * one that never ends keeps everybody waiting for longer.
- */
-const LONGEST_STATEMENT_MS = 60_000;
-/** An engine that uses less of a processor stands still, and nobody should count on it. */
-const LEAST_USE = 0.02;
+const ELECTION_LATENCIES = 15;
+/** How long a busy engine is covered, in milliseconds. An engine that spins blocks the cluster for this long. */
+const LONGEST_BUSY_MS = 60_000;
+/** An engine that uses a smaller share of one CPU is blocked rather than busy. */
+const LEAST_CPU_SHARE = 0.02;
+
+/** What decides whether one peer gets a synthetic message now. */
+export interface ContactFacts {
+  readonly latencyMs: number;
+  /** Milliseconds since libdqlite last began to send a message to the peer. */
+  readonly silentMs: number;
+  /** Milliseconds since the last bytes of an unfinished message went to the peer; `undefined` between messages. */
+  readonly transferIdleMs: number | undefined;
+  /** Whether the engine uses the CPU and does not respond. */
+  readonly isBusy: boolean;
+  /** Whether anything has arrived from the peer within an election timeout. */
+  readonly isPeerHeard: boolean;
+}
+
+/** A leader that its followers cannot reach must be replaced, and so must one that makes no progress. */
+export function needsSyntheticHeartbeat(facts: ContactFacts): boolean {
+  const { latencyMs, silentMs, transferIdleMs = Infinity } = facts;
+  if (silentMs < SILENCE_LATENCIES * latencyMs || !facts.isPeerHeard) return false;
+  const isTransferring = transferIdleMs < ELECTION_LATENCIES * latencyMs;
+  return isTransferring || (facts.isBusy && silentMs < LONGEST_BUSY_MS);
+}
 
 export class BusyEngine {
   readonly #node: OwnNode;
   readonly #links: () => Iterable<PeerLink>;
+  readonly #heard: Pick<HeardPeers, 'isInContact'>;
   readonly #latencyMs: number;
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
-  /** When the engine was asked something that it has not answered yet, on the clock of `performance.now()`. */
-  #askedAt: number | undefined;
-  #used = { at: 0, microseconds: 0 };
+  /** When the engine got the request that it has not responded to yet, by `performance.now()`. */
+  #probedAt: number | undefined;
+  #cpu = { at: 0, microseconds: 0 };
 
-  constructor(node: OwnNode, links: () => Iterable<PeerLink>, latencyMs: number) {
+  constructor(
+    node: OwnNode,
+    links: () => Iterable<PeerLink>,
+    heard: Pick<HeardPeers, 'isInContact'>,
+    latencyMs: number,
+  ) {
     this.#node = node;
     this.#links = links;
+    this.#heard = heard;
     this.#latencyMs = latencyMs;
-    this.#timer = setInterval(() => this.#look(), Math.max(latencyMs, SHORTEST_LOOK_MS));
+    this.#timer = setInterval(() => this.#check(), Math.max(latencyMs, SHORTEST_LOOK_MS));
     this.#timer.unref();
   }
 
@@ -44,47 +72,45 @@ export class BusyEngine {
     this.#closing.abort();
   }
 
-  #look(): void {
-    const isWorking = this.#isWorking();
+  #check(): void {
+    const latencyMs = this.#latencyMs;
+    const isBusy =
+      this.#usesCpu() && performance.now() - (this.#probedAt ?? Infinity) > latencyMs / 2;
     for (const link of this.#links()) {
-      const silentMs = link.silentMs ?? 0;
-      if (silentMs < SILENCE_LATENCIES * this.#latencyMs) {
+      const { silentMs = 0, transferIdleMs } = link;
+      if (silentMs < SILENCE_LATENCIES * latencyMs) {
         link.endHeartbeats();
-      } else if (
-        link.isWithinMessage ||
-        (silentMs < LONGEST_STATEMENT_MS && isWorking && this.#isBusy())
-      ) {
+        continue;
+      }
+      if (this.#probedAt === undefined) void this.#probe();
+      const isPeerHeard = this.#heard.isInContact(link.address);
+      if (needsSyntheticHeartbeat({ latencyMs, silentMs, transferIdleMs, isBusy, isPeerHeard })) {
         link.sendHeartbeat();
       }
     }
   }
 
-  /** Whether the engine answers nobody. Looks in the background, so that the first answer is no. */
-  #isBusy(): boolean {
-    if (this.#askedAt === undefined) void this.#ask();
-    return this.#askedAt !== undefined && performance.now() - this.#askedAt > this.#latencyMs;
-  }
-
-  async #ask(): Promise<void> {
-    this.#askedAt = performance.now();
-    const signal = AbortSignal.any([this.#closing.signal, timeLimit(LONGEST_STATEMENT_MS)]);
+  async #probe(): Promise<void> {
+    this.#probedAt = performance.now();
+    const signal = AbortSignal.any([this.#closing.signal, timeLimit(LONGEST_BUSY_MS)]);
     try {
       const { leader } = await viewOf(await this.#node.openEngine(signal), signal);
-      // A follower answers the next heartbeat itself.
+      // A follower responds to the next heartbeat itself, and a former leader must send none.
       if (leader.address === this.#node.address) return;
       for (const link of this.#links()) link.forgetHeartbeats();
     } catch {
-      // It is asked again for as long as it sends no heartbeats.
+      // The next check probes again.
     } finally {
-      this.#askedAt = undefined;
+      this.#probedAt = undefined;
     }
   }
 
-  #isWorking(): boolean {
+  /** Since the previous call. */
+  #usesCpu(): boolean {
     const { user, system } = process.cpuUsage();
     const now = { at: performance.now(), microseconds: user + system };
-    const share = (now.microseconds - this.#used.microseconds) / 1000 / (now.at - this.#used.at);
-    this.#used = now;
-    return share > LEAST_USE;
+    const share = (now.microseconds - this.#cpu.microseconds) / 1000 / (now.at - this.#cpu.at);
+    this.#cpu = now;
+    return share > LEAST_CPU_SHARE;
   }
 }

@@ -1,6 +1,6 @@
 /** Who follows a leader that has ended. */
 import { expect, it } from 'vitest';
-import { defeatsSince, heirsOf } from './lost-leader.js';
+import { defeatsSince, hasLostLeader, heirsOf } from './lost-leader.js';
 
 const members = [
   { id: 3n, address: '10.0.0.3:1', isVoter: true },
@@ -34,3 +34,18 @@ it.each([
 ])('counts none while %s', (_why, before, now) => {
   expect(defeatsSince({ term: 3n, candidate: 0n }, before, now)).toBe(0);
 });
+
+it.each([
+  ['refused', { isConnected: false, isSilent: false }, true],
+  ['refused', { isConnected: true, isSilent: false }, false],
+  ['refused', { isConnected: true, isSilent: true }, true],
+  ['unreachable', { isConnected: false, isSilent: false }, false],
+  ['unreachable', { isConnected: true, isSilent: true }, true],
+  ['resigned', { isConnected: true, isSilent: false }, true],
+  ['leads', { isConnected: false, isSilent: true }, false],
+] as const)(
+  'after the probe result %s with %o, counts the leader as lost: %s',
+  (probe, facts, isLost) => {
+    expect(hasLostLeader({ probe, ...facts })).toBe(isLost);
+  },
+);

@@ -1,10 +1,8 @@
 /**
- * Has another leader elected as soon as the one there was is lost, instead of after an election timeout.
+ * Starts an election as soon as a majority of the voters has lost the leader, instead of after an election timeout.
  *
- * When a process ends, its kernel closes its connections at once. So a follower that loses one over which a peer sent Raft's
- * messages asks its leader whether it still leads. Where nobody listens any more, or somebody answers who does not lead,
- * it stands for election, as if the leader had handed over. A host that has vanished only falls silent, and so does one that
- * this follower alone cannot reach: it then stands if most voters hear nothing of the leader either.
+ * The election begins with a synthetic TimeoutNow to the local engine, which skips Raft's pre-vote. The poll of the
+ * other voters replaces that pre-vote: a voter that alone cannot reach the leader must not raise the term.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Duplex } from 'node:stream';
@@ -19,145 +17,169 @@ import type { HeardPeers } from '../peers/heard-peers.js';
 import { standForElection, type RaftPeer } from '../peers/raft-messages.js';
 
 /**
- * How long each voter leaves the election to the one before it, milliseconds; one that loses makes way at once. Lower: on a
- * busy machine two stand at the same time, and nobody wins before an election timeout. Higher: takes longer where the first
- * is lost as well.
+ * How long each voter leaves the election to the one before it, in milliseconds; one that loses makes way at once.
+ * Lower: on a busy machine two candidates split the vote. Higher: failover is slower if the first one is down too.
  */
 const TURN_MS = 3_000;
-/** Pause between two looks at the election, and when it is left to Raft. */
-const LOOK_MS = 50;
+/** The pause between two attempts grows from the first value to the second, in milliseconds. */
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 250;
+/** By then Raft's own election has begun. */
 const GIVE_UP_MS = 10_000;
-/** Longest wait for an answer of the leader, and of the own engine. */
-const ANSWER_MS = 1_000;
-/** What the kernel of a leader says whose process has ended, or that process when its database has. */
-const NOBODY_THERE = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
+/** Timeout of a request to an engine. A voter that is polled makes two of them. */
+const RESPONSE_MS = 1_000;
+/** What a dial fails with when the leader's daemon or its database process has ended. */
+const REFUSALS = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
-/** A leader that was missed, and what this node had voted by then. */
-interface Missed {
-  readonly leader: bigint;
-  readonly vote: Vote;
+/** The result of asking the leader whether it still leads. `leads` includes an engine that is too busy to say. */
+export type Probe = 'leads' | 'resigned' | 'refused' | 'unreachable';
+
+/** What one voter knows about its leader. */
+export interface LeaderFacts {
+  readonly probe: Probe;
+  /** Whether the leader still has a Raft connection to this voter. */
+  readonly isConnected: boolean;
+  readonly isSilent: boolean;
 }
 
-/** What a leader does when it is asked: nobody may be there, and a silent one may only be out of reach. */
-type Sign = 'life' | 'silence' | 'none';
+/** A failed probe proves nothing while the leader's messages still arrive. */
+export function hasLostLeader({ probe, isConnected, isSilent }: LeaderFacts): boolean {
+  if (probe === 'leads') return false;
+  return probe === 'resigned' || isSilent || (probe === 'refused' && !isConnected);
+}
 
-/** Looks after the leader for one node, until it is closed. */
+/** Watches the leader for one node, until it is closed. */
 export class LostLeader {
   readonly #node: OwnNode;
-  readonly #heard: Pick<HeardPeers, 'misses'>;
+  readonly #heard: Pick<HeardPeers, 'misses' | 'isConnected'>;
   readonly #closing = new AbortController();
-  #isLooking = false;
-  #isWanted = false;
-  #missed: Missed | undefined;
+  #isChecking = false;
+  #isRequested = false;
+  /** The leader under suspicion, and this node's vote when the suspicion began. */
+  #suspected: { readonly leader: bigint; readonly vote: Vote } | undefined;
 
-  constructor(node: OwnNode, heard: Pick<HeardPeers, 'misses'>) {
+  constructor(node: OwnNode, heard: Pick<HeardPeers, 'misses' | 'isConnected'>) {
     this.#node = node;
     this.#heard = heard;
   }
 
-  /** A connection has ended over which a peer sent Raft's messages, or a peer has fallen silent. */
-  lookAfterLeader(): void {
-    this.#isWanted = true;
-    if (!this.#isLooking) void this.#look();
+  /** Call this when a peer's Raft connection has ended, or a peer has fallen silent. */
+  checkLeader(): void {
+    this.#isRequested = true;
+    if (!this.#isChecking) void this.#check();
   }
 
-  /** The number of the node that leads, as far as this one hears; 0 for none. @throws Error when the engine does not answer */
+  /**
+   * The response to another voter's poll: the id of the leader, or 0 if this node has lost it.
+   *
+   * @throws Error when the engine does not respond
+   */
   async heardLeader(): Promise<bigint> {
     const { leader } = await this.#askEngine();
-    return this.#heard.misses(leader.id) ? 0n : leader.id;
+    if (leader.id === 0n || leader.address === this.#node.address) return leader.id;
+    // A probe of a silent leader would only wait for its timeout, and the voter that polls has made one.
+    const isLost =
+      this.#heard.misses(leader.address) || this.#hasLost(leader, await this.#probe(leader));
+    return isLost ? 0n : leader.id;
   }
 
   close(): void {
     this.#closing.abort();
   }
 
-  async #look(): Promise<void> {
-    this.#isLooking = true;
-    while (this.#isWanted && !this.#closing.signal.aborted) {
-      this.#isWanted = false;
-      // What cannot be found out now is left to Raft's own election.
+  async #check(): Promise<void> {
+    this.#isChecking = true;
+    while (this.#isRequested && !this.#closing.signal.aborted) {
+      this.#isRequested = false;
+      // After a failure, Raft's own election takes over.
       await this.#replaceLeader().catch(() => undefined);
     }
-    this.#missed = undefined;
-    this.#isLooking = false;
+    this.#suspected = undefined;
+    this.#isChecking = false;
   }
 
   async #replaceLeader(): Promise<void> {
     const { address, directory } = this.#node;
     const vote = await readVote(directory);
     const { leader, members } = await this.#askEngine();
-    // Others may have stood, and lost, while an earlier look waited for the answer of this leader.
-    if (this.#missed?.leader !== leader.id) this.#missed = { leader: leader.id, vote };
-    const first = this.#missed.vote;
+    // Other voters may have lost an election while an earlier check waited for this leader.
+    if (this.#suspected?.leader !== leader.id) this.#suspected = { leader: leader.id, vote };
+    const first = this.#suspected.vote;
     const turn = heirsOf(leader, members).indexOf(address);
     if (turn < 0) return;
-    let sign = await this.#signOf(leader);
-    if (!(await this.#isLost(leader, sign, members))) return;
+    let probe = await this.#probe(leader);
     const startedAt = performance.now();
     let before = await readVote(directory);
+    let pauseMs = FIRST_PAUSE_MS;
     for (let waitedMs = 0; waitedMs < GIVE_UP_MS; waitedMs = performance.now() - startedAt) {
+      if (!this.#hasLost(leader, probe)) return;
       const now = await readVote(directory);
       if (waitedMs >= (turn - defeatsSince(first, before, now)) * TURN_MS) {
-        // One that was silent would take a second again.
-        if (turn > 0 && sign === 'none') sign = await this.#signOf(leader);
-        if (turn > 0 && !(await this.#isLost(leader, sign, members))) return;
-        // Again where it was refused: what has just arrived may not be on the disk yet.
-        await this.#stand(leader, now.term);
+        // The engine ignores the message while an entry is not on its disk yet, so it may take several attempts.
+        if (await this.#isLostByMajority(leader, members)) await this.#campaign(leader, now.term);
+        else pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
       }
       before = now;
-      await pause(LOOK_MS, undefined, { signal: this.#closing.signal });
-      // Somebody else was elected, or this node stands.
+      await pause(pauseMs, undefined, { signal: this.#closing.signal });
+      // Another voter was elected, or this node is a candidate.
       if ((await this.#askEngine()).leader.id !== leader.id) return;
+      // The leader may be back. One that was unreachable shows that by its messages.
+      if (probe !== 'unreachable') probe = await this.#probe(leader);
     }
   }
 
+  #hasLost({ address }: RaftPeer, probe: Probe): boolean {
+    const [isConnected, isSilent] = [this.#heard.isConnected(address), this.#heard.misses(address)];
+    return hasLostLeader({ probe, isConnected, isSilent });
+  }
+
   async #askEngine(): Promise<EngineView> {
-    const signal = this.#limit();
+    const signal = this.#limit(RESPONSE_MS);
     return viewOf(await this.#node.openEngine(signal), signal);
   }
 
-  /** Life also means that it may lead without our knowing. */
-  async #signOf({ address }: RaftPeer): Promise<Sign> {
-    const signal = this.#limit();
+  async #probe({ address }: RaftPeer): Promise<Probe> {
+    const signal = this.#limit(RESPONSE_MS);
     let stream: Duplex;
     try {
       ({ stream } = await this.#node.dial(address, signal));
     } catch (error) {
-      return isNobodyThere(error) ? 'none' : 'silence';
+      return isRefusal(error) ? 'refused' : 'unreachable';
     }
     try {
-      return (await viewOf(stream, signal)).leader.address === address ? 'life' : 'none';
+      return (await viewOf(stream, signal)).leader.address === address ? 'leads' : 'resigned';
     } catch {
-      return 'life';
+      return 'leads';
     }
   }
 
-  /** A silent leader is lost if most voters hear nobody lead, this one among them. */
-  async #isLost(leader: RaftPeer, sign: Sign, members: readonly EngineMember[]): Promise<boolean> {
-    if (sign !== 'silence') return sign === 'none';
-    if (!this.#heard.misses(leader.id)) return false;
-    const voters = members.filter(({ isVoter }) => isVoter);
+  /** Polls the other voters, and resolves as soon as the result is certain. This node has lost the leader itself. */
+  async #isLostByMajority(leader: RaftPeer, members: readonly EngineMember[]): Promise<boolean> {
+    const voters = members.filter(({ isVoter }) => isVoter).length;
     const others = heirsOf(leader, members).filter((address) => address !== this.#node.address);
-    const signal = this.#limit();
-    const answers = await Promise.allSettled(
-      others.map((address) => this.#node.askForLeader(address, signal)),
-    );
-    const agreeing = answers.filter((it) => it.status === 'fulfilled' && it.value === 0n).length;
-    return 1 + agreeing > voters.length / 2;
+    const decided = new AbortController();
+    const signal = AbortSignal.any([decided.signal, this.#limit(2 * RESPONSE_MS)]);
+    let agreeing = 1;
+    const poll = async (address: string): Promise<void> => {
+      if ((await this.#node.askForLeader(address, signal)) === 0n) agreeing += 1;
+      if (agreeing > voters / 2) decided.abort();
+    };
+    await Promise.allSettled(others.map(poll));
+    return agreeing > voters / 2;
   }
 
-  /** Tells the own engine what `leader` would tell it to hand over. */
-  async #stand(leader: RaftPeer, term: bigint): Promise<void> {
+  /** The engine ignores this message unless it still follows `leader` in `term`. */
+  async #campaign(leader: RaftPeer, term: bigint): Promise<void> {
     const last = await describeLastEntry(this.#node.directory, skimSegment);
     if (last !== undefined) tellAs(leader, this.#node, standForElection(term, last));
   }
 
-  #limit(): AbortSignal {
-    return AbortSignal.any([this.#closing.signal, timeLimit(ANSWER_MS)]);
+  #limit(ms: number): AbortSignal {
+    return AbortSignal.any([this.#closing.signal, timeLimit(ms)]);
   }
 }
 
-/** The voters that can follow `leader`, in the order in which they stand; none while nobody leads. */
+/** The voters that can succeed `leader`, in the order in which they campaign; none while there is no leader. */
 export function heirsOf(leader: RaftPeer, members: readonly EngineMember[]): readonly string[] {
   if (leader.id === 0n) return [];
   return members
@@ -167,16 +189,16 @@ export function heirsOf(leader: RaftPeer, members: readonly EngineMember[]): rea
 }
 
 /**
- * How many candidates this node has refused its vote since `first`, as its log is newer: each brings its own turn forward.
- * What counts is the same in two looks, as the vote is written after the term.
+ * How many candidates this node has refused its vote since `first`, because its log is newer. Each brings its own turn
+ * forward. Two readings must agree, because the vote is written after the term.
  */
 export function defeatsSince(first: Vote, before: Vote, now: Vote): number {
   const isRefused = now.candidate === 0n && before.candidate === 0n && now.term === before.term;
   return isRefused ? Number(now.term - first.term) : 0;
 }
 
-function isNobodyThere(error: unknown): boolean {
+function isRefusal(error: unknown): boolean {
   if (!isDqliteError(error, 'CONNECTION_LOST') || !(error.cause instanceof Error)) return false;
   const code: unknown = Reflect.get(error.cause, 'code');
-  return typeof code === 'string' && NOBODY_THERE.has(code);
+  return typeof code === 'string' && REFUSALS.has(code);
 }

@@ -4,8 +4,7 @@ import { EngineRequests, type EngineMember } from './engine-requests.js';
 import type { PeerDial } from '../peers/peer-dialler.js';
 import { introduction, type RaftPeer } from '../peers/raft-messages.js';
 
-export interface OwnNode {
-  readonly address: string;
+export interface OwnNode extends RaftPeer {
   readonly directory: string;
   /** A connection to its engine for a client. */
   readonly openEngine: (signal: AbortSignal) => Promise<Duplex>;

@@ -4,28 +4,35 @@ import { HEADER_BYTES, WORD } from '../../wire/constants.js';
 
 export type ConnectionKind = 'unknown' | 'raft' | 'client';
 
-/** The protocol's version, the header of the first request, and the first word of that. */
-const BEGINNING_BYTES = WORD + HEADER_BYTES + WORD;
-const TYPE_OFFSET = WORD + 4;
-/** First request of a connection that carries Raft; it begins with the number of the node that sends it. */
+/** The first request of a connection that carries Raft. Its body is the id and the address of the sender. */
 export const CONNECT_REQUEST = 11;
+
+/** A connection begins with the protocol version and the header of its first request. */
+const BODY_OFFSET = WORD + HEADER_BYTES;
+const TYPE_OFFSET = WORD + 4;
+const ADDRESS_OFFSET = BODY_OFFSET + WORD;
+/** More than a host name with a port needs. */
+const LONGEST_BEGINNING = ADDRESS_OFFSET + 512;
 
 /**
  * Watches what `stream` receives until its kind is known; does not consume anything.
  *
- * @param decide - told the kind, and the number of the node that a connection for Raft comes from
+ * @param decide - receives the kind, and for Raft the address of the peer
  */
 export function watchKind(
   stream: Duplex,
-  decide: (kind: ConnectionKind, peer?: bigint) => void,
+  decide: (kind: ConnectionKind, peer?: string) => void,
 ): void {
   let seen = Buffer.alloc(0);
-  const look = (chunk: Buffer) => {
-    seen = Buffer.concat([seen, chunk.subarray(0, BEGINNING_BYTES - seen.length)]);
-    if (seen.length < BEGINNING_BYTES) return;
-    stream.off('data', look);
-    if (seen[TYPE_OFFSET] !== CONNECT_REQUEST) decide('client');
-    else decide('raft', seen.readBigUInt64LE(WORD + HEADER_BYTES));
+  const inspect = (chunk: Buffer) => {
+    seen = Buffer.concat([seen, chunk.subarray(0, LONGEST_BEGINNING - seen.length)]);
+    if (seen.length < ADDRESS_OFFSET) return;
+    const isRaft = seen[TYPE_OFFSET] === CONNECT_REQUEST;
+    const end = seen.indexOf(0, ADDRESS_OFFSET);
+    if (isRaft && end < 0 && seen.length < LONGEST_BEGINNING) return;
+    stream.off('data', inspect);
+    if (isRaft) decide('raft', seen.toString('utf8', ADDRESS_OFFSET, end));
+    else decide('client');
   };
-  stream.on('data', look);
+  stream.on('data', inspect);
 }

@@ -19,8 +19,8 @@ interface Carried<Owner> {
 
 /** Told of the connections over which a peer sends Raft's messages. */
 export interface RaftWatch {
-  /** @param peer - the number of the node that sends them */
-  readonly began: (stream: Duplex, peer: bigint) => void;
+  /** @param peer - the address of the node that sends them */
+  readonly began: (stream: Duplex, peer: string) => void;
   readonly ended: () => void;
 }
 

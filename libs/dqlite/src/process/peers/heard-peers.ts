@@ -1,67 +1,73 @@
-/**
- * Notices who has been silent for a while. A host that has lost its power, was cut off or stands still ends no
- * connection.
- */
+/** Tracks which peers are sending Raft messages. A host that has lost power, is cut off or is frozen closes no connection. */
 import type { Duplex } from 'node:stream';
 
 /**
- * Looks without a word, one for each latency of the network, after which somebody should see to it: a leader says something in
- * every second one. Lower: more questions for nothing. Higher: the loss of a leader is noticed later.
+ * Silence is counted in checks, one for each network latency; a leader sends something in every second one. After this
+ * many, and after each further multiple, the silence is reported. Lower: more needless probes. Higher: slower failover.
  */
 const NOTICED_AFTER = 4;
-/** After so many a peer is missed. Lower: a network that loses packets loses leaders. Higher than it takes to ask them: time. */
+/** After this many checks the peer counts as lost. Lower: a network that drops packets causes elections. */
 const MISSED_AFTER = 8;
-/** Pause between two looks at peers, where the latency is shorter, milliseconds. */
+/** Raft's own election timeout. */
+const ELECTION_TIMEOUT = 15;
+/** The shortest interval between two checks, in milliseconds. */
 export const SHORTEST_LOOK_MS = 20;
-/** By then Raft has missed a leader itself. */
-const LAST_NOTICE = 15;
 
+/** Peers are identified by their address in the Raft configuration. */
 export class HeardPeers {
-  readonly #streams = new Map<Duplex, bigint>();
-  /**
-   * By the number of the node. Looks, and not time: a process that had no turn itself has heard nobody, and cannot hold it
-   * against them.
-   */
-  readonly #silentLooks = new Map<bigint, number>();
+  readonly #streams = new Map<Duplex, string>();
+  /** Counts checks rather than time: a process that was not scheduled has heard nothing, through no fault of its peers. */
+  readonly #silentChecks = new Map<string, number>();
   readonly #onSilence: () => void;
   readonly #timer: NodeJS.Timeout;
 
-  /** @param onSilence - told when somebody has fallen silent, and again for as long as Raft may not have noticed */
+  /** @param onSilence - called when a peer has fallen silent, and again until Raft has noticed it too */
   constructor(latencyMs: number, onSilence: () => void) {
     this.#onSilence = onSilence;
-    this.#timer = setInterval(() => this.#look(), Math.max(latencyMs, SHORTEST_LOOK_MS));
+    this.#timer = setInterval(() => this.#check(), Math.max(latencyMs, SHORTEST_LOOK_MS));
     this.#timer.unref();
   }
 
-  /** Counts what `stream` receives as words of the node `peer`. */
-  listen(stream: Duplex, peer: bigint): void {
+  /** Attributes what `stream` receives to `peer`. */
+  listen(stream: Duplex, peer: string): void {
     const hear = (): void => {
-      this.#silentLooks.set(peer, 0);
+      this.#silentChecks.set(peer, 0);
     };
+    const forget = (): void => void this.#streams.delete(stream);
     hear();
     this.#streams.set(stream, peer);
-    stream.on('data', hear).once('close', () => this.#streams.delete(stream));
+    stream.on('data', hear).once('end', forget).once('close', forget);
   }
 
-  /** Whether nothing has come from a node that was heard before. */
-  misses(peer: bigint): boolean {
-    return (this.#silentLooks.get(peer) ?? 0) >= MISSED_AFTER;
+  /** Whether the peer has an open Raft connection to this node. */
+  isConnected(peer: string): boolean {
+    return [...this.#streams.values()].includes(peer);
+  }
+
+  /** Whether a peer that was heard before has been silent for about half an election timeout. */
+  misses(peer: string): boolean {
+    return (this.#silentChecks.get(peer) ?? 0) >= MISSED_AFTER;
+  }
+
+  /** Whether the peer has sent something within an election timeout. */
+  isInContact(peer: string): boolean {
+    return (this.#silentChecks.get(peer) ?? Infinity) < ELECTION_TIMEOUT;
   }
 
   close(): void {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     let isNews = false;
-    for (const [peer, looks] of this.#silentLooks) {
-      const now = looks + 1;
-      this.#silentLooks.set(peer, now);
-      isNews ||= now <= LAST_NOTICE && now % NOTICED_AFTER === 0;
+    for (const [peer, checks] of this.#silentChecks) {
+      const now = checks + 1;
+      this.#silentChecks.set(peer, now);
+      isNews ||= now <= ELECTION_TIMEOUT && now % NOTICED_AFTER === 0;
     }
-    // Nobody is silent whom we do not listen to, since the engine has no time for more.
+    // A paused stream has data that our own engine has not taken yet.
     for (const [stream, peer] of this.#streams) {
-      if (stream.isPaused()) this.#silentLooks.set(peer, 0);
+      if (stream.isPaused()) this.#silentChecks.set(peer, 0);
     }
     if (isNews) this.#onSilence();
   }

@@ -1,11 +1,13 @@
 /** A listener of our own on a node's address, for TLS or for addresses that libdqlite cannot bind to. */
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { DqliteError } from '../../errors/index.js';
 import { parseHostAndPort } from '../../native/socket-address.js';
 import type { TlsIdentity } from '../../node-host.js';
-import { Connections, type RaftWatch } from './connections.js';
+import { Connections } from './connections.js';
 import { openEngineForPeer } from './engine-port.js';
+import type { GatedNode } from './inbound-gate.js';
+import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-question.js';
 
 const SOCKET_OPTIONS = {
   noDelay: true,
@@ -24,13 +26,16 @@ export class OwnListener {
    * @param tls - present: mutual TLS, each side's certificate signed by or equal to `trusted` (dqlite-protocol.md, "Connections")
    */
   constructor(
-    bindAddress: () => string,
-    raftWatch: RaftWatch,
+    { bindAddress, heardLeader, raftWatch }: GatedNode,
     tls?: { readonly identity: TlsIdentity; readonly trusted: string },
   ) {
     this.connections = new Connections(raftWatch);
     const serve = (socket: Socket) => {
       socket.on('error', () => socket.destroy());
+      if (socket instanceof TLSSocket && socket.alpnProtocol === LEADER_QUESTION_ALPN) {
+        void answerLeaderQuestion(socket, heardLeader);
+        return;
+      }
       try {
         this.connections.join(undefined, socket, openEngineForPeer(bindAddress()));
       } catch {
@@ -49,6 +54,7 @@ export class OwnListener {
               requestCert: true,
               rejectUnauthorized: true,
               minVersion: 'TLSv1.2',
+              ALPNProtocols: [LEADER_QUESTION_ALPN],
               handshakeTimeout: 10_000,
             },
             serve,

@@ -1,10 +1,12 @@
 /** Opens streams to the peers of a node, in the way that its transport asks for, and only to those that are trusted. */
+import type { Duplex } from 'node:stream';
 import type { NodeTransport } from '../../node-host.js';
 import {
   dialPinned,
   dialProcess,
   dialTcp,
   dialTls,
+  dialTlsProcess,
   type PinnedConnection,
   type TlsDialOptions,
 } from '../../transport/dial.js';
@@ -31,19 +33,24 @@ export function dialOver(transport: NodeTransport, trust: CurrentTrust): PeerDia
 }
 
 /**
- * The number of the node that the member at `address` hears leading; 0 for none.
- *
- * @throws Error where it cannot be asked: also outside of `tunnel` mode
+ * Returns a function that asks the member at an address which leader it hears: its id, or 0 for none. The function
+ * rejects where the member cannot be asked, which is always the case over plain TCP.
  */
-export async function askForLeader(
+export function askForLeaderOver(
+  transport: NodeTransport,
   trust: CurrentTrust,
-  address: string,
-  signal: AbortSignal,
-): Promise<bigint> {
-  const { stream } = await dialTrusted(trust, address, signal, (options) =>
-    dialProcess(options, LEADER_QUESTION_ALPN),
-  );
-  return readLeaderAnswer(stream, signal);
+): (address: string, signal: AbortSignal) => Promise<bigint> {
+  const dial = async (address: string, signal: AbortSignal): Promise<Duplex> => {
+    if (transport.kind === 'tcp') throw new Error('plain TCP carries only the dqlite protocol');
+    if (transport.kind === 'tls') {
+      return dialTlsProcess({ ...transport, address, signal }, LEADER_QUESTION_ALPN);
+    }
+    const { stream } = await dialTrusted(trust, address, signal, (options) =>
+      dialProcess(options, LEADER_QUESTION_ALPN),
+    );
+    return stream;
+  };
+  return async (address, signal) => readLeaderAnswer(await dial(address, signal), signal);
 }
 
 async function dialTrusted(

@@ -32,6 +32,7 @@ export class PeerDialler {
     if (this.#closing.signal.aborted) throw new Error('the node is stopping');
     const [theirs, ours] = connectedPair();
     const link = new PeerLink({
+      address,
       engine: wrap(ours),
       dial: () => this.#dial(address, AbortSignal.any([this.#closing.signal, timeLimit(DIAL_MS)])),
       isLost: this.#lost.has(address),

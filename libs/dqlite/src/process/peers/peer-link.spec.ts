@@ -17,7 +17,7 @@ it('does not ask again at once for each message that was sent while a host did n
     vi.advanceTimersByTime(5_000);
     throw new Error('nobody answers');
   };
-  const link = new PeerLink({ engine, dial, isLost: false });
+  const link = new PeerLink({ address: '127.0.0.1:1', engine, dial, isLost: false });
   const send = async (count: number) => {
     for (let term = 1n; term <= count; term += 1n) {
       engine.write(grantedVote(term, false));

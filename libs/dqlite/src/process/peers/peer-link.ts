@@ -7,7 +7,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { RaftStream } from './raft-stream.js';
-import { SpareHeartbeats } from './spare-heartbeats.js';
+import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 /**
  * As much of one message may get lost, bytes. Lower: a member that comes back after a few writes gets the whole log. Higher:
@@ -28,6 +28,8 @@ export interface Dialled {
 }
 
 export interface PeerLinkParts {
+  /** Of the peer, as the Raft configuration has it. */
+  readonly address: string;
   /** Our end of libdqlite's connection. */
   readonly engine: Duplex;
   readonly dial: () => Promise<Dialled>;
@@ -39,24 +41,25 @@ export class PeerLink {
   /** Resolves when libdqlite or this has given up the connection, with whether the peer is lost. */
   readonly ended: Promise<boolean>;
   readonly #parts: PeerLinkParts;
-  readonly #heartbeats: SpareHeartbeats;
-  readonly #messages = new RaftStream((header) => this.#heartbeats.note(header));
+  readonly #heartbeats: SyntheticHeartbeats;
+  readonly #messages = new RaftStream((header) => this.#heartbeats.record(header));
   #peer: Dialled | undefined;
   #isLost: boolean;
   #lostBytes = 0;
   /** On the clock of `performance.now()`. */
   #pauseEnd = 0;
+  #lastChunkAt = 0;
   /** Whether the peer was sent a snapshot, for whose arrival a leader would wait half a minute. */
   #hasSnapshot = false;
 
   constructor(parts: PeerLinkParts) {
     const { engine, dial, isLost } = parts;
     this.#parts = parts;
-    this.#heartbeats = new SpareHeartbeats(dial);
+    this.#heartbeats = new SyntheticHeartbeats(dial);
     this.#isLost = isLost;
     this.ended = new Promise((resolve) => {
       engine.once('close', () => {
-        this.#heartbeats.forget();
+        this.#heartbeats.reset();
         const stream = this.#peer?.stream;
         if (stream === undefined) {
           resolve(this.#isLost);
@@ -72,33 +75,34 @@ export class PeerLink {
     engine.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
 
-  /**
-   * Milliseconds since libdqlite last told the follower here that it leads, or the leader that it follows; `undefined` where
-   * it has not, or only just.
-   */
+  get address(): string {
+    return this.#parts.address;
+  }
+
+  /** See {@link SyntheticHeartbeats.silentMs}; `undefined` while the peer is not connected. */
   get silentMs(): number | undefined {
     return this.#peer === undefined ? undefined : this.#heartbeats.silentMs;
   }
 
-  /** Whether the rest of a message is still to come from libdqlite. */
-  get isWithinMessage(): boolean {
-    return this.#messages.isWithinMessage;
+  /** Milliseconds since the last bytes of an unfinished message came from libdqlite; `undefined` between messages. */
+  get transferIdleMs(): number | undefined {
+    return this.#messages.isWithinMessage ? performance.now() - this.#lastChunkAt : undefined;
   }
 
-  /** Says the same again. */
+  /** Sends one synthetic heartbeat or response. */
   sendHeartbeat(): void {
     const { introduction } = this.#messages;
     if (introduction !== undefined) void this.#heartbeats.send(introduction);
   }
 
-  /** libdqlite says so itself again. */
+  /** libdqlite sends its own messages again. */
   endHeartbeats(): void {
-    this.#heartbeats.rest();
+    this.#heartbeats.disconnect();
   }
 
-  /** libdqlite does so no more. */
+  /** The recorded messages no longer describe this node's role. */
   forgetHeartbeats(): void {
-    this.#heartbeats.forget();
+    this.#heartbeats.reset();
   }
 
   /** Ends the connection to a peer that `condemned` picks by its fingerprint. The next message opens another. */
@@ -114,6 +118,7 @@ export class PeerLink {
   #receive(chunk: Buffer): void {
     const { engine } = this.#parts;
     const { introduction, isForeign } = this.#messages;
+    this.#lastChunkAt = performance.now();
     const [start] = this.#messages.read(chunk);
     if (this.#peer !== undefined) {
       this.#hasSnapshot ||= this.#messages.isSnapshot;
@@ -153,7 +158,7 @@ export class PeerLink {
     const { engine } = this.#parts;
     const { stream } = peer;
     // What was said before got lost.
-    this.#heartbeats.forget();
+    this.#heartbeats.reset();
     this.#peer = peer;
     this.#isLost = false;
     this.#hasSnapshot = this.#messages.isSnapshot;
@@ -161,7 +166,7 @@ export class PeerLink {
       stream.destroy();
       if (this.#peer !== peer) return;
       this.#peer = undefined;
-      this.#heartbeats.forget();
+      this.#heartbeats.reset();
       if (this.#hasSnapshot) engine.destroy();
       else engine.resume();
     };

@@ -10,6 +10,8 @@ const TIMEOUT_NOW = 6n;
 /** Flags of a vote that is only talked about: of the request, and of the answer. */
 const PRE_VOTE = 2n;
 const PRE_VOTE_RESULT = 1n;
+/** In a response to AppendEntries: after type, size, term and the rejected index. */
+const LAST_LOG_INDEX_OFFSET = 4 * WORD;
 
 /** A node as its peers know it. */
 export interface RaftPeer {
@@ -43,9 +45,19 @@ export function heartbeat(term: bigint, entry: bigint, entryTerm: bigint): Buffe
   return message(APPEND_ENTRIES, term, entry, entryTerm, committed, entries, unused);
 }
 
-/** Whether a message answers one with entries, or a heartbeat. */
-export function isAnswer(message: Buffer): boolean {
+/** Whether a message is the response to an AppendEntries request. */
+export function isAppendResponse(message: Buffer): boolean {
   return message.readBigUInt64LE(0) === APPEND_ENTRIES_RESULT;
+}
+
+/**
+ * A copy of a follower's response that reports no stored entry. The real index can include stale entries of a former
+ * leader, and the current leader would count those as copies of its own.
+ */
+export function withoutProgress(response: Buffer): Buffer {
+  const copy = Buffer.from(response);
+  copy.writeBigUInt64LE(0n, LAST_LOG_INDEX_OFFSET);
+  return copy;
 }
 
 /** Gives a candidate a vote in `term`, or says that it would get it. */

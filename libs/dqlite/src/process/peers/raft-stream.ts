@@ -70,7 +70,8 @@ export class RaftStream {
       ? head.readUInt32LE(WORD) * WORD
       : Number(head.readBigUInt64LE(WORD));
     this.#headBytes = PREAMBLE_BYTES + size;
-    if (!isIntroduction) this.#type = Number(head.readBigUInt64LE(0));
+    // The Raft library of libcowsql puts a version into the later bytes of this word.
+    if (!isIntroduction) this.#type = head.readUInt8(0);
     this.isSnapshot ||= this.#type === INSTALL_SNAPSHOT;
     if (this.#headBytes > LONGEST_HEADER || this.#type > LAST_TYPE) this.isForeign = true;
     if (head.length < this.#headBytes) return;

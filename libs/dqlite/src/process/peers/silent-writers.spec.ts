@@ -9,7 +9,7 @@ import { selfSigned } from '../../transport/certificates.fixture.js';
 import { dialTunnel } from '../../transport/dial.js';
 import { InProcessNode } from '../in-process-node.js';
 import { clusterIdentity, startMember, type Member } from '../member.fixture.js';
-import { SILENT_WRITER_MS } from './silent-writers.js';
+import { SILENT_BRIEF_WRITER_MS, SILENT_WRITER_MS } from './silent-writers.js';
 
 describe('a client of another member that is silent', () => {
   const cluster = clusterIdentity();
@@ -70,6 +70,31 @@ describe('a client of another member that is silent', () => {
 
     await writes();
     await silent.ended;
+  });
+
+  it('loses a brief transaction much sooner', async () => {
+    await silent.exec('BEGIN IMMEDIATE TRANSACTION brief');
+    await Promise.all([1, 2, 3].map((a) => silent.exec(`INSERT INTO t VALUES (${a})`)));
+
+    vi.advanceTimersByTime(SILENT_BRIEF_WRITER_MS);
+
+    await writes();
+    await expect(silent.ended).resolves.toBeUndefined();
+  });
+
+  it('keeps a brief transaction while one of its pipelined statements runs', async () => {
+    await silent.exec('BEGIN IMMEDIATE TRANSACTION brief');
+    const quick = silent.exec('INSERT INTO t VALUES (8)');
+    const slow =
+      silent.exec(`WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000000)
+      INSERT INTO t SELECT 8 FROM n WHERE i = 2000000`);
+    await quick;
+
+    vi.advanceTimersByTime(SILENT_BRIEF_WRITER_MS);
+
+    await slow;
+    await silent.exec('COMMIT');
+    expect(await writer.integer('SELECT count(*) FROM t WHERE a = 8')).toBe(2n);
   });
 
   it('keeps a transaction in which it says something now and then', async () => {

@@ -1,115 +1,113 @@
 /**
- * Ends the connection of a client that holds the right to write and says nothing, for which all other writers wait.
+ * Disconnects a client of another member that holds the write lock and has gone silent. All other writers wait for it.
  *
- * Such a client has forgotten its transaction, or stands still, or something between it and us does. It may be a member in
- * Go, so nothing is asked of it: its requests are read as they pass (dqlite-protocol.md, "Requests").
+ * The client may be frozen or written in Go, so it is asked nothing: its requests and their responses are read as they
+ * pass (dqlite-protocol.md, "Requests").
  */
 import type { Duplex } from 'node:stream';
-import { HEADER_BYTES, REQUEST_TYPE, RESPONSE_TYPE, WORD } from '../../wire/constants.js';
+import {
+  HEADER_BYTES,
+  REQUEST_TYPE,
+  RESPONSE_TYPE,
+  ROWS_MORE_HALF,
+  WORD,
+} from '../../wire/constants.js';
 import { CONNECT_REQUEST } from './connection-kind.js';
+import { MessageScanner } from './message-scanner.js';
 
 /**
- * Longest silence within a transaction that writes, milliseconds. Lower: cuts those who do something else between two
- * statements. Higher: all writes stop for longer.
+ * The longest silence within an application's write transaction, in milliseconds. Lower: disconnects applications that
+ * do other work between two statements. Higher: all writes stop for longer.
  */
 export const SILENT_WRITER_MS = 40_000;
+/** The same within a transaction that was declared brief: one that never waits for application code. */
+export const SILENT_BRIEF_WRITER_MS = 3_000;
 
-/** Where the text of a statement starts: behind the number of the database. */
+/** The text of a statement follows the number of the database. */
 const SQL_OFFSET = HEADER_BYTES + WORD;
-/** As much of a request as tells what it does to a transaction. */
+/** Enough of a request to tell what it does to a transaction. */
 const HEAD_BYTES = SQL_OFFSET + 5 * WORD;
 
-type Transaction = 'none' | 'reading' | 'writing';
+type Transaction = 'none' | 'reading' | 'writing' | 'brief';
+
+const LIMITS: Partial<Record<Transaction, number>> = {
+  writing: SILENT_WRITER_MS,
+  brief: SILENT_BRIEF_WRITER_MS,
+};
 
 /** Watches `client`, whose bytes go to `engine`, until the connection ends. Consumes nothing. */
 export function endWhenSilent(client: Duplex, engine: Duplex): void {
   let transaction: Transaction = 'none';
-  /** What it will be if the engine agrees; undefined when the engine owes no answer. */
-  let next: Transaction | undefined;
+  /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
+  const outstanding: Buffer[] = [];
   let timer: NodeJS.Timeout | undefined;
-  const stop = (): void => {
+  let activity = 0;
+
+  const restartTimer = (): void => {
+    activity += 1;
     clearTimeout(timer);
-    timer = undefined;
+    const limitMs = LIMITS[transaction];
+    if (limitMs !== undefined) timer = setTimeout(onTimeout, limitMs);
   };
-  const requests = new RequestReader((head) => {
-    if (head.readUInt8(4) === CONNECT_REQUEST) {
-      client.off('data', onRequest);
-      engine.off('data', onAnswer);
-      return;
+  const onTimeout = (): void => {
+    const seen = activity;
+    // If this process was the one that paused, a request may be waiting in the socket. It is read before this runs.
+    setImmediate(() => {
+      if (activity !== seen || engine.destroyed) return;
+      // The engine is paused when the client does not read its response.
+      const isEngineWorking = outstanding.length > 0 && !engine.isPaused();
+      if (isEngineWorking) restartTimer();
+      else engine.destroy();
+    });
+  };
+  const requests = new MessageScanner({ skip: WORD, headBytes: HEAD_BYTES }, (head) => {
+    if (head[4] !== CONNECT_REQUEST) return void outstanding.push(head);
+    client.off('data', onRequest);
+    engine.off('data', onResponse);
+  });
+  const responses = new MessageScanner({ skip: 0, headBytes: HEADER_BYTES }, (head, lastByte) => {
+    if (head[4] === RESPONSE_TYPE.rows && lastByte === (ROWS_MORE_HALF & 0xff)) return;
+    const request = outstanding.shift();
+    if (request !== undefined && head[4] !== RESPONSE_TYPE.failure) {
+      transaction = after(transaction, request);
     }
-    next = after(transaction, head);
-    stop();
   });
   const onRequest = (chunk: Buffer): void => {
-    timer?.refresh();
     requests.read(chunk);
+    restartTimer();
   };
-  const onAnswer = (chunk: Buffer): void => {
-    if (next !== undefined && chunk[4] !== RESPONSE_TYPE.failure) transaction = next;
-    next = undefined;
-    stop();
-    if (transaction === 'writing') timer = setTimeout(() => engine.destroy(), SILENT_WRITER_MS);
+  const onResponse = (chunk: Buffer): void => {
+    responses.read(chunk);
+    restartTimer();
   };
-  client.on('data', onRequest).once('close', stop);
-  engine.on('data', onAnswer).once('close', stop);
+  client.on('data', onRequest);
+  engine.on('data', onResponse).once('close', () => {
+    client.off('data', onRequest);
+    clearTimeout(timer);
+  });
 }
 
-/** What a request makes of a transaction when it succeeds. */
+/** The state of the transaction after a request has succeeded. */
 function after(transaction: Transaction, head: Buffer): Transaction {
   const type = head.readUInt8(4);
   const sql = head.toString('latin1', SQL_OFFSET);
   if (type === REQUEST_TYPE['exec-sql']) {
-    if (/^\s*BEGIN\b/i.test(sql)) return /IMMEDIATE|EXCLUSIVE/i.test(sql) ? 'writing' : 'reading';
     if (/^\s*(?:COMMIT|END|ROLLBACK)\b(?![^]*\bTO\b)/i.test(sql)) return 'none';
+    if (/^\s*BEGIN\b/i.test(sql)) return begun(transaction, sql);
   }
   return transaction === 'reading' && writes(type, sql) ? 'writing' : transaction;
 }
 
-/** Clients query what they read and execute what they write, but for what returns rows, savepoints and settings. */
+/** A group commit begins a new transaction where an error has ended its own. That one is brief too. */
+function begun(previous: Transaction, sql: string): Transaction {
+  if (previous === 'brief' || /\bTRANSACTION brief\b/.test(sql)) return 'brief';
+  return /IMMEDIATE|EXCLUSIVE/i.test(sql) ? 'writing' : 'reading';
+}
+
+/** Clients query what they read and execute what they write, except for RETURNING, savepoints and settings. */
 function writes(type: number, sql: string): boolean {
   if (type === REQUEST_TYPE['query-sql'])
     return /^\s*(?:INSERT|REPLACE|UPDATE|DELETE)\b/i.test(sql);
   if (type !== REQUEST_TYPE['exec-sql']) return type === REQUEST_TYPE.exec;
   return !/^\s*(?:SAVEPOINT|RELEASE|ROLLBACK|PRAGMA)\b/i.test(sql);
-}
-
-/** Finds the requests in what a client sends. */
-class RequestReader {
-  readonly #complete: (head: Buffer) => void;
-  /** The protocol's version comes first, and has no header. */
-  #isVersion = true;
-  #head: Buffer = Buffer.alloc(0);
-  #seen = 0;
-
-  /** @param complete told of each request when its last byte was seen, with its first ones */
-  constructor(complete: (head: Buffer) => void) {
-    this.#complete = complete;
-  }
-
-  read(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length;) {
-      const part = chunk.subarray(at, at + this.#length - this.#seen);
-      if (this.#seen < HEAD_BYTES) {
-        this.#head = Buffer.concat([this.#head, part]).subarray(0, HEAD_BYTES);
-      }
-      this.#seen += part.length;
-      at += part.length;
-      if (this.#seen === this.#length) this.#finish();
-    }
-  }
-
-  /** Bytes of the request; of its header while that is all that is known. */
-  get #length(): number {
-    if (this.#isVersion || this.#seen < HEADER_BYTES) return HEADER_BYTES;
-    return HEADER_BYTES + this.#head.readUInt32LE(0) * WORD;
-  }
-
-  #finish(): void {
-    const head = this.#head;
-    const isRequest = !this.#isVersion;
-    this.#isVersion = false;
-    this.#head = Buffer.alloc(0);
-    this.#seen = 0;
-    if (isRequest) this.#complete(head);
-  }
 }

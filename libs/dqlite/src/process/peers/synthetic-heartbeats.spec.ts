@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { introduction } from './raft-messages.js';
-import { SpareHeartbeats } from './spare-heartbeats.js';
+import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
 
@@ -22,10 +22,10 @@ afterEach(() => {
 /** What is sent after these messages and two silent seconds. */
 async function repeatedAfter(messages: readonly Buffer[]): Promise<Buffer | undefined> {
   const stream = new PassThrough();
-  const heartbeats = new SpareHeartbeats(async () => ({ stream, fingerprint: undefined }));
+  const heartbeats = new SyntheticHeartbeats(async () => ({ stream, fingerprint: undefined }));
   const sent: Buffer[] = [];
   stream.on('data', (chunk: Buffer) => sent.push(chunk));
-  for (const message of messages) heartbeats.note(message);
+  for (const message of messages) heartbeats.record(message);
   vi.advanceTimersByTime(2_000);
   await heartbeats.send(SELF);
   const all = Buffer.concat(sent);
@@ -52,14 +52,14 @@ it.each([
   expect(await repeatedAfter(messages)).toBeUndefined();
 });
 
-it('repeats the last answer of a follower', async () => {
-  expect(await repeatedAfter([answer(3, 0, 9), answer(3, 0, 10)])).toEqual(answer(3, 0, 10));
+it('reports no stored entry in a synthetic response', async () => {
+  expect(await repeatedAfter([answer(3, 0, 9), answer(3, 0, 10)])).toEqual(answer(3, 0, 0));
 });
 
 it('does not repeat what may still be on its way', () => {
-  const heartbeats = new SpareHeartbeats(() => Promise.reject(new Error('not dialled')));
-  heartbeats.note(append(3, 8, 2));
-  heartbeats.note(append(3, 9, 3));
+  const heartbeats = new SyntheticHeartbeats(() => Promise.reject(new Error('not dialled')));
+  heartbeats.record(append(3, 8, 2));
+  heartbeats.record(append(3, 9, 3));
   vi.advanceTimersByTime(900);
 
   expect(heartbeats.silentMs).toBeUndefined();

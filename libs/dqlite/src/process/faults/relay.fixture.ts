@@ -1,0 +1,86 @@
+/** A TCP relay for the connections that one node opens to another. It can delay, refuse and reset them. */
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+
+interface Relayed {
+  readonly near: Socket;
+  readonly far: Socket;
+  readonly held: Buffer[];
+}
+
+export class Relay {
+  /** Whether new connections are reset. */
+  refuses = false;
+  /** How many connections were attempted. */
+  attempts = 0;
+  readonly #relayed = new Set<Relayed>();
+  readonly #holding = new Set<Relayed>();
+  readonly #server = createServer({ noDelay: true }, (near) => this.#accept(near));
+  readonly #targetPort: number;
+  #holdsNew = false;
+
+  private constructor(targetPort: number) {
+    this.#targetPort = targetPort;
+  }
+
+  static async to(address: string): Promise<Relay> {
+    const relay = new Relay(Number(address.split(':')[1]));
+    await once(relay.#server.listen(0, '127.0.0.1'), 'listening');
+    return relay;
+  }
+
+  get address(): string {
+    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  /** Whether any bytes are waiting for {@link release}. */
+  get hasHeldBytes(): boolean {
+    return [...this.#holding].some(({ held }) => held.length > 0);
+  }
+
+  /** Delays everything that the opening node sends. */
+  hold({ newConnections = true } = {}): void {
+    this.#holdsNew = newConnections;
+    for (const relayed of this.#relayed) this.#holding.add(relayed);
+  }
+
+  release(): void {
+    this.#holdsNew = false;
+    for (const { far, held } of this.#holding) far.write(Buffer.concat(held.splice(0)));
+    this.#holding.clear();
+  }
+
+  /** Closes all connections. What was held is lost. */
+  reset(): void {
+    this.#holdsNew = false;
+    for (const { near } of this.#relayed) near.destroy();
+  }
+
+  close(): void {
+    this.#server.close();
+    this.reset();
+  }
+
+  #accept(near: Socket): void {
+    this.attempts += 1;
+    near.on('error', () => undefined);
+    if (this.refuses) return void near.resetAndDestroy();
+    const far = connect({ host: '127.0.0.1', port: this.#targetPort, noDelay: true });
+    const relayed: Relayed = { near, far, held: [] };
+    this.#relayed.add(relayed);
+    if (this.#holdsNew) this.#holding.add(relayed);
+    near.on('data', (chunk: Buffer) => {
+      if (this.#holding.has(relayed)) relayed.held.push(chunk);
+      else far.write(chunk);
+    });
+    far.on('error', () => undefined).pipe(near);
+    const end = (): void => {
+      this.#relayed.delete(relayed);
+      this.#holding.delete(relayed);
+      near.destroy();
+      far.destroy();
+    };
+    near.on('close', end);
+    far.on('close', end);
+  }
+}

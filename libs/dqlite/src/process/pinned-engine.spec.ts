@@ -1,0 +1,129 @@
+/** The patches of the pinned engine that one node can show. `faults/` tests those that concern Raft. */
+import { once } from 'node:events';
+import { readdir, readFile } from 'node:fs/promises';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { DqliteConnection } from '../client/index.js';
+import { findLibrary } from '../native/library.js';
+import { BOOTSTRAP_ID } from '../native/node-id.js';
+import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixture.js';
+import { dialTcp } from '../transport/dial.js';
+import { timeLimit } from '../time-limit.js';
+import { DqliteProcess } from './dqlite-process.js';
+import { introduction } from './peers/raft-messages.js';
+
+const NUMBERS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
+
+describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
+  const host = new DqliteProcess();
+  const directory = temporaryDirectory();
+  const connections: DqliteConnection[] = [];
+  let address: string;
+
+  async function connect(): Promise<DqliteConnection> {
+    const connection = await DqliteConnection.connect({ dial: dialTcp, address });
+    connections.push(connection);
+    await connection.open('test');
+    return connection;
+  }
+
+  async function writeWhenUnlocked(): Promise<void> {
+    const writer = await connect();
+    await eventually('the write lock to be free', () =>
+      writer.exec('UPDATE counter SET n = n + 1').then(
+        () => true,
+        () => false,
+      ),
+    );
+  }
+
+  /** Whether a thread of the database process is running now. */
+  async function isComputing(): Promise<boolean> {
+    const tasks = `/proc/${host.pid}/task`;
+    const states = await Promise.all(
+      (await readdir(tasks)).map((task) => readFile(`${tasks}/${task}/stat`, 'utf8')),
+    );
+    return states.some((stat) => stat.includes(') R '));
+  }
+
+  beforeAll(async () => {
+    address = await freeAddress();
+    const transport = { kind: 'tcp' } as const;
+    await host.start({ id: BOOTSTRAP_ID, address, directory: directory.path, transport });
+    const connection = await connect();
+    await connection.exec('CREATE TABLE t (a)');
+    await connection.exec('CREATE TABLE counter AS SELECT 0 AS n');
+  });
+  afterEach(() => {
+    for (const connection of connections.splice(0)) connection.close();
+  });
+  afterAll(async () => {
+    await host.stop();
+    directory.remove();
+  });
+
+  it('reports itself', () => {
+    expect(host.library).toMatchObject({ name: 'libdqlite', isPinned: true, dataLossRisks: [] });
+  });
+
+  it('interrupts a read at its deadline', async () => {
+    const read = (await connect()).query(`${NUMBERS} SELECT count(*) FROM n`, [], {
+      deadlineMs: 300,
+    });
+
+    await expect(read).rejects.toMatchObject({ code: 'TIMEOUT' });
+    await expect.poll(isComputing).toBe(false);
+  });
+
+  it('interrupts a write when its caller aborts, and undoes it', async () => {
+    const aborting = new AbortController();
+    const endless = `${NUMBERS} INSERT INTO t SELECT i FROM n WHERE i % 1000000 = 1`;
+    const other = await connect();
+    const write = (await connect()).exec(endless, [], { signal: aborting.signal });
+    await expect.poll(() => other.exec('DELETE FROM t').catch(({ code }) => code)).toBe('BUSY');
+
+    aborting.abort();
+
+    await expect(write).rejects.toMatchObject({ code: 'ABORTED' });
+    await writeWhenUnlocked();
+    expect((await other.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
+  });
+
+  it('serves other clients beside eight endless statements', async () => {
+    const other = await connect();
+    for (let i = 0; i < 8; i += 1) {
+      (await connect()).query(`${NUMBERS} SELECT count(*) FROM n`).catch(() => undefined);
+    }
+
+    await expect(other.exec('UPDATE counter SET n = n + 1')).resolves.toMatchObject({
+      rowsAffected: 1,
+    });
+  });
+
+  it('releases the locks of a client that leaves in the middle of a result', async () => {
+    const leaving = await connect();
+    await leaving.exec('BEGIN IMMEDIATE');
+    await leaving.stream(`${NUMBERS} SELECT i, zeroblob(100000) FROM n`).next();
+
+    leaving.close();
+
+    await expect(writeWhenUnlocked()).resolves.toBeUndefined();
+  });
+
+  it('accepts a Raft message of more than 500 MiB', async () => {
+    const peer = await dialTcp(address, timeLimit(60_000));
+    const entry = [1n, (600n << 52n) | 1n];
+    const header = [1n, 64n, 0n, 0n, 0n, 0n, 1n, ...entry, 0n];
+    peer.write(introduction({ id: 2n, address: '127.0.0.1:1' }));
+    peer.write(Buffer.from(BigUint64Array.from(header).buffer));
+
+    // More than the socket's buffers take. An engine that rejects the message closes the connection instead.
+    peer.write(Buffer.alloc(64 * 2 ** 20));
+
+    await expect(once(peer, 'drain')).resolves.toEqual([]);
+    peer.destroy();
+  });
+
+  it.each(['read_uncommitted', 'busy_timeout', 'locking_mode'])('reads PRAGMA %s', async (name) => {
+    expect((await (await connect()).query(`PRAGMA ${name}`)).rows).toHaveLength(1);
+  });
+});
