@@ -7,6 +7,10 @@ import { run, runOrThrow } from './run.mjs';
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 const DEBIAN_SUITE = /^(?:(?:old)*stable|testing|unstable|sid)$/;
 const NETWORK_OPTIONS = ['-o', 'Acquire::Retries=2', '-o', 'Acquire::http::Timeout=30'];
+/** The machine's hooks act on the machine. Docker's would delete the packages that another apt is installing. */
+const WITHOUT_HOOKS = ['Pre-Invoke', 'Post-Invoke', 'Post-Invoke-Success']
+  .map((hook) => `#clear APT::Update::${hook};\n`)
+  .join('');
 
 /**
  * The Debian archive that apt on this machine is configured with.
@@ -64,9 +68,16 @@ export class PrivateApt {
       await writeFile(list, `${debian.type} ${key}${await debianArchive()} ${debian.suite} main\n`);
       settings.push(`Dir::Etc::SourceList=${list}`, 'Dir::Etc::SourceParts=/dev/null');
     }
+    const config = join(folder, 'apt.conf');
+    await writeFile(config, WITHOUT_HOOKS);
     const apt = new PrivateApt();
     apt.#folder = folder;
-    apt.#options = [...NETWORK_OPTIONS, ...settings.flatMap((setting) => ['-o', setting])];
+    apt.#options = [
+      '-c',
+      config,
+      ...NETWORK_OPTIONS,
+      ...settings.flatMap((setting) => ['-o', setting]),
+    ];
     // An unrelated source of the machine may be unreachable. A download then reports what is missing.
     await (debian === undefined ? run : runOrThrow)('apt-get', [...apt.#options, 'update']);
     return apt;
