@@ -1,9 +1,8 @@
 /** Builds the engine package once for each user and recipe, and copies it to where it is needed. */
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { cacheEntry, cacheFolder } from '../setup/cache.mjs';
 import { withLock } from '../setup/lock.mjs';
 import { buildEnginePackage, ENGINE_PACKAGE, RECIPE_FOLDER } from './recipe.mjs';
 
@@ -22,6 +21,23 @@ export async function isEngineInstalled(root, folder = engineFolderOf(root)) {
 }
 
 /**
+ * Returns the folder of the engine package in the cache, and builds the package first if it is missing.
+ *
+ * @param {string} root the repository
+ * @param {{rebuild?: boolean, log?: (text: string) => void}} [options]
+ * @throws {Error} that says what is missing
+ */
+export async function cachedEngine(root, { rebuild = false, log = console.log } = {}) {
+  const version = await versionOf(root);
+  return cacheEntry(
+    await cacheFolder(root),
+    `engine-${await recipeKey(root)}`,
+    (folders) => buildEnginePackage({ ...folders, version, log }),
+    { refresh: rebuild, log },
+  );
+}
+
+/**
  * Copies the engine package into `folder`, and builds it first unless it is cached.
  *
  * @param {string} root the repository
@@ -32,40 +48,14 @@ export async function installEngine(
   root,
   { folder = engineFolderOf(root), rebuild = false, log = console.log } = {},
 ) {
-  const key = await recipeKey(root);
-  const cached = join(await cacheFolder(root), `engine-${key}`);
-  const install = async () => {
-    if (rebuild || !existsSync(cached)) await buildInto(cached, await versionOf(root), log);
+  const cached = await cachedEngine(root, { rebuild, log });
+  const copy = async () => {
+    await rm(join(folder, STAMP), { force: true });
     await rm(folder, { recursive: true, force: true });
     await cp(cached, folder, { recursive: true });
-    await writeFile(join(folder, STAMP), key);
+    await writeFile(join(folder, STAMP), await recipeKey(root));
   };
-  await withLock(cached, install, log);
-}
-
-/** `cached` appears by a rename, so an interrupted build leaves no incomplete package. */
-async function buildInto(cached, version, log) {
-  const target = `${cached}.partial`;
-  await rm(target, { recursive: true, force: true });
-  await mkdir(dirname(target), { recursive: true });
-  const scratch = await mkdtemp(join(tmpdir(), 'microcluster-engine-'));
-  try {
-    await buildEnginePackage({ scratch, target, version, log });
-    await rm(cached, { recursive: true, force: true });
-    await rename(target, cached);
-  } finally {
-    await rm(scratch, { recursive: true, force: true });
-    await rm(target, { recursive: true, force: true });
-  }
-}
-
-/** The user's cache, which all clones share; the clone's own where the home directory is not writable. */
-export async function cacheFolder(root) {
-  const shared = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'microcluster');
-  return mkdir(shared, { recursive: true }).then(
-    () => shared,
-    () => join(root, 'node_modules', '.cache', 'microcluster'),
-  );
+  await withLock(folder, copy, log);
 }
 
 /** Changes with the recipe, the version of our packages, the platform and the distribution. */
