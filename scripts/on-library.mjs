@@ -1,0 +1,27 @@
+/**
+ * Runs a command on one of Debian's libraries instead of the pinned engine:
+ * `node scripts/on-library.mjs 1.18.1 npm test -- --project unit libs/dqlite`. Run `npm run setup` first.
+ */
+import { DEBIAN_LIBRARIES, libraryEnvironment } from './setup/debian-libraries.mjs';
+import { run } from './setup/run.mjs';
+import { root } from './setup.mjs';
+
+const [choice = '', command, ...args] = process.argv.slice(2);
+if (!Object.hasOwn(DEBIAN_LIBRARIES, choice) || command === undefined) {
+  const choices = Object.keys(DEBIAN_LIBRARIES).join('|');
+  console.error(`Error: name a library and a command: on-library.mjs <${choices}> COMMAND...`);
+  process.exit(1);
+}
+
+try {
+  const variables = await libraryEnvironment(root, choice, console.error);
+  console.error(`Library ${choice}: ${variables.MICROCLUSTER_LIBDQLITE}`);
+  const env = { ...process.env, ...variables };
+  const { code, output } = await run(command, args, { env, show: true });
+  // The output of the command is not captured, so this is the reason why it did not start.
+  if (output !== '') console.error(`Error: ${output}`);
+  process.exitCode = code;
+} catch (error) {
+  console.error(`Error: ${error.message}`);
+  process.exitCode = 1;
+}
