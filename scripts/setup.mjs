@@ -5,9 +5,11 @@
  * `npm run setup`; also called by `npm test`, `npm run demo` and `npm run bench`.
  */
 import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installEngine, isEngineInstalled } from './engine/cache.mjs';
+import { cachedEngine, engineFolderOf, installEngine, isEngineInstalled } from './engine/cache.mjs';
+import { missingTools } from './engine/dependencies.mjs';
 import { withLock } from './setup/lock.mjs';
 import { SYSTEM_NEEDS } from './setup/needs.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
@@ -26,22 +28,25 @@ export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
 /**
  * Installs what is missing.
  *
- * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean}} [options]
+ * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
+ *   pinned?: 'required' | 'preferred' | 'skipped'}} [options]
  *   `embedded` compiles sqlite3, which only the embedded engine needs; `interop` also installs Debian's dqlite tools,
- *   which some tests use; `faults` what network namespaces need
+ *   which some tests use; `faults` what network namespaces need; `pinned` is whether to build the pinned engine,
+ *   where `preferred` falls back to the distribution's library
  * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} which engines can be used
- * @throws {Error} when the npm packages can't be installed
+ * @throws {Error} when the npm packages or a required engine can't be installed
  */
 export async function setUp({
   log = console.log,
   embedded = true,
   interop = process.env['CI'] === 'true',
   faults = false,
+  pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
 } = {}) {
   assertNodeVersion();
-  const whatIsWanted = () => whatIsMissing({ embedded, interop, faults });
+  const whatIsWanted = () => whatIsMissing({ embedded, interop, faults, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
-    await withLock(root, async () => install(await whatIsWanted(), log), log);
+    await withLock(root, async () => install(await whatIsWanted(), pinned, log), log);
   }
   return { dqlite: await hasDqlite(), sqlite: await sqlite3Works(root) };
 }
@@ -61,47 +66,62 @@ function assertNodeVersion() {
 }
 
 /** What is missing: the npm packages, the engine, the compiled sqlite3, and what {@link SYSTEM_NEEDS} names. */
-async function whatIsMissing({ embedded, interop, faults }) {
+async function whatIsMissing({ embedded, interop, faults, pinned }) {
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
   // Installing the npm packages empties node_modules, where the engine is.
-  const engine =
-    !process.env['MICROCLUSTER_LIBDQLITE'] && (packages || !(await isEngineInstalled(root)));
+  const engine = pinned !== 'skipped' && (packages || !(await isEngineInstalled(root)));
   return {
     packages,
     sqlite3,
     engine,
     interop: interop && !(await hasProgram('dqlite-demo')),
     namespaces: faults && !((await hasProgram('ip')) && (await hasProgram('nft'))),
-    compiler: (sqlite3 || engine) && !(await hasCompiler()),
+    engineCompiler: engine && (await missingTools()).length > 0,
+    compiler: sqlite3 && !(await hasCompiler()),
     sqliteLibrary: sqlite3 && !(await hasSqliteLibrary()),
   };
 }
 
-async function install(missing, log) {
+async function install(missing, pinned, log) {
   const needs = Object.keys(SYSTEM_NEEDS).filter((name) => missing[name]);
   const fromSystem = installFromSystem(needs, log);
+  // The engine is built in the cache, so it does not wait for the npm packages.
+  const building = missing.engine
+    ? buildEngine(missing.engineCompiler ? fromSystem : undefined, log)
+    : undefined;
   try {
     if (missing.packages) {
       log('installing npm packages');
       await installPackages(root);
     }
     if (missing.sqlite3) await fetchSqlite3(root);
-  } finally {
     await fromSystem;
+    if (missing.sqlite3 && !(await sqlite3Works(root))) await installSqlite3(log);
+  } finally {
+    await Promise.all([fromSystem, building]);
   }
-  if (missing.engine) await installEngineOrFallback(log);
-  if (missing.sqlite3 && !(await sqlite3Works(root))) await installSqlite3(log);
+  if (!missing.engine) return;
+  const failure = await building;
+  if (failure === undefined) await installEngine(root, { log });
+  else if (pinned === 'required') throw failure;
+  else await useSystemLibrary(failure, log);
 }
 
-async function installEngineOrFallback(log) {
-  try {
-    await installEngine(root, { log });
-  } catch (error) {
-    log(`The pinned engine could not be built, so the distribution's libdqlite is used.`);
-    log(error.message);
-    if (!(await hasSystemDqlite())) await installFromSystem(['dqlite'], log);
-  }
+/** Resolves with the error if the build fails. */
+async function buildEngine(compilerInstalled, log) {
+  await compilerInstalled;
+  return cachedEngine(root, { log }).then(
+    () => undefined,
+    (error) => error,
+  );
+}
+
+async function useSystemLibrary(failure, log) {
+  log(`${failure.message}\nThe distribution's libdqlite is used instead.`);
+  // A build of an earlier recipe would take precedence over it.
+  await rm(engineFolderOf(root), { recursive: true, force: true });
+  if (!(await hasSystemDqlite())) await installFromSystem(['dqlite'], log);
 }
 
 /** All at once, which takes a fraction of the time; one by one where that fails, so that one stops no other. */
@@ -130,8 +150,10 @@ async function installSqlite3(log) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   try {
     const engines = await setUp();
+    const isPinned = !process.env['MICROCLUSTER_LIBDQLITE'] && (await isEngineInstalled(root));
+    const library = isPinned ? 'the pinned engine' : 'not the pinned engine';
     console.log(
-      `ready: dqlite ${engines.dqlite ? 'available' : 'missing'}, ` +
+      `ready: dqlite ${engines.dqlite ? `available (${library})` : 'missing'}, ` +
         `embedded engine ${engines.sqlite ? 'available' : 'missing'}`,
     );
   } catch (error) {

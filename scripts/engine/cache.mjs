@@ -9,9 +9,17 @@ import { buildEnginePackage, ENGINE_PACKAGE, RECIPE_FOLDER } from './recipe.mjs'
 /** Written last: it names the recipe of a complete copy. */
 const STAMP = '.recipe';
 
+/** Its message says what is missing. */
+export class EngineBuildError extends Error {}
+
 /** Where the programs of a clone find the engine. */
 export function engineFolderOf(root) {
   return join(root, 'node_modules', ENGINE_PACKAGE);
+}
+
+/** Where an installation from a git URL has the engine, because it cannot add a package. */
+export function gitEngineFolderOf(root) {
+  return join(root, 'libs', 'dqlite', 'dist', 'pinned-engine');
 }
 
 /** Whether `folder` holds the engine that the recipe in `root` builds. */
@@ -25,16 +33,17 @@ export async function isEngineInstalled(root, folder = engineFolderOf(root)) {
  *
  * @param {string} root the repository
  * @param {{rebuild?: boolean, log?: (text: string) => void}} [options]
- * @throws {Error} that says what is missing
+ * @throws {EngineBuildError}
  */
 export async function cachedEngine(root, { rebuild = false, log = console.log } = {}) {
   const version = await versionOf(root);
-  return cacheEntry(
-    await cacheFolder(root),
-    `engine-${await recipeKey(root)}`,
-    (folders) => buildEnginePackage({ ...folders, version, log }),
-    { refresh: rebuild, log },
-  );
+  const name = `engine-${await recipeKey(root)}`;
+  const build = (folders) => buildEnginePackage({ ...folders, version, log });
+  try {
+    return await cacheEntry(await cacheFolder(root), name, build, { refresh: rebuild, log });
+  } catch (cause) {
+    throw new EngineBuildError(`The pinned engine could not be built. ${cause.message}`, { cause });
+  }
 }
 
 /**
@@ -42,7 +51,7 @@ export async function cachedEngine(root, { rebuild = false, log = console.log } 
  *
  * @param {string} root the repository
  * @param {{folder?: string, rebuild?: boolean, log?: (text: string) => void}} [options]
- * @throws {Error} that says what is missing
+ * @throws {EngineBuildError}
  */
 export async function installEngine(
   root,
@@ -61,7 +70,7 @@ export async function installEngine(
 /** Changes with the recipe, the version of our packages, the platform and the distribution. */
 async function recipeKey(root) {
   const hash = createHash('sha256').update(`${ENGINE_PACKAGE}@${await versionOf(root)}`);
-  const names = (await readdir(RECIPE_FOLDER)).filter((name) => !name.endsWith('.spec.ts'));
+  const names = (await readdir(RECIPE_FOLDER)).filter((name) => !name.endsWith('.ts'));
   for (const name of names.sort()) hash.update(await readFile(join(RECIPE_FOLDER, name)));
   hash.update(await readFile('/etc/os-release').catch(() => ''));
   return hash.digest('hex').slice(0, 16);

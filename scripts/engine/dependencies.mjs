@@ -1,9 +1,10 @@
-/** Finds the libraries that libdqlite links to. Their headers are needed to compile it, and the package bundles them. */
+/** Finds what a build of libdqlite needs: the tools, and the libraries that it links to and that the package bundles. */
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PrivateApt } from '../setup/apt.mjs';
 import { run, runOrThrow } from '../setup/run.mjs';
+import { hasProgram } from '../setup/system-packages.mjs';
 
 /** `runtime` is an apt pattern, because newer releases call one package `libuv1t64`. */
 const LIBRARIES = [
@@ -17,6 +18,13 @@ const LIBRARIES = [
   },
 ];
 
+/** The programs that the build needs and that are not on the PATH. */
+export async function missingTools() {
+  const tools = ['cc', 'make'];
+  const found = await Promise.all(tools.map(hasProgram));
+  return tools.filter((_, at) => !found[at]);
+}
+
 /**
  * Uses the installed libraries if all their headers are installed. Otherwise unpacks the distribution's packages
  * into `folder`.
@@ -27,7 +35,7 @@ const LIBRARIES = [
  */
 export async function findDependencies(folder) {
   const root = (await hasHeaders()) ? '/' : await unpackPackages(folder);
-  const triplet = (await runOrThrow('cc', ['-print-multiarch'])).trim();
+  const triplet = root === '/' ? '' : (await runOrThrow('cc', ['-print-multiarch'])).trim();
   const libraryFolder = join(root, 'usr/lib', triplet);
   const headerFolders = [join(root, 'usr/include'), join(root, 'usr/include', triplet)];
   const env =

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { runOrThrow } from '../setup/run.mjs';
-import { findDependencies } from './dependencies.mjs';
+import { findDependencies, missingTools } from './dependencies.mjs';
 import { applyPatches } from './patches.mjs';
 import { obtainSource } from './source.mjs';
 
@@ -19,6 +19,13 @@ const BUILD_FILES = ['Makefile', 'additions.c', 'additions.h', 'patches.mjs'];
  *   `scratch` is an empty folder; `target` receives the package; `version` is that of our other packages
  */
 export async function buildEnginePackage({ scratch, target, version, log }) {
+  const missing = await missingTools();
+  if (missing.length > 0) {
+    throw new Error(
+      `Cannot find ${missing.join(' and ')}. Install a C compiler and make ` +
+        '(on Debian: sudo apt-get install gcc libc6-dev make).',
+    );
+  }
   // Both write into `scratch`, so both must have ended before the caller removes it.
   const steps = [obtainSource(scratch), findDependencies(scratch)];
   await Promise.allSettled(steps);
@@ -40,6 +47,7 @@ export async function buildEnginePackage({ scratch, target, version, log }) {
   for (const { soname, file, license } of libraries) {
     await copyFile(file, join(target, 'lib', soname));
     if (license) await copyFile(license, join(target, 'licenses', `${soname.split('.')[0]}.txt`));
+    else log(`The license of ${soname} was not found. Add it before you distribute the engine.`);
   }
   const readme = await readFile(join(RECIPE_FOLDER, 'package-readme.md'), 'utf8');
   await writeFile(join(target, 'README.md'), readme.replaceAll('VERSION', source.version));
@@ -63,6 +71,8 @@ function manifest(version, libdqliteVersion) {
     license: 'LGPL-3.0-only WITH LGPL-3.0-linking-exception',
     os: [process.platform],
     cpu: [process.arch],
+    libc: [process.report.getReport().header.glibcVersionRuntime ? 'glibc' : 'musl'],
+    files: ['lib', 'licenses', 'source'],
     preferUnplugged: true,
   };
   return `${JSON.stringify(fields, undefined, 2)}\n`;

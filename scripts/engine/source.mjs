@@ -1,7 +1,7 @@
 /** Obtains and verifies the source of libdqlite. */
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { debianArchive, downloadWithApt, PrivateApt } from '../setup/apt.mjs';
 
 /** @typedef {{version: string, sha256: string}} Release */
@@ -39,8 +39,10 @@ export async function obtainSource(
   } = {},
 ) {
   if (localFile) {
+    // npm runs scripts in the repository, not in the folder in which it was called.
+    const file = resolve(process.env['INIT_CWD'] ?? '.', localFile);
     try {
-      return { ...(await verified(localFile, release)), origin: 'a local file' };
+      return { ...(await verified(file, release)), origin: 'a local file' };
     } catch (cause) {
       const advice = `MICROCLUSTER_ENGINE_SOURCE must name the tarball of dqlite ${release.version}`;
       throw new Error(`${advice}: ${cause.message}`, { cause });

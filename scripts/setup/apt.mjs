@@ -61,6 +61,7 @@ export class PrivateApt {
       `Dir::State::Lists=${join(folder, 'lists')}`,
       `Dir::Cache=${join(folder, 'cache')}`,
       'Acquire::Languages=none',
+      'Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false',
     ];
     if (debian !== undefined) {
       const list = join(folder, 'sources.list');

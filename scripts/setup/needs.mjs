@@ -29,10 +29,14 @@ export const SYSTEM_NEEDS = {
       'The faults of the network are done by proxies on the loopback interface instead. For namespaces:\n' +
       '  sudo apt-get install iproute2 nftables',
   },
+  engineCompiler: {
+    packages: ['gcc', 'libc6-dev', 'make'],
+    explain: (obstacle) => `A C compiler and make are not installed (${obstacle}).`,
+  },
   compiler: {
     packages: ['build-essential', 'python3'],
     explain: (obstacle) =>
-      `A compiler is needed for the pinned engine and for sqlite3 (${obstacle}).\n` +
+      `A C++ compiler is needed for sqlite3, the embedded engine (${obstacle}).\n` +
       'Install it yourself: sudo apt-get install build-essential python3',
   },
   sqliteLibrary: {

@@ -9,7 +9,7 @@ export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${proces
 const PLACES = [
   { owner: ENGINE_PACKAGE, folder: 'lib' },
   // An installation from a git URL cannot add a package, so it builds the engine into this one.
-  { owner: '@microcluster/dqlite', folder: 'dist/engine/lib' },
+  { owner: '@microcluster/dqlite', folder: 'dist/pinned-engine/lib' },
 ] as const;
 
 /** The paths at which the pinned engine has `file`, in order of preference; empty if it is not installed. */
