@@ -3,7 +3,7 @@ import { defineConfig } from 'vitest/config';
 
 const FUZZ_SPECS = 'libs/*/src/**/*.fuzz.spec.ts';
 /** Tests that take seconds each, since they start real processes or clusters and kill or cut them off. */
-const INTEGRATION_SPECS = '{libs/*/src,test/faults}/**/*.integration.spec.ts';
+const INTEGRATION_SPECS = '{libs/*/src,scripts,test/faults}/**/*.integration.spec.ts';
 /** One way through every capability on real daemons: what `npm test` runs beside the unit tests. */
 const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
 /** Tests that need the machine for themselves: they run after all others, one by one. */
