@@ -1,17 +1,18 @@
 /** 'Ship your application as a bundle', done as it says, and started where no package is installed. */
-import { cp, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { blocksOf } from '../docs/document.js';
 import { Sandbox } from '../docs/sandbox.js';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
+import { databaseLibraries } from '../support/mapped-libraries.js';
 import { overSocket } from '../support/requests.js';
 
 const PAGE = 'docs/how-to/bundle.md';
 const START_LIMIT_MS = 60_000;
 
-it('a bundle becomes a member where nothing but Node and libdqlite is installed', async () => {
+it('a bundle becomes a member where nothing but Node is installed', async () => {
   await using project = await Sandbox.create();
   for (const source of await blocksOf('README.md', 'ts')) await project.addSource(source);
   const [config = ''] = await blocksOf(PAGE, 'js');
@@ -25,7 +26,10 @@ it('a bundle becomes a member where nothing but Node and libdqlite is installed'
   await cp(join(project.directory, 'bundle'), join(machine.directory, 'bundle'), {
     recursive: true,
   });
-  const started = await machine.run(`${start.trim().replace('/tmp/', './')} > log 2>&1 &`);
+  const started = await machine.run(
+    `${start.trim().replace('/tmp/', './')} > log 2>&1 & echo $! > pid`,
+    { MICROCLUSTER_LIBDQLITE: '' },
+  );
   expect(started.code, started.output).toBe(0);
   const socket = join(machine.directory, 'bundled', 'control.socket');
   await eventually('the daemon to answer', START_LIMIT_MS, async () => {
@@ -40,4 +44,11 @@ it('a bundle becomes a member where nothing but Node and libdqlite is installed'
   expect(await overSocket(socket, 'GET', '/1.0/notes')).toMatchObject({
     metadata: [{ id: 1, ...note }],
   });
+  const pid = Number(await readFile(join(machine.directory, 'pid'), 'utf8'));
+  const engine = `bundle/node_modules/@microcluster/engine-${process.platform}-${process.arch}/lib`;
+  expect(await databaseLibraries(pid)).toEqual(
+    ['libdqlite.so.0', 'liblz4.so.1', 'libsqlite3.so.0', 'libuv.so.1'].map((name) =>
+      join(machine.directory, engine, name),
+    ),
+  );
 });

@@ -4,7 +4,7 @@ import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
 import { Sandbox } from '../docs/sandbox.js';
 import { REPOSITORY } from '../support/programs.js';
-import { PACKAGES_WORK, USE_PACKAGES } from './use-packages.js';
+import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 /** What a clone does not have. */
 const LOCAL = /(^|\/)(\.git|node_modules|dist|build)$/;
@@ -26,27 +26,31 @@ async function cloneInto(sandbox: Sandbox): Promise<string> {
   return clone;
 }
 
-it('an application gets all packages from one git URL, and again from its lockfile', async () => {
+it('an application gets all packages from one git URL, with the engine once it can be built', async () => {
   await using sandbox = await Sandbox.empty();
   const clone = await cloneInto(sandbox);
   const { code, output } = await sandbox.run(`
     mkdir application && cd application
     npm init --yes > /dev/null && npm pkg set type=module
-    npm install --prefer-offline "git+file://${clone}"
+    XDG_CACHE_HOME="$PWD/../empty" MICROCLUSTER_ENGINE_SOURCE="$PWD/missing.tar.gz" \\
+      npm install --prefer-offline "git+file://${clone}"
     ${USE_PACKAGES}
+    test ! -e node_modules/@microcluster/dqlite/dist/pinned-engine
     rm -r node_modules
     npm ci --prefer-offline
     ${USE_PACKAGES}
     npm install
     ${USE_PACKAGES}
+    ${USE_ENGINE}
     test ! -e node_modules/sqlite3
   `);
 
   expect(code, output).toBe(0);
   expect(output.split(PACKAGES_WORK)).toHaveLength(4);
+  expect(output).toContain(ENGINE_WORKS);
 }, 1_800_000);
 
-it('Yarn gets the workspace that it selects with its code', async () => {
+it('Yarn gets the workspace that it selects with its code and the engine', async () => {
   await using sandbox = await Sandbox.empty();
   const clone = await cloneInto(sandbox);
   // Yarn takes no URL without a host, so git is told where this one is.
@@ -61,10 +65,7 @@ it('Yarn gets the workspace that it selects with its code', async () => {
     yarn config set nodeLinker node-modules
     yarn config set approvedGitRepositories --json '["${url}"]'
     yarn add '@microcluster/dqlite@${url}#workspace=@microcluster/dqlite' typeorm reflect-metadata
-    node --input-type=module --eval "
-      import { DqliteApp } from '@microcluster/dqlite';
-      console.log(DqliteApp.name, 'is there');
-    "`,
+    ${USE_ENGINE}`,
     {
       GIT_CONFIG_COUNT: '1',
       GIT_CONFIG_KEY_0: `url.file://${clone}.insteadOf`,
@@ -76,5 +77,5 @@ it('Yarn gets the workspace that it selects with its code', async () => {
   );
 
   expect(code, output).toBe(0);
-  expect(output).toContain('DqliteApp is there');
+  expect(output).toContain(ENGINE_WORKS);
 }, 1_800_000);

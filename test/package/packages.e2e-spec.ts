@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { REPOSITORY } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
-import { PACKAGES_WORK, USE_PACKAGES } from './use-packages.js';
+import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 const LIMIT_MS = 900_000;
 /** With one of these a package would be compiled. */
 const COMPILERS = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'cmake', 'node-gyp'];
 
+const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 const FOLDERS = {
   '@microcluster/cli': 'libs/cli',
   '@microcluster/dqlite': 'libs/dqlite',
@@ -49,6 +50,38 @@ describe('a tarball', () => {
       expect(compiled.filter((file) => /\.(spec|fixture)\./.test(file))).toEqual([]);
     },
   );
+
+  it('of the engine holds the libraries, their licenses and the source of libdqlite', () => {
+    expect(project.filesOf(ENGINE_PACKAGE).toSorted()).toEqual([
+      'LICENSE',
+      'README.md',
+      'lib/libdqlite.so.0',
+      'lib/liblz4.so.1',
+      'lib/libsqlite3.so.0',
+      'lib/libuv.so.1',
+      'licenses/liblz4.txt',
+      'licenses/libsqlite3.txt',
+      'licenses/libuv.txt',
+      'package.json',
+      expect.stringMatching(/^source\/dqlite-1\.18\.\d+\.tar\.gz$/),
+    ]);
+  });
+});
+
+it('packing removes earlier packages of any version and platform, and no other file', async () => {
+  const { code, output } = await project.inNewFolder(`
+    touch microcluster-{nest,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
+    npm run --prefix '${REPOSITORY}' pack -- "$PWD" --no-engine > /dev/null
+    ls`);
+
+  expect(code, output).toBe(0);
+  expect(output.trimEnd().split('\n')).toEqual([
+    'microcluster-cli-0.1.0.tgz',
+    'microcluster-dqlite-0.1.0.tgz',
+    'microcluster-nest-0.1.0.tgz',
+    'microcluster-notes-1.0.0.tgz',
+    'microcluster-testing-0.1.0.tgz',
+  ]);
 });
 
 describe('another project', () => {
@@ -63,11 +96,12 @@ describe('another project', () => {
       npm install --package-lock-only --offline ${project.packages}/*.tgz
       npm install --package-lock-only --save-dev sqlite3
       npm ci --offline --omit=dev
+      ${USE_ENGINE}
       ${USE_PACKAGES}`;
       const { code, output, used } = await project.inNewFolder(script, COMPILERS);
 
       expect(code, output).toBe(0);
-      expect(output.endsWith(PACKAGES_WORK), output).toBe(true);
+      expect(output.endsWith(ENGINE_WORKS + PACKAGES_WORK), output).toBe(true);
       expect(used).toBe('');
     },
   );
@@ -76,6 +110,7 @@ describe('another project', () => {
     const { code, output } = await project.inNewFolder(`
       echo '{"private":true}' > package.json
       npx --yes pnpm@10 add --config.hoist=false ${project.packages}/*.tgz @nestjs/terminus @nestjs/swagger
+      ${USE_ENGINE}
       ${USE_PACKAGES}
       node --input-type=module --eval "
         import { MicroclusterHealthIndicator } from '@microcluster/nest/terminus';
@@ -84,7 +119,9 @@ describe('another project', () => {
       "`);
 
     expect(code, output).toBe(0);
-    expect(output.endsWith(`${PACKAGES_WORK}function function\n`), output).toBe(true);
+    expect(output.endsWith(`${ENGINE_WORKS}${PACKAGES_WORK}function function\n`), output).toBe(
+      true,
+    );
   });
 });
 

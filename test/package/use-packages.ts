@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 /** Shell commands that import from every package in an installed project, and run `microctl`. */
 export const USE_PACKAGES = `
 cat > program.mjs <<'END'
@@ -14,3 +16,13 @@ node_modules/.bin/microctl --version
 
 /** What they print. */
 export const PACKAGES_WORK = '5 are there\n0.1.0\n';
+
+/** Shell commands that start a database in an installed project, and print where its libraries were loaded from. */
+export const USE_ENGINE = `
+cp '${join(import.meta.dirname, 'print-engine.mjs')}' .
+env -u MICROCLUSTER_LIBDQLITE node print-engine.mjs
+`;
+
+/** What they print when no library comes from the machine. */
+export const ENGINE_WORKS =
+  'in the project: libdqlite.so.0 liblz4.so.1 libsqlite3.so.0 libuv.so.1; elsewhere: none\n';
