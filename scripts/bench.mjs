@@ -67,6 +67,7 @@ const hasEtcd = cases.has('g') && (await hasProgram('etcd'));
 if (cases.has('g') && !hasEtcd) {
   log('etcd is not installed (apt-get install etcd-server): case g has nothing beside it');
 }
+const library = await describeLibrary();
 const { directory } = openScratch('bench');
 const results = [];
 let memory;
@@ -92,11 +93,24 @@ if (cases.has('k')) {
   results.push(...(await measureBackups(directory, { rounds, log })));
 }
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
+console.log(`library: ${library}\n`);
 console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
 const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-const report = { machine, durationMs, rounds, memory, results };
+const report = { machine, library, durationMs, rounds, memory, results };
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
+
+/** The library that the members load. Some cases need none. */
+async function describeLibrary() {
+  const { findLibrary, isDqliteError } = await import('@microcluster/dqlite');
+  try {
+    const { name, version, isPinned, file } = findLibrary().profile;
+    return `${name} ${version} (${isPinned ? 'the pinned engine' : file})`;
+  } catch (error) {
+    if (isDqliteError(error, 'LIBRARY_MISSING')) return 'none';
+    throw error;
+  }
+}
 
 async function measureDatabase() {
   const floor = await diskFloor({ directory, durationMs: Math.min(durationMs, 3000) });
