@@ -50,7 +50,9 @@ async function main() {
 
   try {
     if (single) {
-      tell.title('One member on the embedded engine (for three, install libdqlite)');
+      tell.title(
+        'One member on the embedded engine (three need the pinned engine: npm run engine)',
+      );
       await singleStory(tell, members[0], flags);
     } else {
       tell.title('Three members of one cluster, on this machine');

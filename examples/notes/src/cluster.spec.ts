@@ -1,4 +1,4 @@
-/** The application with a cluster of three real members. Needs libdqlite. */
+/** The application with a cluster of three real members. Needs the pinned engine. */
 import { TestCluster } from '@microcluster/testing';
 import { expect, it } from 'vitest';
 import { AppModule } from './app.module.js';
