@@ -1,8 +1,8 @@
 /** Our members beside Go's: the `dqlite` shell on our cluster, and mixed clusters that fail over both ways. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DqliteApp, DqliteProcess, dialTcp } from '@microcluster/dqlite';
+import { DqliteApp, DqliteProcess, SqliteFile, dialTcp } from '@microcluster/dqlite';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
@@ -84,8 +84,10 @@ describe.skipIf(missing !== undefined)(`with go-dqlite (${missing ?? 'installed'
 
     const cwd = directory();
     await dqliteShell(addresses, 'demo', `.dump ${firstAddress} demo`, { cwd });
-    expect(readFileSync(join(cwd, 'demo')).subarray(0, 15).toString()).toBe('SQLite format 3');
-    expect(readFileSync(join(cwd, 'demo-wal')).length).toBeGreaterThan(0);
+    // libdqlite 1.11 returns recent writes in the WAL file, the pinned engine in the main file.
+    const dump = SqliteFile.open(join(cwd, 'demo'), 'read');
+    cleanups.push(() => dump.release());
+    expect((await dump.run('SELECT name FROM t ORDER BY id')).rows).toEqual([['ours'], ['theirs']]);
   });
 
   it('lets a Go member join a cluster that we lead, and survives the loss of our leader', async () => {
