@@ -49,8 +49,9 @@ async function take(file) {
   }
   const owner = await readFile(file, 'utf8').catch(() => '');
   // An owner that died left the file; one that has not written its number yet is given the time.
-  if (owner !== '' && !isAlive(Number(owner))) await rm(file, { force: true });
-  return false;
+  if (owner === '' || isAlive(Number(owner))) return false;
+  await rm(file, { force: true });
+  return take(file);
 }
 
 function isAlive(pid) {
