@@ -1,6 +1,6 @@
 /** 'Move a cluster to the pinned engine' in docs/how-to/upgrade.md, on real daemons under write load. */
 import { execFile } from 'node:child_process';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
@@ -79,7 +79,10 @@ async function makeLeader(cluster: TestCluster, member: Daemon): Promise<void> {
   });
 }
 
-it(
+// libdqlite 1.11 comes from the machine's Debian archive.
+const isDebian = /^ID="?debian"?$/m.test(await readFile('/etc/os-release', 'utf8').catch(() => ''));
+
+it.runIf(isDebian)(
   'a cluster moves from 1.11 to the pinned engine, and one member back, without losing an acknowledged write',
   { timeout: TEST_TIMEOUT_MS },
   async () => {
