@@ -64,6 +64,15 @@ export const DURATIONS = [
     range: 'between 0s and 1h',
   },
   {
+    flag: 'stall-timeout',
+    variable: 'MICROCLUSTER_STALL_TIMEOUT',
+    description:
+      'how long the database process may not respond before it is restarted (default: 1m)',
+    shortestMs: 1_000,
+    longestMs: HOUR_MS,
+    range: 'between 1s and 1h',
+  },
+  {
     flag: 'drain-timeout',
     variable: 'MICROCLUSTER_DRAIN_TIMEOUT',
     description: 'how long requests may finish when stopping (default: 0s)',

@@ -12,7 +12,9 @@ export interface DaemonFlags {
   readonly networkLatencyMs?: number;
   /** Milliseconds. */
   readonly drainConnectionsTimeout?: number;
-  readonly timeouts?: Readonly<Partial<Record<'request' | 'ready' | 'probe' | 'handover', number>>>;
+  readonly timeouts?: Readonly<
+    Partial<Record<'request' | 'ready' | 'probe' | 'handover' | 'stall', number>>
+  >;
   /** `debug` shows everything, `verbose` what the daemon does, `info` what an operator acts on. */
   readonly logLevel: 'info' | 'verbose' | 'debug';
   readonly logFormat: 'text' | 'json';
@@ -150,7 +152,7 @@ function settingsOf(durations: Durations): Partial<DaemonFlags> {
   const heartbeat = durations.get('heartbeat');
   const latency = durations.get('network-latency');
   const drain = durations.get('drain-timeout');
-  const limits = (['request', 'ready', 'probe', 'handover'] as const).flatMap((name) => {
+  const limits = (['request', 'ready', 'probe', 'handover', 'stall'] as const).flatMap((name) => {
     const limit = durations.get(`${name}-timeout`);
     return limit === undefined ? [] : [[name, limit] as const];
   });

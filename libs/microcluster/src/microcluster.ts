@@ -8,6 +8,7 @@ import { untilReady, type WaitOptions } from './client/until-ready.js';
 import type { RunDaemonOptions } from './module/process/run-daemon.js';
 import type { RestoredBackup } from './operations/backup/backup-client.js';
 import type { BackupHeader } from './operations/backup/backup-format.js';
+import type { MemberEngine } from './operations/doctor/check-database-processes.js';
 import type { CollectOptions } from './operations/doctor/collect.js';
 import type { Finding, Fix } from './operations/doctor/finding.js';
 import type { RemovalPlan } from './operations/doctor/removal-plan.js';
@@ -42,6 +43,8 @@ export interface Diagnosis {
   readonly findings: readonly Finding[];
   /** How many machines were looked at. */
   readonly members: number;
+  /** The database engine of each member that responded. */
+  readonly engines?: readonly MemberEngine[];
 }
 
 /** Bootstrap and join wait for disks and elections: this long by default, milliseconds. */
@@ -212,8 +215,9 @@ export class Microcluster {
   async diagnose(options?: CollectOptions): Promise<Diagnosis> {
     const { collectFacts } = await import('./operations/doctor/collect.js');
     const { diagnose } = await import('./operations/doctor/diagnose.js');
+    const { enginesOf } = await import('./operations/doctor/check-database-processes.js');
     const facts = await collectFacts(this, options);
-    return { findings: diagnose(facts), members: facts.members.length };
+    return { findings: diagnose(facts), members: facts.members.length, engines: enginesOf(facts) };
   }
 
   /** Carries out the repair of a finding. @throws Error saying why it was not possible */

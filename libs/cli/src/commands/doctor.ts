@@ -48,6 +48,7 @@ export async function doctor(
     problem: advise(finding.problem),
     repair: advise(finding.repair),
   }));
+  if (format === 'table' || format === 'compact') printEngines(settings, diagnosis);
   await print(settings, format, { ...diagnosis, findings });
   return diagnosis.findings.some(({ severity }) => severity !== 'info') ? PROBLEMS : 0;
 }
@@ -68,6 +69,14 @@ async function repair(settings: Settings, fix: Fix, problem: string): Promise<vo
     terminal.err(`Repaired: ${problem}\n`);
   } catch (error) {
     terminal.err(`Not repaired: ${problem}: ${describeError(error)}\n`);
+  }
+}
+
+/** Goes to standard error, because scripts read standard output as the list of findings. */
+function printEngines({ terminal }: Settings, { engines = [] }: Diagnosis): void {
+  for (const name of new Set(engines.map(({ engine }) => engine))) {
+    const members = engines.filter(({ engine }) => engine === name).map(({ member }) => member);
+    terminal.err(`Engine: ${name} on ${members.join(', ')}\n`);
   }
 }
 

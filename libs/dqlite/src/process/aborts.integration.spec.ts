@@ -10,8 +10,7 @@ import { DqliteProcess } from './dqlite-process.js';
 /** Sends what no client of ours ever sends. Newer versions of libdqlite may answer with an error instead. */
 type Trigger = (client: RawClient) => Promise<unknown>;
 
-/** What libdqlite 1.11.1 of Debian 12 says of itself. */
-const DEBIAN_12 = 11_000;
+const IS_DEBIAN_12 = findLibrary().versionNumber === 11_000;
 
 const rows = (count: number, columns: string) =>
   `WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM r WHERE i<${count}) SELECT ${columns} FROM r`;
@@ -76,7 +75,8 @@ const TRIGGERS: readonly (readonly [string, Trigger])[] = [
     },
   ],
   ['DESCRIBE with an unknown format', (client) => client.send(18, u64(7))],
-  ['a message of no words', (client) => client.send(0)],
+  // Later versions never respond to it.
+  ['a message of no words', async (client) => IS_DEBIAN_12 && client.send(0)],
   [
     'two spellings of a file: name',
     async (client) => {
@@ -145,7 +145,7 @@ describe('a node that aborts', () => {
     reader.close();
     expect(crashes.every((reason) => isDqliteError(reason, 'NODE_CRASHED'))).toBe(true);
     // On this version the trigger is known to work, or the test would show nothing.
-    expect(crashes.length > 0 || findLibrary().versionNumber !== DEBIAN_12).toBe(true);
+    expect(crashes.length > 0 || !IS_DEBIAN_12).toBe(true);
   });
 
   it('says why it ended, and how', async () => {
@@ -153,10 +153,11 @@ describe('a node that aborts', () => {
       host.onStatus((status, reason) => status === 'restarting' && resolve(reason));
     });
     const client = await leaderOf([address]);
-    await client.send(0).catch(() => undefined);
+    await client.openWarm('test');
+    await client.exec('CREATE TABLE dates (d DATE)');
+    await client.exec('INSERT INTO dates VALUES (1.5)');
+    await client.query('SELECT d FROM dates').catch(() => undefined);
 
-    // Newer versions leave such a connection hanging; then there is nothing to report.
-    const reason = await Promise.race([crashed, client.ended.then(() => crashed)]);
-    expect(reason?.message).toMatch(/signal SIGABRT/);
+    expect((await crashed)?.message).toMatch(/signal SIGABRT/);
   });
 });

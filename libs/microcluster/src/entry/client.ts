@@ -59,6 +59,7 @@ export type {
   WireKeyPair,
 } from '../protocol/schemas.js';
 export type { CollectOptions } from '../operations/doctor/collect.js';
+export type { MemberEngine } from '../operations/doctor/check-database-processes.js';
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';
 export type { RemovalPlan } from '../operations/doctor/removal-plan.js';
 export type { LoadOptions } from '../operations/recovery/load.js';

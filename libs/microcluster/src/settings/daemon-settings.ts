@@ -70,6 +70,11 @@ export interface DaemonTimeouts {
    * whoever asked through another member learns the reason.
    */
   readonly statement?: number;
+  /**
+   * A database process that is alive but does not respond, before it is restarted, 1,000 to 3,600,000. Default 60,000.
+   * On a library other than the pinned engine, no statement can take longer.
+   */
+  readonly stall?: number;
   /** The database becoming ready after a start, a bootstrap or a join, 1,000 to 3,600,000. Default 120,000. */
   readonly ready?: number;
   /** Asking one member whether it is alive, 50 to 3,600,000. Default 2,000. */

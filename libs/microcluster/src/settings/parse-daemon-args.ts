@@ -47,6 +47,7 @@ export interface ParsedDaemonArgs {
   readonly timeouts: {
     readonly request: number;
     readonly statement: number;
+    readonly stall: number;
     readonly ready: number;
     readonly probe: number;
     readonly handover: number;
@@ -150,6 +151,7 @@ const settings = z.object({
     .object({
       request: milliseconds(100, hour).default(30_000),
       statement: milliseconds(100, hour).default(20_000),
+      stall: milliseconds(1_000, hour).default(60_000),
       ready: milliseconds(1_000, hour).default(120_000),
       probe: milliseconds(50, hour).default(2_000),
       handover: milliseconds(0, hour).default(10_000),

@@ -34,6 +34,15 @@ describe('the stream of an engine to a peer', () => {
     expect(stream.isForeign).toBe(false);
   });
 
+  it("reads libcowsql's messages, which have a version beside their type", () => {
+    const stream = new RaftStream();
+    const versioned = Buffer.from(ENTRIES);
+    versioned[2] = 1;
+
+    expect(stream.read(Buffer.concat([SELF, versioned, HEARTBEAT]))).toHaveLength(2);
+    expect(stream.isForeign).toBe(false);
+  });
+
   it('tells a snapshot from the rest', () => {
     const stream = new RaftStream();
     stream.read(Buffer.concat([SELF, HEARTBEAT]));

@@ -13,6 +13,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
 import { guardedEngine } from './guarded-engine.js';
+import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
 import type { SpaceGuard } from './space-guard.js';
 import { yieldToFullDisk } from './yield-to-full-disk.js';
@@ -34,7 +35,8 @@ export async function openDqlite(
   onRound: OnRound,
   guard: SpaceGuard,
 ): Promise<OpenEngine> {
-  const host = new DqliteProcess();
+  const host = new DqliteProcess({ stallLimitMs: args.timeouts.stall });
+  logDatabaseProcess(host, args.logger);
   const { routes = {} } = args;
   let trust: TunnelTrust = { ...options.trust, routes };
   const dial: Dial = async (address, signal) =>
@@ -81,6 +83,12 @@ export async function openDqlite(
     },
     get nodeStatus() {
       return host.status;
+    },
+    get library() {
+      return host.library;
+    },
+    get stalls() {
+      return host.stalls;
     },
     sql: guardedEngine(sql, guard, memory),
     ready: (signal) => app.ready(AbortSignal.any([signal, limit])).catch(tooLate(limit, args)),

@@ -1,7 +1,14 @@
 /** What the daemon needs of the engine that holds the cluster's data: replicated (dqlite) or embedded (sqlite). */
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
-import type { NodeInfo, NodeStatus, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
+import type {
+  LibraryProfile,
+  NodeInfo,
+  NodeStatus,
+  SqlEngine,
+  StallReport,
+  TunnelTrust,
+} from '@microcluster/dqlite';
 import type { EngineName } from '../../settings/daemon-settings.js';
 
 /** How the engine comes up. */
@@ -49,6 +56,10 @@ export interface OpenEngine {
   readonly processId: number | undefined;
   /** How the database process is; always `running` for an engine in this process. */
   readonly nodeStatus: NodeStatus;
+  /** The library in the database process; absent for an engine in this process. */
+  readonly library?: LibraryProfile | undefined;
+  /** Whether the database process responds; absent for an engine in this process. */
+  readonly stalls?: StallReport | undefined;
   /** The SQL side, for the data source. */
   readonly sql: SqlEngine;
   /** Resolves when the engine has found its place in the cluster; its peers must be able to reach it meanwhile. */

@@ -1,5 +1,6 @@
 /** The doctor's judgement: from collected facts to findings. Pure. */
 import { checkCertificates } from './check-certificates.js';
+import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
@@ -20,6 +21,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkExposedKeys,
   checkUpgrade,
   checkVersions,
+  checkDatabaseProcesses,
   checkMachines,
 ];
 

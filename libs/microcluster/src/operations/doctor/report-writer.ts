@@ -7,6 +7,7 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { libraryLabel } from '../../database/engine/library-advice.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, rememberReadableKeys } from '../../state/certificates/exposed-keys.js';
@@ -48,6 +49,7 @@ export class ReportWriter {
       database_open: status.open,
       database_status: status.text,
       engine: this.runtime.isOpen ? this.runtime.opened.name : '',
+      ...this.databaseProcess(),
       schema_internal_version: this.schema.versions.internal,
       schema_external_version: this.schema.versions.external,
       extensions: [...this.schema.extensions],
@@ -72,6 +74,20 @@ export class ReportWriter {
         nodes.status === 'fulfilled'
           ? nodes.value.map(({ id, address, role }) => ({ id, address, role }))
           : [],
+    };
+  }
+
+  private databaseProcess(): Pick<MemberReport, 'database_process'> {
+    const { library, stalls } = this.runtime.isOpen ? this.runtime.opened : {};
+    if (library === undefined || stalls === undefined) return {};
+    return {
+      database_process: {
+        library: libraryLabel(library),
+        data_loss_risks: [...library.dataLossRisks],
+        unresponsive_seconds: Math.floor(stalls.unresponsiveMs / 1_000),
+        stall_restarts: stalls.restarts,
+        seconds_since_stall_restart: Math.floor((stalls.msSinceRestart ?? 0) / 1_000),
+      },
     };
   }
 

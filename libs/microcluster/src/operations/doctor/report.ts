@@ -41,6 +41,17 @@ const exposedKeySchema = goObject({
   detail: textSchema,
 });
 
+const databaseProcessSchema = goObject({
+  /** For example `libdqlite 1.18.7 (pinned)`. */
+  library: textSchema,
+  data_loss_risks: z.array(textSchema),
+  /** How long it has not responded; 0 while it does. */
+  unresponsive_seconds: countSchema,
+  /** How often it was restarted because it did not respond, and how long ago the last time. */
+  stall_restarts: countSchema,
+  seconds_since_stall_restart: countSchema,
+});
+
 /** One member's own view. */
 export const memberReportSchema = goObject({
   name: textSchema,
@@ -53,6 +64,8 @@ export const memberReportSchema = goObject({
   database_status: textSchema,
   /** `dqlite`, `sqlite`, or empty while no engine is open. */
   engine: textSchema,
+  /** Absent on the embedded engine, and in the reports of earlier releases. */
+  database_process: databaseProcessSchema.optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,

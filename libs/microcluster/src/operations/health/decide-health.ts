@@ -1,5 +1,5 @@
 /** Which checks pass, as pure functions of what was found. */
-import type { NodeStatus } from '@microcluster/dqlite';
+import type { NodeStatus, StallReport } from '@microcluster/dqlite';
 import type { HealthCheck } from './health-report.js';
 
 /** What a question came to. */
@@ -13,6 +13,7 @@ export type Outcome<T> =
 export interface LiveFacts {
   /** `undefined` while the daemon has no open database. */
   readonly databaseProcess: NodeStatus | undefined;
+  readonly stalls?: StallReport | undefined;
   /** How late the event loop was last, and how late it may be, milliseconds. */
   readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
 }
@@ -37,16 +38,11 @@ export interface ReadyFacts {
  * Whether the daemon works, or should be restarted. A database process that is being restarted by its
  * supervisor, a lost leader or a lost majority are nothing that a restart of the daemon would repair.
  */
-export function decideLive({ databaseProcess, eventLoop }: LiveFacts): HealthCheck[] {
+export function decideLive(facts: LiveFacts): HealthCheck[] {
   return [
     ok('daemon', 'the daemon answers'),
-    eventLoopCheck(eventLoop),
-    databaseProcess === 'failed'
-      ? failed('database-process', 'the database process could not be started')
-      : ok(
-          'database-process',
-          databaseProcess === undefined ? 'no database is open' : `it is ${databaseProcess}`,
-        ),
+    eventLoopCheck(facts.eventLoop),
+    databaseProcessCheck(facts),
   ];
 }
 
@@ -64,6 +60,20 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('listener', "the Core API does not listen at the member's address"),
     certificatesCheck(facts),
   ];
+}
+
+/** A large transaction can occupy the process for many seconds, so a stall fails only after half of its limit. */
+function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthCheck {
+  const name = 'database-process';
+  if (databaseProcess === undefined) return ok(name, 'no database is open');
+  if (databaseProcess === 'failed')
+    return failed(name, 'the database process could not be started');
+  if (stalls !== undefined && stalls.unresponsiveMs >= stalls.limitMs / 2) {
+    const [silent, limit] = [stalls.unresponsiveMs / 1_000, stalls.limitMs / 1_000];
+    return failed(name, `it has not responded for ${silent} s, and is restarted after ${limit} s`);
+  }
+  const restarts = stalls?.restarts ? `; restarts after a stall: ${stalls.restarts}` : '';
+  return ok(name, `it is ${databaseProcess}${restarts}`);
 }
 
 function eventLoopCheck({ delayMs, limitMs }: LiveFacts['eventLoop']): HealthCheck {

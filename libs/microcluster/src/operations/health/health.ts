@@ -14,7 +14,7 @@ export interface HealthParts {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
   readonly runtime: {
     readonly isOpen: boolean;
-    readonly opened: Pick<MemberRuntime['opened'], 'nodeStatus' | 'leader' | 'sql'>;
+    readonly opened: Pick<MemberRuntime['opened'], 'nodeStatus' | 'stalls' | 'leader' | 'sql'>;
   };
   readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
   readonly isListening: () => boolean;
@@ -38,6 +38,7 @@ export class Health {
     return healthReport(
       decideLive({
         databaseProcess: runtime.isOpen ? runtime.opened.nodeStatus : undefined,
+        stalls: runtime.isOpen ? runtime.opened.stalls : undefined,
         eventLoop,
       }),
     );

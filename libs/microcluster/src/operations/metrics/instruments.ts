@@ -6,6 +6,8 @@ import { METRICS, type MetricDefinition } from './metric-catalogue.js';
 /** Those that are set when somebody asks, by their key in the catalogue. */
 export interface Instruments {
   readonly info: Gauge;
+  readonly engineInfo: Gauge;
+  readonly stallRestarts: Counter;
   readonly databaseOpen: Gauge;
   readonly isLeader: Gauge;
   readonly hasLeader: Gauge;
@@ -39,6 +41,8 @@ export function makeInstruments(registry: Registry): Instruments {
     new DurationHistogram(definition, settings(definition));
   return {
     info: gauge(METRICS.info),
+    engineInfo: gauge(METRICS.engineInfo),
+    stallRestarts: counter(METRICS.stallRestarts),
     databaseOpen: gauge(METRICS.databaseOpen),
     isLeader: gauge(METRICS.isLeader),
     hasLeader: gauge(METRICS.hasLeader),

@@ -37,6 +37,15 @@ export const METRICS = {
     'version',
     'engine',
   ]),
+  engineInfo: gauge(
+    'microcluster_engine_info',
+    'Always 1; the labels describe the library in the database process; absent on the embedded engine',
+    ['library', 'version', 'pinned'],
+  ),
+  stallRestarts: counter(
+    'microcluster_database_stall_restarts_total',
+    'Restarts of the database process because it did not respond',
+  ),
   databaseOpen: gauge(
     'microcluster_database_open',
     'Whether the database is open (1) or not (0): not a member yet, starting, waiting for an upgrade, stopping',

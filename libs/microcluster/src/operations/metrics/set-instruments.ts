@@ -23,7 +23,12 @@ export function present(to: Instruments, snapshot: MemberSnapshot): void {
 }
 
 function presentDatabase(to: Instruments, database: NonNullable<MemberSnapshot['database']>): void {
-  const { stats, sizeBytes, diskBytes } = database;
+  const { library, stats, sizeBytes, diskBytes } = database;
+  if (library !== undefined) {
+    const { name, version, isPinned } = library;
+    to.engineInfo.set({ library: name, version, pinned: String(isPinned) }, 1);
+  }
+  setCounter(to.stallRestarts, {}, database.stallRestarts);
   for (const role of ROLES) {
     to.role.set({ role }, Number(role === database.role));
     to.members.set({ role }, database.members.filter((other) => other === role).length);
@@ -47,6 +52,7 @@ function forget(to: Instruments): void {
   for (const labelled of [info, role, members, poolConnections, poolWaiting, certificateExpiry]) {
     labelled.reset();
   }
+  to.engineInfo.reset();
   // Without labels, a reset would be a 0.
   const { heartbeatAge, poolSize, databaseSize, databaseDisk } = to;
   for (const single of [heartbeatAge, poolSize, databaseSize, databaseDisk]) single.remove({});

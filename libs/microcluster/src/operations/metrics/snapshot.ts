@@ -2,7 +2,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { SqlEngineStats } from '@microcluster/dqlite';
+import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
 import type { ClusterWatch } from './cluster-watch.js';
 
@@ -24,6 +24,8 @@ export interface MemberSnapshot {
   readonly database:
     | {
         readonly engine: string;
+        readonly library: LibraryProfile | undefined;
+        readonly stallRestarts: number;
         readonly hasLeader: boolean;
         readonly isLeader: boolean;
         /** Own role; `undefined` before the first round. */
@@ -43,7 +45,7 @@ export interface SnapshotSources {
   readonly daemon: { databaseStatus(): { readonly open: boolean } };
   readonly runtime: {
     readonly isOpen: boolean;
-    readonly opened: Pick<OpenEngine, 'name' | 'leader' | 'sql'>;
+    readonly opened: Pick<OpenEngine, 'name' | 'library' | 'stalls' | 'leader' | 'sql'>;
   };
   readonly watch: ClusterWatch;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
@@ -85,6 +87,8 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
   watch.seeLeader(leader ?? '');
   return {
     engine: opened.name,
+    library: opened.library,
+    stallRestarts: opened.stalls?.restarts ?? 0,
     hasLeader: leader !== undefined,
     isLeader: leader === identity.address,
     role: watch.members.get(identity.address),

@@ -1,0 +1,28 @@
+/** Logs which library a database process has loaded, and why one has ended. */
+import type { DqliteProcess } from '@microcluster/dqlite';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { INSTALL_PINNED_ENGINE, libraryLabel } from './library-advice.js';
+
+/** Call this before `host` starts. */
+export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs['logger']): void {
+  let logged: string | undefined;
+  host.onStatus((status, error) => {
+    if (status === 'restarting' && error !== undefined) {
+      logger.warn({ event: 'database-process-restarting', error });
+    }
+    const { library } = host;
+    if (status !== 'running' || library === undefined) return;
+    // Each new process loads the library again, and may find another one.
+    const engine = libraryLabel(library);
+    if (engine === logged) return;
+    logged = engine;
+    logger.log({ event: 'database-engine', engine, file: library.file });
+    if (library.dataLossRisks.length === 0) return;
+    logger.warn({
+      event: 'database-engine-can-lose-data',
+      engine,
+      reason: library.dataLossRisks.join(' '),
+      advice: INSTALL_PINNED_ENGINE,
+    });
+  });
+}

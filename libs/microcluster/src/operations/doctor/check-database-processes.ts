@@ -1,0 +1,65 @@
+/** Which library each member runs, and whether its database process responds. */
+import { INSTALL_PINNED_ENGINE } from '../../database/engine/library-advice.js';
+import type { Facts } from './facts.js';
+import type { Finding } from './finding.js';
+import type { MemberReport } from './report.js';
+import { reportersOf } from './views.js';
+
+type DatabaseProcess = NonNullable<MemberReport['database_process']>;
+
+/** Longer than an election timeout, so that the other members have noticed it too. */
+const STALLED_SECONDS = 5;
+/** How long a restart stays a warning. */
+const RECENT_SECONDS = 3_600;
+
+/** The engine of one member. */
+export interface MemberEngine {
+  readonly member: string;
+  /** For example `libdqlite 1.18.7 (pinned)`; only `dqlite` for an earlier release, and `sqlite` for the embedded engine. */
+  readonly engine: string;
+}
+
+/** The engines of the members that have reported one. */
+export function enginesOf(facts: Facts): MemberEngine[] {
+  return reportersOf(facts)
+    .map(({ name, report }) => ({
+      member: name,
+      engine: report.database_process?.library ?? report.engine,
+    }))
+    .filter(({ engine }) => engine !== '');
+}
+
+export function checkDatabaseProcesses(facts: Facts): Finding[] {
+  return reportersOf(facts).flatMap(({ name, report: { database_process: process } }) =>
+    process === undefined ? [] : [...dataLoss(name, process), ...stall(name, process)],
+  );
+}
+
+function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseProcess): Finding[] {
+  if (risks.length === 0) return [];
+  return [
+    {
+      severity: 'warning',
+      check: 'engine',
+      member,
+      problem: `${member} runs ${library}, which can lose an acknowledged write. ${risks.join(' ')}`,
+      repair: INSTALL_PINNED_ENGINE,
+    },
+  ];
+}
+
+function stall(member: string, process: DatabaseProcess): Finding[] {
+  const { unresponsive_seconds: silent, seconds_since_stall_restart: ago } = process;
+  const cause = `On ${member}, look for a statement that never ends, a slow disk, or a stopped process`;
+  const about = { check: 'database', member } as const;
+  if (silent >= STALLED_SECONDS) {
+    const problem = `The database process of ${member} has not responded for ${silent} s`;
+    const repair = `The daemon restarts it after timeouts.stall. ${cause}`;
+    return [{ severity: 'critical', ...about, problem, repair }];
+  }
+  if (process.stall_restarts === 0) return [];
+  const problem = `The database process of ${member} was restarted ${ago} s ago because it did not respond`;
+  return [
+    { severity: ago < RECENT_SECONDS ? 'warning' : 'info', ...about, problem, repair: cause },
+  ];
+}
