@@ -40,6 +40,9 @@ function refusedPragma(
   const { name, argument, value } = pragmaOf(tokens);
   const statement = `PRAGMA ${name.toLowerCase()}`;
   if (name === 'WAL_CHECKPOINT') return { statement, reason: KILLS };
+  if (name === 'DELETE_DATABASE') {
+    return { statement, reason: 'it would delete the database on all members' };
+  }
   if (argument === 'none') return undefined;
   if (name === 'CACHE_SPILL' && !OFF.test(value)) {
     return { statement, reason: 'large transactions fail when pages spill' };

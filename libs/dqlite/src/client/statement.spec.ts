@@ -72,6 +72,8 @@ describe('classify', () => {
     ['pragma main.journal_mode(memory)'],
     ['PRAGMA/**/page_size=512'],
     ['PRAGMA synchronous = FULL'],
+    ['PRAGMA delete_database'],
+    ['PRAGMA main."delete_database"'],
     ['PRAGMA wal_checkpoint'],
     ['PRAGMA wal_checkpoint(TRUNCATE)'],
     ['PRAGMA wal_autocheckpoint = 5'],
