@@ -6,7 +6,7 @@ import type { Deadline } from './deadline.js';
 import type { SqlSession } from './sql-session.js';
 import { classify, type Statement } from './statement.js';
 
-/** Longer than any wait can be (a timer of Node ends after 24 days), so nobody asks for what is deleted. */
+/** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
 const KEPT_SECONDS = 30 * 24 * 3600;
 
 /** Made where it is needed, and missing at any time: no other release or program has to know it. */
@@ -24,11 +24,8 @@ const WRITE = classify(
   ON CONFLICT (client) DO UPDATE SET number = excluded.number, time = excluded.time`,
 );
 const FORGET = classify(`DELETE FROM core_commits WHERE time < ${NOW} - ${KEPT_SECONDS}`);
-/** Has to change something: what changes nothing is not committed, and proves nothing. */
-const CHECK = classify(
-  `INSERT INTO core_commits (client, number, time) VALUES (?, 0, ${NOW})
-  ON CONFLICT (client) DO UPDATE SET checks = checks + 1`,
-);
+/** Must change a row, because a write that changes nothing is not committed. Must not recreate a deleted row. */
+const CHECK = classify('UPDATE core_commits SET checks = checks + 1 WHERE client = ?');
 const READ = classify('SELECT number FROM core_commits WHERE client = ?');
 
 /** A statement with the request that runs it. */
@@ -39,15 +36,32 @@ export interface PreparedWrite {
 
 /** For one client, whose transactions come one after the other. */
 export class CommitNumbers {
-  readonly #client = randomInt(1, 2 ** 48 - 1);
+  #client = 0;
+  #isRegistered = false;
   #last = 0;
+
+  /** Whether {@link register} has succeeded. */
+  get isRegistered(): boolean {
+    return this.#isRegistered;
+  }
+
+  /**
+   * Commits the client's row. Without it, a first group that did not commit would look like one whose row was deleted.
+   *
+   * @throws DqliteError; it is safe to call it again
+   */
+  async register(session: SqlSession, deadline: Deadline): Promise<void> {
+    // A new id for each attempt, so that a delayed attempt can never reset the row that is in use.
+    this.#client = randomInt(1, 2 ** 48 - 1);
+    const first = [write(CREATE), write(FORGET), write(WRITE, [this.#client, 0])];
+    await session.runTogether(deadline, () => ({ first, writes: [], deadline }));
+    this.#isRegistered = true;
+  }
 
   /** A new number, and what its transaction has to run before anything else. */
   next(): { readonly number: number; readonly writes: readonly PreparedWrite[] } {
     const number = ++this.#last;
-    const writes = [write(CREATE), write(WRITE, [this.#client, number])];
-    if (number === 1) writes.push(write(FORGET));
-    return { number, writes };
+    return { number, writes: [write(CREATE), write(WRITE, [this.#client, number])] };
   }
 
   /**
@@ -55,13 +69,18 @@ export class CommitNumbers {
    * database has to wait until the transaction has ended on its node, and once it is committed, nothing that an earlier
    * leader has not passed on can come after it.
    *
+   * @returns undefined if the client's row is missing: it may have been deleted after the transaction committed
    * @throws DqliteError when that write may not have been committed; call it again, with a session on the leader
    */
-  async isCommitted(number: number, session: SqlSession, deadline: Deadline): Promise<boolean> {
-    await session.exec(CREATE, [], deadline);
-    await session.exec(CHECK, [this.#client], deadline);
-    const { rows } = await session.query(READ, [this.#client], deadline);
-    return rows[0]?.[0] === number;
+  async isCommitted(
+    number: number,
+    session: SqlSession,
+    deadline: Deadline,
+  ): Promise<boolean | undefined> {
+    const { rowsAffected } = await session.exec(CHECK, [this.#client], deadline);
+    if (rowsAffected === 0) return undefined;
+    const [row] = (await session.query(READ, [this.#client], deadline)).rows;
+    return row === undefined ? undefined : row[0] === number;
   }
 }
 

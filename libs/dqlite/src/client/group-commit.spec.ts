@@ -39,6 +39,12 @@ const count = async (where: string): Promise<unknown> =>
 /** How many groups there were. */
 const groups = async (): Promise<unknown> =>
   (await client.query('SELECT sum(number) FROM core_commits')).rows[0]?.[0];
+/** Sends a first group, so that the next COMMIT is not that of the client's registration. */
+async function register(): Promise<void> {
+  await Promise.all(keysOf('registered', 3).map((key) => client.exec(INSERT, [key, null])));
+  // The client waits a moment for these writers to return; a statement that cannot share a commit ends that.
+  await client.transaction(async () => undefined);
+}
 
 describe('writes that wait for each other', () => {
   it('share transactions, and each has its own result', async () => {
@@ -185,6 +191,8 @@ describe('while the database is busy', () => {
 });
 
 describe('when an answer is late', () => {
+  beforeEach(register);
+
   it('those who wait no longer are told that nobody knows, and the others travel on', async () => {
     const held = link.hold();
     const cancel = new AbortController();
@@ -215,7 +223,65 @@ describe('when an answer is late', () => {
   });
 });
 
+describe('when the answer to the registration is lost', () => {
+  it.each(['request', 'answer'] as const)(
+    'with the %s, each write is applied once',
+    async (loss) => {
+      const lost = link.lose(loss);
+      const results = await insertAll(keysOf('a', 10));
+      await lost;
+
+      expect(fates(results)).toEqual(Array(10).fill('ok'));
+      expect(await count("v = 'v'")).toBe(10);
+      expect(client.stats.unknownOutcomes).toBe(0);
+    },
+  );
+});
+
+describe('when the answer to the COMMIT of the first group is lost', () => {
+  it.each(['request', 'answer'] as const)(
+    'with the %s, each write is applied once',
+    async (loss) => {
+      const registration = link.hold();
+      const results = insertAll(keysOf('a', 10));
+      const release = await registration;
+      const lost = link.lose(loss);
+      release();
+      await lost;
+
+      expect(fates(await results)).toEqual(Array(10).fill('ok'));
+      expect(await count("v = 'v'")).toBe(10);
+    },
+  );
+});
+
+describe('when core_commits cannot be written', () => {
+  it('each write commits by itself', async () => {
+    await cluster.client().exec('CREATE TABLE core_commits (other)');
+
+    expect(fates(await insertAll(keysOf('a', 5)))).toEqual(Array(5).fill('ok'));
+  });
+});
+
 describe('when the answer to COMMIT is lost', () => {
+  beforeEach(register);
+
+  it.each(['DELETE FROM core_commits', 'DROP TABLE core_commits'])(
+    'and another client runs %s, the outcome is unknown and no write is retried',
+    async (removal) => {
+      const held = link.hold();
+      const results = insertAll(keysOf('a', 6));
+      await held;
+      await cluster.client().exec(removal);
+      link.disconnect();
+
+      // The first write starts before the others are queued, and commits by itself.
+      expect(fates(await results)).toEqual(['ok', ...Array(5).fill('OUTCOME_UNKNOWN')]);
+      expect(await count("v = 'v'")).toBe(6);
+      expect(fates(await insertAll(keysOf('b', 6)))).toEqual(Array(6).fill('ok'));
+    },
+  );
+
   it.each(['request', 'answer'] as const)(
     'with the %s, each write is done once and says so',
     async (loss) => {

@@ -153,6 +153,10 @@ export class GroupCommit {
     const send = (session: SqlSession, receiver: Receiver<ExecResult>): void => {
       const own = this.#withCompany(one, session);
       if (own === undefined) return this.#sendAlone(one.write, session, receiver);
+      if (!this.#numbers.isRegistered) {
+        const registered = this.#register(one, session);
+        return void registered.then(() => send(session, receiver)).catch(receiver.failed);
+      }
       flight = new Flight(session.address);
       return void this.#fly(flight, one, own, session, receiver);
     };
@@ -162,6 +166,26 @@ export class GroupCommit {
       if (together > 0 || this.#waiting.size > 0) setImmediate(() => this.#awaitReturn(together));
       else this.#host.writers.release();
     });
+  }
+
+  /**
+   * Registers the client before its first group. If the database rejects that, `one` commits by itself.
+   *
+   * @throws DqliteError that says that the write of `one` was not executed
+   */
+  async #register(one: Traveller, session: SqlSession): Promise<void> {
+    const { deadline } = one.write;
+    try {
+      await this.#numbers.register(session, deadline);
+    } catch (error) {
+      if (isDqliteError(error, 'SQL', 'CONSTRAINT')) {
+        one.goesAlone = true;
+        return;
+      }
+      if (!isDqliteError(error) || error.outcome !== 'unknown') throw error;
+      deadline.check(WHAT);
+      throw new DqliteError('LEADERSHIP_LOST', { address: session.address }, { cause: error });
+    }
   }
 
   /**

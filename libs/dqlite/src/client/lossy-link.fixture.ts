@@ -12,6 +12,8 @@ export interface LossyLink extends AsyncDisposable {
   lose(what: Loss): Promise<void>;
   /** Keeps the answer to the next COMMIT until the returned function is called. Resolves when it has come. */
   hold(): Promise<() => void>;
+  /** Closes all connections. */
+  disconnect(): void;
 }
 
 type Meeting = (client: Socket, node: Socket, chunk: Buffer) => void;
@@ -53,7 +55,11 @@ export async function lossyLink(): Promise<LossyLink> {
     server.listen(0, '127.0.0.1', resolve);
   });
   const here = `127.0.0.1:${portOf(server.address())}`;
+  const disconnect = (): void => {
+    for (const socket of sockets) socket.destroy();
+  };
   return {
+    disconnect,
     dial: async (address, signal) => {
       const stream = await dialTcp(here, signal);
       stream.write(`${address}\n`);
@@ -88,7 +94,7 @@ export async function lossyLink(): Promise<LossyLink> {
         };
       }),
     [Symbol.asyncDispose]: async () => {
-      for (const socket of sockets) socket.destroy();
+      disconnect();
       await new Promise((resolve) => {
         server.close(resolve);
       });
