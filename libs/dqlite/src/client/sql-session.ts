@@ -1,6 +1,7 @@
 /** Runs statements on one connection with an open database, and keeps the sixteen rules while doing so. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlParameter } from '../values.js';
+import { BriefTransactions } from './brief-transaction.js';
 import type { Channel } from './channel.js';
 import type { PreparedWrite } from './commit-numbers.js';
 import { Deadline } from './deadline.js';
@@ -38,9 +39,6 @@ export interface Landed {
   readonly doubt?: DqliteError;
 }
 
-const BEGIN_IMMEDIATE = classify('BEGIN IMMEDIATE');
-const COMMIT = classify('COMMIT');
-const ROLLBACK = classify('ROLLBACK');
 const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
 
 export class SqlSession {
@@ -49,12 +47,14 @@ export class SqlSession {
   readonly #transaction = new TransactionState();
   readonly #runner: StatementRunner;
   readonly #turn: SessionTurn;
+  readonly #brief: BriefTransactions;
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
     this.#frames = new StatementFrames(channel, schema, preparedStatements);
     this.#runner = new StatementRunner(channel, this.#frames, schema, this.#transaction);
     this.#turn = new SessionTurn(channel, this.#transaction);
+    this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
   }
 
   get address(): string {
@@ -178,7 +178,7 @@ export class SqlSession {
     let boarded: Boarded | undefined;
     try {
       await this.#turn.during(deadline, () =>
-        this.#inTransaction(
+        this.#brief.run(
           deadline,
           async () => {
             boarded = board();
@@ -324,23 +324,7 @@ export class SqlSession {
     run: () => Promise<T>,
   ): Promise<T> {
     if (!statement.needsTransaction || this.#transaction.status === 'open') return run();
-    return this.#inTransaction(deadline, run);
-  }
-
-  async #inTransaction<T>(
-    deadline: Deadline,
-    run: () => Promise<T>,
-    deadlineOfCommit = (): Deadline => deadline,
-  ): Promise<T> {
-    await this.#runner.command(BEGIN_IMMEDIATE, [], deadline);
-    try {
-      const result = await run();
-      await this.#runner.command(COMMIT, [], deadlineOfCommit());
-      return result;
-    } catch (error) {
-      await this.#rollBackQuietly(new Deadline({ deadlineMs: CLEAN_UP_MS }));
-      throw error;
-    }
+    return this.#brief.run(deadline, run);
   }
 
   /**
@@ -352,17 +336,7 @@ export class SqlSession {
     if (this.#transaction.status === 'none') return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     try {
-      await this.#turn.during(deadline, () => this.#rollBackQuietly(deadline));
-    } catch (error) {
-      this.#abandon(error);
-    }
-  }
-
-  /** Leaves no transaction behind; a connection on which that fails is closed. For the holder of the turn. Never throws. */
-  async #rollBackQuietly(deadline: Deadline): Promise<void> {
-    if (this.#channel.ended !== undefined || this.#transaction.status === 'none') return;
-    try {
-      await this.#runner.command(ROLLBACK, [], deadline);
+      await this.#turn.during(deadline, () => this.#brief.rollBackQuietly(deadline));
     } catch (error) {
       this.#abandon(error);
     }
