@@ -43,8 +43,9 @@ export class BriefTransactions {
     deadlineOfCommit = (): Deadline => deadline,
   ): Promise<T> {
     const startedAt = performance.now();
-    await this.#runner.command(BEGIN, [], deadline);
+    this.#transaction.enterBrief();
     try {
+      await this.#runner.command(BEGIN, [], deadline);
       const result = await work();
       // A process that was paused reads its last response before it sees the disconnect. A lost ping can be retried,
       // whereas a lost COMMIT has an unknown outcome.
@@ -56,6 +57,8 @@ export class BriefTransactions {
     } catch (error) {
       await this.rollBackQuietly(new Deadline({ deadlineMs: CLEAN_UP_MS }));
       throw error;
+    } finally {
+      this.#transaction.leaveBrief();
     }
   }
 

@@ -10,6 +10,7 @@ import type { Consistency, ReadBarrier } from './read-barrier.js';
 import { retrying } from './retry.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
+import { sequenceOf, type SequenceResult, type SqlStatement } from './sequence.js';
 import type { SqlSession } from './sql-session.js';
 import type { ExecResult } from './statement-runner.js';
 import { classify, type Statement } from './statement.js';
@@ -121,6 +122,22 @@ export class ClientLease {
     const deadline = this.#host.deadline(options);
     return this.#run(statement, deadline, options, (session) =>
       session.query(statement, parameters, deadline),
+    );
+  }
+
+  /**
+   * Runs a write and the statements that follow it, with no other statement between them. If one of them fails, none has
+   * an effect, with one exception: inside an open transaction, a failed read does not undo a single write.
+   */
+  async sequence(
+    write: SqlStatement,
+    following: readonly SqlStatement[],
+    options?: StatementOptions,
+  ): Promise<SequenceResult> {
+    const steps = sequenceOf(write, following);
+    const deadline = this.#host.deadline(options);
+    return this.#run(steps[0].statement, deadline, options, (session) =>
+      session.sequence(steps, deadline),
     );
   }
 

@@ -14,6 +14,12 @@ import { LeaderPool } from './leader-pool.js';
 import { ReadBarrier } from './read-barrier.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
+import {
+  hasSeveralWrites,
+  sequenceOf,
+  type SequenceResult,
+  type SqlStatement,
+} from './sequence.js';
 import type { ExecResult } from './statement-runner.js';
 import { classify, classifyAll, type Statement } from './statement.js';
 
@@ -180,6 +186,32 @@ export class DqliteClient {
       send: (session, receiver) =>
         session.tryQuery(statement, parameters, deadline, receiver) ||
         void session.query(statement, parameters, deadline).then(receiver.done, receiver.failed),
+    });
+  }
+
+  /**
+   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect. A write
+   * that only reads follow can share a group commit.
+   */
+  async sequence(
+    write: SqlStatement,
+    following: readonly SqlStatement[],
+    options?: StatementOptions,
+  ): Promise<SequenceResult> {
+    const steps = sequenceOf(write, following);
+    const [{ statement, parameters }, ...reads] = steps;
+    const deadline = this.#deadline(options);
+    if (this.#sharesCommits && GroupCommit.takes(statement) && !hasSeveralWrites(steps)) {
+      this.#checkOpen();
+      const result = await this.#group.exec({ statement, parameters, reads, deadline, options });
+      return { columns: [], rows: [], following: [], ...result };
+    }
+    return this.#run({
+      statement,
+      deadline,
+      options,
+      send: (session, receiver) =>
+        void session.sequence(steps, deadline).then(receiver.done, receiver.failed),
     });
   }
 

@@ -32,6 +32,8 @@ const READ = classify('SELECT number FROM core_commits WHERE client = ?');
 export interface PreparedWrite {
   readonly statement: Statement;
   readonly frame: Buffer;
+  /** The requests of the queries that run directly after it. */
+  readonly reads: readonly Buffer[];
 }
 
 /** For one client, whose transactions come one after the other. */
@@ -86,5 +88,6 @@ export class CommitNumbers {
 
 function write(statement: Statement, parameters: readonly SqlParameter[] = []): PreparedWrite {
   const { sql } = statement;
-  return { statement, frame: encodeRequest({ type: 'exec-sql', sql, parameters, schema: 0 }) };
+  const frame = encodeRequest({ type: 'exec-sql', sql, parameters, schema: 0 });
+  return { statement, frame, reads: [] };
 }

@@ -143,7 +143,7 @@ export function requestParts(
 }
 
 /** Column names that fill a page make the server send empty parts for ever (rule 12). */
-function checkPart(part: RowsPart): void {
+export function checkPart(part: RowsPart): void {
   if (!part.done && part.rows.length === 0) throw new DqliteError('COLUMN_HEADER_TOO_LARGE', {});
 }
 

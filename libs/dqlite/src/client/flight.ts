@@ -1,28 +1,41 @@
 /** The writes of several users, sent at once within one transaction and answered in order. */
 import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import type { SqlValue } from '../values.js';
 import { encodeRequest, MalformedMessage, type Response } from '../wire/index.js';
 import type { Channel } from './channel.js';
+import type { PreparedWrite } from './commit-numbers.js';
 import type { Deadline } from './deadline.js';
+import { checkPart } from './exchanges.js';
+import type { SequenceResult, StepResult } from './sequence.js';
 import { failureError, type Effect, type ServerFailure } from './server-failure.js';
+import type { ExecResult } from './statement-runner.js';
+
+/** The result of a write. It has `following` only if reads were sent with it. */
+export type WriteResult = ExecResult & Partial<SequenceResult>;
 
 /** What became of one write. Holds for good with COMMIT, and not before. */
 export interface Landing {
   /** What it did, or why it did nothing. */
-  readonly answer:
-    | { readonly lastInsertId: number | bigint; readonly rowsAffected: number }
-    | DqliteError;
+  readonly answer: WriteResult | DqliteError;
   /** Milliseconds for which those behind it had to wait. */
   readonly ms: number;
 }
 
+/** The response to a BEGIN or a write, with the results of the reads that follow it. */
 interface Answer {
   readonly response: Extract<Response, { type: 'result' | 'failure' }>;
-  readonly ms: number;
+  readonly reads: (StepResult | ServerFailure)[];
+  ms: number;
 }
 
+type Request = Pick<PreparedWrite, 'frame' | 'reads'>;
+
 /** Within a transaction it fails and changes nothing. */
-const BEGIN = encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [], schema: 0 });
+const BEGIN: Request = {
+  frame: encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [], schema: 0 }),
+  reads: [],
+};
 /** SQLite's code for that, among others. Whatever keeps a server from looking has a code of its own. */
 const SQLITE_ERROR = 1;
 const NOT_LOOKED = 'its transaction may have ended before it, and the node did not say';
@@ -36,38 +49,77 @@ const NOT_LOOKED = 'its transaction may have ended before it, and the node did n
  */
 export async function fly(
   channel: Channel,
-  writes: readonly Buffer[],
+  writes: readonly Request[],
   deadline: Deadline,
 ): Promise<readonly Landing[]> {
-  const frames = writes.flatMap((write, at) => (at === 0 ? [write] : [BEGIN, write]));
-  return judge(await requestAll(channel, frames, deadline), channel);
+  const requests = writes.flatMap((write, at) => (at === 0 ? [write] : [BEGIN, write]));
+  return judge(await requestAll(channel, requests, deadline), channel);
 }
 
 function requestAll(
   channel: Channel,
-  frames: readonly Buffer[],
+  requests: readonly Request[],
   deadline: Deadline,
 ): Promise<readonly Answer[]> {
-  const answers: Answer[] = [];
-  let last = performance.now();
+  const answers = new Answers(requests);
   return new Promise((resolve, reject) => {
     channel.submit({
-      frame: Buffer.concat(frames),
+      frame: Buffer.concat(requests.flatMap(({ frame, reads }) => [frame, ...reads])),
       effect: 'transaction',
       deadline,
-      receive: (response) => {
-        if (response.type !== 'result' && response.type !== 'failure') {
-          throw new MalformedMessage(`a '${response.type}' response came instead of 'result'`);
-        }
-        const now = performance.now();
-        answers.push({ response, ms: now - last });
-        last = now;
-        return answers.length === frames.length;
-      },
-      finished: () => resolve(answers),
+      receive: (response) => answers.receive(response),
+      finished: () => resolve(answers.all),
       fail: reject,
     });
   });
+}
+
+/** Assigns responses to pipelined requests. */
+class Answers {
+  readonly all: Answer[] = [];
+  readonly #requests: readonly Request[];
+  /** Results that the last answer still lacks. */
+  #missingReads = 0;
+  /** The rows so far of a result that arrives in several parts. */
+  #rows: SqlValue[][] = [];
+  #lastAt = performance.now();
+
+  constructor(requests: readonly Request[]) {
+    this.#requests = requests;
+  }
+
+  /** @returns whether it was the last response */
+  receive(response: Response): boolean {
+    const now = performance.now();
+    const ms = now - this.#lastAt;
+    this.#lastAt = now;
+    const last = this.all.at(-1);
+    if (last !== undefined && this.#missingReads > 0) {
+      last.ms += ms;
+      this.#receiveRead(response, last);
+    } else if (response.type === 'result' || response.type === 'failure') {
+      this.#missingReads = this.#requests[this.all.length]?.reads.length ?? 0;
+      this.all.push({ response, reads: [], ms });
+    } else {
+      throw new MalformedMessage(`a '${response.type}' response came instead of 'result'`);
+    }
+    return this.#missingReads === 0 && this.all.length === this.#requests.length;
+  }
+
+  #receiveRead(response: Response, { reads }: Answer): void {
+    if (response.type === 'rows') {
+      checkPart(response);
+      for (const row of response.rows) this.#rows.push(row);
+      if (!response.done) return;
+      reads.push({ columns: response.columns, rows: this.#rows, lastInsertId: 0, rowsAffected: 0 });
+    } else if (response.type === 'failure') {
+      reads.push(response);
+    } else {
+      throw new MalformedMessage(`a '${response.type}' response came instead of 'rows'`);
+    }
+    this.#rows = [];
+    this.#missingReads -= 1;
+  }
 }
 
 /** @param answers to the writes, with a BEGIN between each two */
@@ -77,7 +129,7 @@ function judge(answers: readonly Answer[], channel: Channel): readonly Landing[]
   let failure: DqliteError | undefined;
   /** Whether the last BEGIN has told of an open transaction. Without one, a write commits by itself. */
   let isOpen = true;
-  for (const [at, { response: answer, ms }] of answers.entries()) {
+  for (const [at, { response: answer, reads, ms }] of answers.entries()) {
     const isBegin = at % 2 === 1;
     if (isBegin) {
       isOpen = answer.type === 'result' || answer.code === SQLITE_ERROR;
@@ -86,7 +138,14 @@ function judge(answers: readonly Answer[], channel: Channel): readonly Landing[]
     } else if (answer.type === 'result') {
       if (!isOpen) throw new DqliteError('OUTCOME_UNKNOWN', { address, reason: NOT_LOOKED });
       const { lastInsertId, rowsAffected } = answer;
-      landings.push({ answer: { lastInsertId, rowsAffected }, ms });
+      const following: StepResult[] = [];
+      for (const read of reads) {
+        // The write must not commit without its reads, and only a rollback of the whole group can undo it.
+        if ('code' in read) failure ??= errorOf(read, channel, 'transaction');
+        else following.push(read);
+      }
+      const result = { lastInsertId, rowsAffected };
+      landings.push({ answer: reads.length === 0 ? result : { ...result, following }, ms });
     } else {
       const error = errorOf(answer, channel, isOpen ? 'transaction' : 'durable');
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) throw error;

@@ -4,7 +4,7 @@ import type { DqliteError } from '../errors/index.js';
 import type { SqlParameter } from '../values.js';
 import type { DqliteClient, DqliteClientOptions, ExecResult } from './index.js';
 import { lossyLink, type LossyLink } from './lossy-link.fixture.js';
-import { startCluster, type TestCluster } from './node.fixture.js';
+import { returningOutcome, startCluster, type TestCluster } from './node.fixture.js';
 
 const INSERT = 'INSERT INTO t (k, v) VALUES (?, ?)';
 
@@ -148,7 +148,7 @@ describe('writes that wait for each other', () => {
       ...keysOf('b', 5).map((key) => client.exec(INSERT, [key, 'v'])),
     ]);
 
-    const middle = ['ok', 'ok', 'ok', 'PARAMETER_COUNT', 'SQL'];
+    const middle = ['ok', returningOutcome(), 'ok', 'PARAMETER_COUNT', 'SQL'];
     expect(fates(results)).toEqual([...Array(5).fill('ok'), ...middle, ...Array(5).fill('ok')]);
     expect(await count("v = 'v'")).toBe(11);
   });
@@ -166,6 +166,45 @@ describe('writes that wait for each other', () => {
 
     expect(await round('a', 1_500_000)).toEqual(['slow', 'quick']);
     expect(await round('b', 1_500_001)).toEqual(['quick', 'slow']);
+  });
+});
+
+describe('writes that a read follows', () => {
+  const insertAndRead = async (
+    key: string,
+    sql: string,
+    value: SqlParameter,
+  ): Promise<unknown[]> => {
+    const write = { sql: INSERT, parameters: [key, 'v'] };
+    const { following } = await client.sequence(write, [{ sql, parameters: [value] }]);
+    return following[0]?.rows.flat() ?? [];
+  };
+
+  it('share transactions, and each read sees its own write and no later one', async () => {
+    const read = 'SELECT k FROM t WHERE v = ? ORDER BY rowid';
+    // Long keys, so that the later results arrive in several parts.
+    const keys = keysOf('a'.repeat(200), 100);
+    const results = await Promise.all(keys.map((key) => insertAndRead(key, read, 'v')));
+
+    expect(results).toEqual(keys.map((_, at) => keys.slice(0, at + 1)));
+    expect(await groups()).toBe(2);
+  });
+
+  it('fail alone and have no effect if the write or the read fails', async () => {
+    const read = 'SELECT json(?)';
+    for (const key of ['x', 'y']) await insertAndRead(key, read, '1');
+
+    const results = await Promise.allSettled([
+      insertAndRead('a0', read, '1'),
+      insertAndRead('a1', read, '1'),
+      insertAndRead('first', read, '1'),
+      insertAndRead('a2', read, '{'),
+      insertAndRead('a3', read, '1'),
+    ]);
+
+    expect(fates(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'SQL', 'ok']);
+    const { rows } = await client.query("SELECT k FROM t WHERE k LIKE 'a%' ORDER BY k");
+    expect(rows.flat()).toEqual(['a0', 'a1', 'a3']);
   });
 });
 

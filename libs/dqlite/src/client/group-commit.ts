@@ -6,12 +6,12 @@ import { CommitNumbers, type PreparedWrite } from './commit-numbers.js';
 import { Deadline } from './deadline.js';
 import type { Receiver } from './exchanges.js';
 import type { FifoLock, Waiter } from './fifo-lock.js';
-import type { Landing } from './flight.js';
+import type { Landing, WriteResult } from './flight.js';
 import { isRetryable } from './retry.js';
+import type { Step } from './sequence.js';
 import { endedError } from './server-failure.js';
 import { SlowStatements } from './slow-statements.js';
 import type { SqlSession } from './sql-session.js';
-import type { ExecResult } from './statement-runner.js';
 import type { Statement } from './statement.js';
 
 /** More share a round of Raft, and wait for each other: the answers come together. */
@@ -31,6 +31,8 @@ const WHAT = 'A request to the database';
 export interface Write {
   readonly statement: Statement;
   readonly parameters: readonly SqlParameter[];
+  /** Queries that run directly after it, in the same transaction. */
+  readonly reads?: readonly Step[];
   readonly deadline: Deadline;
   readonly options: StatementOptions | undefined;
 }
@@ -41,8 +43,8 @@ export interface GroupCommitHost {
   /** Sends `write` by `send` on a connection, again where that is safe, and calls `over` before it tells `user`. */
   run(
     write: Write,
-    send: (session: SqlSession, receiver: Receiver<ExecResult>) => void,
-    user: Receiver<ExecResult>,
+    send: (session: SqlSession, receiver: Receiver<WriteResult>) => void,
+    user: Receiver<WriteResult>,
     over: () => void,
   ): void;
   /** Calls `work`, which may be repeated, with a connection to the leader until it succeeds; for the holder of the ticket. */
@@ -54,7 +56,7 @@ export interface GroupCommitHost {
 /** Somebody who waits for a write. */
 interface Traveller {
   readonly write: Write;
-  readonly user: Receiver<ExecResult>;
+  readonly user: Receiver<WriteResult>;
   /** In the queue of writers, which ends the wait at the deadline. Kept until the write has landed for good. */
   place: Waiter | undefined;
   /** Since its write was sent, and while somebody waits for it. */
@@ -125,7 +127,7 @@ export class GroupCommit {
   }
 
   /** Runs `write` as soon as it may write, or together with somebody who may. */
-  exec(write: Write): Promise<ExecResult> {
+  exec(write: Write): Promise<WriteResult> {
     return new Promise((done, failed) => {
       const one: Traveller = {
         write,
@@ -150,7 +152,7 @@ export class GroupCommit {
   #lead(one: Traveller): void {
     this.#waiting.delete(one);
     let flight: Flight | undefined;
-    const send = (session: SqlSession, receiver: Receiver<ExecResult>): void => {
+    const send = (session: SqlSession, receiver: Receiver<WriteResult>): void => {
       const own = this.#withCompany(one, session);
       if (own === undefined) return this.#sendAlone(one.write, session, receiver);
       if (!this.#numbers.isRegistered) {
@@ -211,7 +213,7 @@ export class GroupCommit {
   /** What `one` sends, if it can share a transaction and somebody waits who can as well. */
   #withCompany(one: Traveller, session: SqlSession): PreparedWrite | undefined {
     if (this.#waiting.size === 0 || this.#goesAlone(one) || !session.isFree) return undefined;
-    const own = session.shareable(one.write.statement, one.write.parameters);
+    const own = session.shareable(one.write.statement, one.write.parameters, one.write.reads);
     return own === undefined || this.#shareable(session).next().done === true ? undefined : own;
   }
 
@@ -222,10 +224,10 @@ export class GroupCommit {
       lookedAt += 1;
       if (lookedAt > MAX_LOOKED_AT) return;
       if (this.#goesAlone(one)) continue;
-      const { statement, parameters } = one.write;
+      const { statement, parameters, reads } = one.write;
       let write: PreparedWrite | undefined;
       try {
-        write = session.shareable(statement, parameters);
+        write = session.shareable(statement, parameters, reads);
       } catch (error) {
         this.#leaveQueue(one);
         one.user.failed(error);
@@ -238,11 +240,16 @@ export class GroupCommit {
     return goesAlone || this.#slow.has(write.statement);
   }
 
-  #sendAlone(write: Write, session: SqlSession, receiver: Receiver<ExecResult>): void {
-    const { statement, parameters, deadline } = write;
+  #sendAlone(write: Write, session: SqlSession, receiver: Receiver<WriteResult>): void {
+    const { statement, parameters, reads, deadline } = write;
     const timed = this.#slow.has(statement) ? this.#slow.timing(statement, receiver) : receiver;
-    if (session.tryExec(statement, parameters, deadline, timed)) return;
-    session.exec(statement, parameters, deadline).then(timed.done, timed.failed);
+    if (reads !== undefined) {
+      session
+        .sequence([{ statement, parameters }, ...reads], deadline)
+        .then(timed.done, timed.failed);
+    } else if (!session.tryExec(statement, parameters, deadline, timed)) {
+      session.exec(statement, parameters, deadline).then(timed.done, timed.failed);
+    }
   }
 
   /** @param receiver is told what became of `leader`, after the others */
@@ -251,7 +258,7 @@ export class GroupCommit {
     leader: Traveller,
     own: PreparedWrite,
     session: SqlSession,
-    receiver: Receiver<ExecResult>,
+    receiver: Receiver<WriteResult>,
   ): Promise<void> {
     const limit = leader.write.deadline.toSignal();
     // The queue of writers sees to the deadlines of the others.
@@ -349,7 +356,7 @@ export class GroupCommit {
   }
 }
 
-function tell({ done, failed }: Receiver<ExecResult>, landing: Landing | undefined): void {
+function tell({ done, failed }: Receiver<WriteResult>, landing: Landing | undefined): void {
   const answer = landing?.answer;
   if (answer === undefined || isDqliteError(answer)) failed(answer);
   else done(answer);

@@ -16,6 +16,7 @@ export type { LeaderAnswer, NodeMetadata } from './node-requests.js';
 export type { Consistency } from './read-barrier.js';
 export { isRetryable } from './retry.js';
 export type { StreamedRow } from './row-buffer.js';
+export type { SequenceResult, SqlStatement, StepResult } from './sequence.js';
 export { splitStatements, type StatementText } from './split-statements.js';
 export type { ExecResult } from './statement-runner.js';
 export { tokens as sqlTokens, type Token as SqlToken } from './sql-tokens.js';

@@ -2,6 +2,7 @@
 import {
   DqliteNode,
   BOOTSTRAP_ID,
+  findLibrary,
   generateNodeId,
   type DqliteNodeOptions,
 } from '../native/index.js';
@@ -24,6 +25,19 @@ export interface TestCluster extends AsyncDisposable {
   stopLeader(): Promise<void>;
   /** Stops all others. */
   stopFollowers(): Promise<void>;
+}
+
+/** Whether the library of these nodes sends the rows of a write. */
+export function supportsReturning(): boolean {
+  const { name, version } = findLibrary().profile;
+  const isBefore = (other: string): boolean =>
+    version.localeCompare(other, 'en', { numeric: true }) < 0;
+  return name === 'libdqlite' && (isBefore('1.15') || !isBefore('1.18.2'));
+}
+
+/** How a write with RETURNING ends on these nodes: `ok`, or the code of its error. */
+export function returningOutcome(): string {
+  return supportsReturning() ? 'ok' : 'STATEMENT_REFUSED';
 }
 
 /** Of nodes that a busy machine does not keep from each other long enough for an election. */

@@ -8,6 +8,16 @@ import { Deadline } from './deadline.js';
 import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
 import { fly, type Landing } from './flight.js';
 import { streamResult } from './result-stream.js';
+import {
+  hasSeveralWrites,
+  inSavepoint,
+  runSteps,
+  type SavepointHost,
+  type Sequence,
+  type SequenceResult,
+  type Step,
+  type StepResult,
+} from './sequence.js';
 import { SessionTurn } from './session-turn.js';
 import { classify, type Statement } from './statement.js';
 import type { SchemaGeneration } from './statement-cache.js';
@@ -62,7 +72,7 @@ export class SqlSession {
   }
 
   get transactionStatus(): TransactionStatus {
-    return this.#transaction.status;
+    return this.#transaction.callerStatus;
   }
 
   /** Tells the transaction on the connection from all others; undefined when there is none. */
@@ -126,6 +136,38 @@ export class SqlSession {
     });
   }
 
+  /** Runs the steps with no other statement between them, in a brief transaction unless one is open. */
+  sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult> {
+    return this.#turn.during(deadline, async () => {
+      for (const { statement, parameters } of steps)
+        await this.#check(statement, parameters, deadline);
+      const run = (): Promise<SequenceResult> =>
+        runSteps(steps, (step) => this.#step(step, deadline));
+      if (this.#transaction.status === 'none') return this.#brief.run(deadline, run);
+      return hasSeveralWrites(steps) ? inSavepoint(this.#savepointHost(deadline), run) : run();
+    });
+  }
+
+  async #step({ statement, parameters }: Step, deadline: Deadline): Promise<StepResult> {
+    if (!statement.useQuery) {
+      const result = await this.#runner.command(statement, parameters, deadline);
+      return { columns: [], rows: [], ...result };
+    }
+    const { columns, rows } = await this.#runner.rows(statement, parameters, deadline);
+    return { columns, rows, lastInsertId: 0, rowsAffected: statement.returning ? rows.length : 0 };
+  }
+
+  #savepointHost(deadline: Deadline): SavepointHost {
+    return {
+      run: (sql) => this.#runner.command(classify(sql), [], deadline),
+      cleanUp: async (sql) => {
+        if (this.#transaction.status !== 'open') return;
+        await this.#runner.command(classify(sql), [], new Deadline({ deadlineMs: CLEAN_UP_MS }));
+      },
+      abandon: (error) => this.#abandon(error),
+    };
+  }
+
   /**
    * {@link exec} of a plain write outside of a transaction, sent at once and answered without a pause.
    *
@@ -161,9 +203,19 @@ export class SqlSession {
    *
    * @throws DqliteError INVALID_PARAMETER
    */
-  shareable(statement: Statement, parameters: readonly SqlParameter[]): PreparedWrite | undefined {
+  shareable(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    reads: readonly Step[] = [],
+  ): PreparedWrite | undefined {
     const frame = this.#frames.prepared('exec', statement, parameters);
-    return frame === undefined ? undefined : { statement, frame };
+    if (frame === undefined) return undefined;
+    const frames = reads.map((read) =>
+      this.#frames.prepared('query', read.statement, read.parameters),
+    );
+    return frames.every((read) => read !== undefined)
+      ? { statement, frame, reads: frames }
+      : undefined;
   }
 
   /**
@@ -198,8 +250,7 @@ export class SqlSession {
   async #fly({ first, writes, deadline }: Boarded): Promise<readonly Landing[]> {
     const all = [...first, ...writes];
     for (const { statement } of all) this.#transaction.sending(statement);
-    const frames = all.map(({ frame }) => frame);
-    const landings = await fly(this.#channel, frames, deadline);
+    const landings = await fly(this.#channel, all, deadline);
     for (const { answer } of landings.slice(0, first.length)) {
       if (isDqliteError(answer)) throw answer;
     }

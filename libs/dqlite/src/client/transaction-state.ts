@@ -12,14 +12,31 @@ export class TransactionState {
   #begun = false;
   #wrote = false;
   #savepoints: string[] = [];
+  #isBrief = false;
 
   get status(): TransactionStatus {
     return this.#status;
   }
 
-  /** Tells the transaction from all others, of any connection, until it is committed or rolled back; undefined when there is none. */
+  /** Tells the transaction from all others, of any connection, until it is committed or rolled back; undefined when there is none, or a brief one. */
   get current(): symbol | undefined {
-    return this.#current;
+    return this.#isBrief ? undefined : this.#current;
+  }
+
+  /** The status for the user of the connection, to whom a brief transaction is a single statement. */
+  get callerStatus(): TransactionStatus {
+    return this.#isBrief ? 'none' : this.#status;
+  }
+
+  /** Records that the client is about to open a transaction by itself. */
+  enterBrief(): void {
+    this.#isBrief = true;
+  }
+
+  /** Records that it is over: committed, rolled back, or lost with the connection. */
+  leaveBrief(): void {
+    this.#isBrief = false;
+    this.#reset('none');
   }
 
   /** What would be lost with the answer to `statement`. */

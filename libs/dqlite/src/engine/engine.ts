@@ -1,5 +1,5 @@
 /** What the data source needs from a database: one interface, implemented over dqlite and over sqlite3. */
-import type { ClientStats, Consistency } from '../client/index.js';
+import type { ClientStats, Consistency, SqlStatement } from '../client/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 
 /** Limits of one call. The default deadline is the engine's. */
@@ -20,6 +20,17 @@ export interface SqlCallOptions {
   readonly asStored?: boolean;
 }
 
+export interface SqlRunOptions extends SqlCallOptions {
+  /**
+   * Reads and writes that run directly after the statement, which must be a write, in the same transaction. Their results
+   * are in `following`. If one of them fails, none has an effect, with one exception: inside an open transaction, a failed
+   * read does not undo a single write. `asStored` does not apply to them.
+   *
+   * An engine that does not implement this option runs only the statement and leaves `following` undefined.
+   */
+  readonly followedBy?: readonly SqlStatement[];
+}
+
 export interface SqlAcquireOptions extends SqlCallOptions {
   /** Wait for the right to write as well, and hold it until the connection is released. */
   readonly write?: boolean;
@@ -34,6 +45,8 @@ export interface SqlResult {
   readonly rowsAffected: number;
   /** Row id of the last row inserted; 0 for every statement but INSERT and REPLACE. */
   readonly lastInsertId: number | bigint;
+  /** The results of the statements in `followedBy`, in order. */
+  readonly following?: readonly SqlResult[];
 }
 
 /** One row of a streamed result, by column name. */
@@ -55,7 +68,7 @@ export interface SqlExecutor {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult>;
   /** The rows of a reading statement, one at a time and with bounded memory. Leaving the loop early ends the statement. */
   stream(

@@ -8,6 +8,7 @@ import type {
   SqlEngineStats,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 
@@ -38,7 +39,7 @@ export class ForwardingEngine implements SqlEngine {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     return this.inner.run(sql, parameters, options);
   }
@@ -71,7 +72,7 @@ export class ForwardingConnection implements SqlConnection {
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     return this.inner.run(sql, parameters, options);
   }

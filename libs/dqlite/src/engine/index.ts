@@ -8,6 +8,7 @@ export type {
   SqlExecutor,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 export { SqliteEngine, type SqliteEngineOptions } from './sqlite/sqlite-engine.js';

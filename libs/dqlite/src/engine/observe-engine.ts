@@ -8,6 +8,7 @@ import type {
   SqlEngine,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
   TransactionMode,
 } from './engine.js';
 import { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
@@ -41,7 +42,7 @@ class ObservedEngine extends ForwardingEngine {
   override run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     return timed(this.observe, sql, super.run(sql, parameters, options));
   }
@@ -68,7 +69,7 @@ class ObservedConnection extends ForwardingConnection {
   override run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     const isAlone = !this.inTransaction;
     this.askedAt = undefined;

@@ -12,6 +12,7 @@ import type {
   SqlEngineStats,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
   TransactionMode,
 } from '../engine.js';
 import { type BoundStatement, inlineParameters, limitParameters } from '../literals.js';
@@ -24,7 +25,7 @@ export interface DqliteEngineOptions {
 }
 
 /** Whatever of the client runs statements: the client itself, or a lease. */
-type Runner = Pick<DqliteClient | ClientLease, 'exec' | 'query' | 'streamParts'>;
+type Runner = Pick<DqliteClient | ClientLease, 'exec' | 'query' | 'sequence' | 'streamParts'>;
 
 export class DqliteEngine implements SqlEngine {
   readonly name = 'dqlite';
@@ -57,7 +58,7 @@ export class DqliteEngine implements SqlEngine {
   run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     return runOn(this.client, this.stored, sql, parameters, options);
   }
@@ -95,7 +96,7 @@ class DqliteLease implements SqlConnection {
   run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     if (classify(sql).kind === 'ddl') this.changedSchema = true;
     return runOn(this.lease, this.stored, sql, parameters, options);
@@ -141,9 +142,15 @@ async function runOn(
   stored: StoredValues,
   sql: string,
   parameters: readonly SqlParameter[],
-  options: SqlCallOptions | undefined,
+  options: SqlRunOptions | undefined,
 ): Promise<SqlResult> {
   const { kind, returning } = classify(sql);
+  if (options?.followedBy !== undefined) {
+    const isRewritten = returning && options.asStored === true;
+    const text = isRewritten ? await storedText(runner, stored, sql, parameters, options) : sql;
+    const following = options.followedBy.map((next) => sendable(next.sql, next.parameters));
+    return runner.sequence(sendable(text, parameters), following, options);
+  }
   if (kind === 'ddl') {
     try {
       return await send(runner, sql, parameters, options);

@@ -1,6 +1,13 @@
 /** A connection of the embedded engine in the hands of one caller: transactions, and the write ticket while one writes. */
 import { Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
+import {
+  hasSeveralWrites,
+  inSavepoint,
+  runSteps,
+  type Sequence,
+  sequenceOf,
+} from '../../client/sequence.js';
 import { classify, type Statement } from '../../client/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
@@ -9,6 +16,7 @@ import type {
   SqlConnection,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
   TransactionMode,
 } from '../engine.js';
 import { isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
@@ -56,19 +64,20 @@ export class SqliteConnection implements SqlConnection {
   async run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options: SqlCallOptions = {},
+    options: SqlRunOptions = {},
   ): Promise<SqlResult> {
     const statement = classify(sql);
     const { kind, beginMode } = statement;
+    const steps = options.followedBy && sequenceOf({ sql, parameters }, options.followedBy);
     if (this.state !== 'ended' || kind !== 'rollback') this.refuseUnusable();
     if (kind === 'begin')
       await this.begin(beginMode === 'deferred' ? beginMode : 'immediate', options);
     else if (kind === 'commit') await this.commit(options);
     else if (kind === 'rollback') await this.rollback();
     else {
-      return this.inTransactionsTurn(options, (left) =>
-        this.runNow(statement, sql, parameters, left),
-      );
+      const run = (left: SqlCallOptions): Promise<SqlResult> =>
+        steps ? this.runSequence(steps, left) : this.lease.handle.run(sql, parameters, left);
+      return this.inTransactionsTurn(options, (left) => this.runNow(statement, left, run));
     }
     return NO_RESULT;
   }
@@ -182,9 +191,8 @@ export class SqliteConnection implements SqlConnection {
 
   private async runNow(
     { kind, taints, writes }: Statement,
-    sql: string,
-    parameters: readonly SqlParameter[],
     options: SqlCallOptions,
+    run: (left: SqlCallOptions) => Promise<SqlResult>,
   ): Promise<SqlResult> {
     if (kind === 'savepoint' && this.state === 'idle') {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -193,11 +201,33 @@ export class SqliteConnection implements SqlConnection {
       });
     }
     if (taints) this.tainted = true;
-    const run = (left: SqlCallOptions): Promise<SqlResult> =>
-      this.lease.handle.run(sql, parameters, left);
     if (this.state === 'open') return this.noticingEnd(() => run(options));
     if (this.lease.holdsTicket || !writes) return run(options);
     return this.holding(this.lease.ticket, options, run);
+  }
+
+  /** Outside a transaction, the savepoint is the transaction. */
+  private runSequence(steps: Sequence, options: SqlCallOptions): Promise<SqlResult> {
+    const { handle } = this.lease;
+    const deadline = this.deadlineOf(options);
+    const run = (sql: string, parameters: readonly SqlParameter[] = []): Promise<SqlResult> =>
+      handle.run(sql, parameters, leftOf(deadline, options));
+    const work = (): Promise<SqlResult> =>
+      runSteps(steps, ({ statement, parameters }) => run(statement.sql, parameters));
+    if (this.state === 'open' && !hasSeveralWrites(steps)) return work();
+    const abandon = async (): Promise<void> => {
+      if (this.state === 'open') this.state = 'ended';
+      else await handle.run('ROLLBACK').catch((error: unknown) => this.noteFailedRollback(error));
+    };
+    return inSavepoint({ run, cleanUp: (sql) => handle.run(sql), abandon }, work);
+  }
+
+  /** @returns whether the transaction may still be open; the connection is then not used again */
+  private noteFailedRollback(error: unknown): boolean {
+    if (isOutsideTransaction(error)) return false;
+    this.state = 'ended';
+    this.tainted = true;
+    return true;
   }
 
   private async beginNow(mode: TransactionMode, options: SqlCallOptions): Promise<void> {
@@ -240,11 +270,7 @@ export class SqliteConnection implements SqlConnection {
     try {
       await this.lease.handle.run('ROLLBACK');
     } catch (error) {
-      if (!isOutsideTransaction(error)) {
-        this.state = 'ended';
-        this.tainted = true;
-        throw error;
-      }
+      if (this.noteFailedRollback(error)) throw error;
     }
     this.state = 'idle';
     this.leaveTicket();

@@ -14,6 +14,7 @@ import type {
   SqlEngineStats,
   SqlResult,
   SqlRow,
+  SqlRunOptions,
 } from '../engine.js';
 import { loadSqlite3, type Sqlite3Binding } from './binding.js';
 import { SqliteConnection } from './sqlite-connection.js';
@@ -95,7 +96,7 @@ export class SqliteEngine implements SqlEngine {
   async run(
     sql: string,
     parameters: readonly SqlParameter[] = [],
-    options: SqlCallOptions = {},
+    options: SqlRunOptions = {},
   ): Promise<SqlResult> {
     const connection = await this.acquire({ ...options, write: classify(sql).writes });
     try {

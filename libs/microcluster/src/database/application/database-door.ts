@@ -9,6 +9,7 @@ import {
   type SqlParameter,
   type SqlResult,
   type SqlRow,
+  type SqlRunOptions,
 } from '@microcluster/dqlite';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
@@ -66,7 +67,7 @@ export class DatabaseDoor implements SqlEngine {
   async run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
     const engine = await this.enter(options?.signal);
     return engine.run(sql, parameters, options);

@@ -12,6 +12,7 @@ import {
   type SqlEngine,
   type SqlParameter,
   type SqlResult,
+  type SqlRunOptions,
   type TransactionMode,
 } from '@microcluster/dqlite';
 import { CLUSTER_TABLES } from '../schema/cluster-tables.js';
@@ -52,9 +53,9 @@ class GuardedEngine extends ForwardingEngine {
   override async run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, false, this.gate, this.growth);
+    requireRoomFor(sql, options, false, this.gate, this.growth);
     return super.run(sql, parameters, options);
   }
 
@@ -76,9 +77,9 @@ class GuardedConnection extends ForwardingConnection {
   override async run(
     sql: string,
     parameters?: readonly SqlParameter[],
-    options?: SqlCallOptions,
+    options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    requireRoomFor(sql, this.inTransaction, this.gate, this.growth);
+    requireRoomFor(sql, options, this.inTransaction, this.gate, this.growth);
     return super.run(sql, parameters, options);
   }
 
@@ -91,12 +92,15 @@ class GuardedConnection extends ForwardingConnection {
 /** @throws when a gate does not let the statement pass; a transaction that has begun may end */
 function requireRoomFor(
   sql: string,
+  options: SqlRunOptions | undefined,
   inTransaction: boolean,
   gate: WriteGate,
   growth: GrowthGate,
 ): void {
   if (!inTransaction && isWrite(sql)) gate.requireSpace();
-  if (growth.isShort && addsRows(sql)) growth.requireMemory();
+  if (!growth.isShort) return;
+  if (addsRows(sql) || options?.followedBy?.some((next) => addsRows(next.sql)))
+    growth.requireMemory();
 }
 
 /** Statements that add to the log; everything else, such as PRAGMA, passes. */
