@@ -1,7 +1,7 @@
 /** The client against a real node: statements, values, transactions, the queue of writers, and the rules about statements. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DqliteClient } from './index.js';
-import { startCluster, type TestCluster } from './node.fixture.js';
+import { startCluster, supportsReturning, type TestCluster } from './node.fixture.js';
 
 let cluster: TestCluster;
 let client: DqliteClient;
@@ -104,14 +104,32 @@ describe('writers', () => {
 });
 
 describe('RETURNING', () => {
-  it('works outside of a transaction and is replicated (rule 4)', async () => {
-    const { rows } = await client.query("INSERT INTO t (v) VALUES ('r') RETURNING v, id > 0");
-    expect(rows).toEqual([['r', 1]]);
-    await client.exec("INSERT INTO t (v) VALUES ('after')");
+  it.skipIf(supportsReturning())(
+    'is refused without any effect if the server lacks it',
+    async () => {
+      const insert = "INSERT INTO t (v) VALUES ('r') RETURNING v";
+      const refused = {
+        code: 'STATEMENT_REFUSED',
+        message: expect.stringContaining('docs/reference/engine.md'),
+      };
 
-    const result = await client.exec("UPDATE t SET v = 'rr' WHERE v = 'r' RETURNING id");
-    expect(result.rowsAffected).toBe(1);
-  });
+      await expect(client.query(insert)).rejects.toMatchObject(refused);
+      await client.transaction((tx) => expect(tx.exec(insert)).rejects.toMatchObject(refused));
+      expect((await client.query("SELECT count(*) FROM t WHERE v = 'r'")).rows).toEqual([[0]]);
+    },
+  );
+
+  it.runIf(supportsReturning())(
+    'works outside of a transaction and is replicated (rule 4)',
+    async () => {
+      const { rows } = await client.query("INSERT INTO t (v) VALUES ('r') RETURNING v, id > 0");
+      expect(rows).toEqual([['r', 1]]);
+      await client.exec("INSERT INTO t (v) VALUES ('after')");
+
+      const result = await client.exec("UPDATE t SET v = 'rr' WHERE v = 'r' RETURNING id");
+      expect(result.rowsAffected).toBe(1);
+    },
+  );
 });
 
 describe('transactions', () => {

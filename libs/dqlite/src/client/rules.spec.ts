@@ -1,8 +1,13 @@
 /** The rules that the client keeps (dqlite-protocol.md, "Rules"), on a real node: it must still be there afterwards. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isDqliteError } from '../errors/index.js';
+import { type DqliteError, isDqliteError } from '../errors/index.js';
 import type { DqliteClient } from './index.js';
-import { startCluster, type TestCluster } from './node.fixture.js';
+import {
+  returningOutcome,
+  startCluster,
+  supportsReturning,
+  type TestCluster,
+} from './node.fixture.js';
 
 let cluster: TestCluster;
 let client: DqliteClient;
@@ -74,9 +79,17 @@ describe('rule 4: writes that yield rows', () => {
         }
       },
     ],
-    ['PRAGMA optimize', () => client.query('PRAGMA optimize')],
-  ])('are replicated: %s', async (_, write) => {
-    await expect(write()).resolves.not.toThrow();
+  ])('are replicated, or refused if the server lacks RETURNING: %s', async (_, write) => {
+    const outcome = await write().then(
+      () => 'ok',
+      ({ code }: DqliteError) => code,
+    );
+    expect(outcome).toBe(returningOutcome());
+    await expectHealthy();
+  });
+
+  it('are replicated: PRAGMA optimize', async () => {
+    await expect(client.query('PRAGMA optimize')).resolves.not.toThrow();
     await expectHealthy();
   });
 
@@ -85,7 +98,11 @@ describe('rule 4: writes that yield rows', () => {
 
     await expect(
       client.query("INSERT INTO t (v) VALUES ('new'), ('dup') RETURNING v"),
-    ).rejects.toMatchObject({ code: 'CONSTRAINT', sqliteCode: 2067 });
+    ).rejects.toMatchObject(
+      supportsReturning()
+        ? { code: 'CONSTRAINT', sqliteCode: 2067 }
+        : { code: 'STATEMENT_REFUSED' },
+    );
     expect((await client.query("SELECT count(*) FROM t WHERE v = 'new'")).rows).toEqual([[0]]);
     await expectHealthy();
   });

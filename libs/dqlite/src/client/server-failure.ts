@@ -26,6 +26,20 @@ const LEADERSHIP_LOST = new Set([10506, 8458]);
 /** A cached statement is gone, while the connection is good. */
 export const NO_STATEMENT = 'no statement with the given id';
 
+const SQLITE_ERROR = 1;
+/** How servers say that a statement sent without a wish for rows has some: 1.11 by the code, 1.18 by the text. */
+const SQLITE_ROW = 100;
+const ROWS_YIELDED = 'rows yielded when none expected for EXEC request';
+
+/** Whether the server failed a statement because it yielded a row. */
+export function hasRows(error: unknown): boolean {
+  if (!isDqliteError(error, 'SQL')) return false;
+  const { sqliteCode, serverMessage } = error;
+  return (
+    sqliteCode === SQLITE_ROW || (sqliteCode === SQLITE_ERROR && serverMessage === ROWS_YIELDED)
+  );
+}
+
 /** A FAILURE response. */
 export interface ServerFailure {
   readonly code: number;

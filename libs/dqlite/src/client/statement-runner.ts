@@ -2,10 +2,11 @@
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlParameter } from '../values.js';
 import { encodeRequest } from '../wire/index.js';
+import { probeReturning, returningRefused } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { Deadline } from './deadline.js';
 import { requestOne, requestRows, type QueryResult } from './exchanges.js';
-import { NO_STATEMENT } from './server-failure.js';
+import { hasRows, NO_STATEMENT } from './server-failure.js';
 import { classify, type Statement } from './statement.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import type { StatementFrames } from './statement-frames.js';
@@ -25,9 +26,6 @@ export const CLEAN_UP_MS = 2000;
 /** Old servers execute nothing when a statement without columns is sent as a query. */
 const NO_COLUMNS = 'not an error';
 const SQLITE_ERROR = 1;
-/** How servers say that a statement sent without a wish for rows has some: 1.11 by the code, 1.18 by the text. */
-const SQLITE_ROW = 100;
-const ROWS_YIELDED = 'rows yielded when none expected for EXEC request';
 
 const BEGIN = classify('BEGIN');
 const ROLLBACK = classify('ROLLBACK');
@@ -40,6 +38,7 @@ export class StatementRunner {
   readonly #transaction: TransactionState;
   #isTainted = false;
   #changedSchema = false;
+  #supportsReturning: boolean | undefined;
 
   constructor(
     channel: Channel,
@@ -106,6 +105,7 @@ export class StatementRunner {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
+    if (statement.returning) await this.#requireReturning(deadline);
     const effect = this.#transaction.effectOf(statement);
     this.#transaction.sending(statement);
     try {
@@ -125,6 +125,11 @@ export class StatementRunner {
       await this.failed(statement, error);
       throw error;
     }
+  }
+
+  async #requireReturning(deadline: Deadline): Promise<void> {
+    this.#supportsReturning ??= await probeReturning(this.#channel, deadline);
+    if (!this.#supportsReturning) throw returningRefused(this.#channel.address);
   }
 
   /** Notes what a statement that has succeeded changed. */
@@ -164,12 +169,6 @@ export class StatementRunner {
 
 function isSql(error: unknown, code: number): error is DqliteError {
   return isDqliteError(error, 'SQL') && error.sqliteCode === code;
-}
-
-function hasRows(error: unknown): boolean {
-  return (
-    isSql(error, SQLITE_ROW) || (isSql(error, SQLITE_ERROR) && error.serverMessage === ROWS_YIELDED)
-  );
 }
 
 /** Whether the server has forgotten what was prepared. */
