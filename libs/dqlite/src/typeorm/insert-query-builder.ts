@@ -1,29 +1,45 @@
-/** Makes an INSERT of TypeORM learn what it stored: by knowing it beforehand where it can, by RETURNING where it cannot. */
-import { InsertQueryBuilder, type InsertResult, type ObjectLiteral } from 'typeorm';
+/** Completes the entities of an INSERT with the rows that it stored. */
+import {
+  type EntityMetadata,
+  InsertQueryBuilder,
+  type InsertResult,
+  type ObjectLiteral,
+  type QueryResult,
+  type QueryRunner,
+} from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { NOW } from './column-types.js';
 import { signConverted } from './converted.js';
+import { type BuiltInsert, insertAndRead, type Inserted } from './insert-and-read.js';
+import { type InsertedRow, type InsertedValue, keyOf } from './inserted-keys.js';
+import {
+  asksForReturning,
+  type BuiltQuery,
+  completingResult,
+  type EntityRows,
+  intercepting,
+  restoreRaw,
+  withKeyColumns,
+} from './read-back.js';
 
 /**
- * TypeORM's SQLite drivers read back defaults and dates by a second statement, and report a wrong id when an
- * upsert updated a row. Here dates, versions and constant defaults are set by the client, so that a plain
- * INSERT is one statement and one round trip; an upsert, and a default that is an expression, uses RETURNING.
+ * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert updated a
+ * row. This builder reads each row in the transaction of the INSERT, by a key that is certain to identify it.
  */
 export class KnowingInsertQueryBuilder<
   Entity extends ObjectLiteral,
 > extends InsertQueryBuilder<Entity> {
-  /** One moment for all rows and columns of the statement. */
-  private now = new Date();
-  /** Whether the entities are completed with what this class knows, and not with what RETURNING says. */
-  private isKnowing = false;
+  /** The values of each row, recorded while TypeORM builds the statement. */
+  private rows: Map<ColumnMetadata, InsertedValue>[] = [];
+  /** Set while another statement is built from recorded values. */
+  private recorded: readonly InsertedRow[] | undefined;
   /** Whether a value is SQL of the user's. */
   private hasExpressions = false;
 
   override async execute(): Promise<InsertResult> {
-    this.now = new Date();
-    // RETURNING says nothing of rows that were ignored, so that with several rows it is unknown which it speaks of.
+    // With several rows, it is unknown which of them were ignored.
     if (this.expressionMap.onIgnore && this.getValueSets().length > 1) this.updateEntity(false);
     const result = await super.execute();
+    restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
     if (mainAlias?.hasMetadata) {
       signConverted(mainAlias.metadata, result.generatedMaps, callListeners);
@@ -31,24 +47,53 @@ export class KnowingInsertQueryBuilder<
     return result;
   }
 
+  protected override obtainQueryRunner(): QueryRunner {
+    const runner = super.obtainQueryRunner();
+    const { mainAlias, updateEntity, insertFromSelect } = this.expressionMap;
+    if (!updateEntity || insertFromSelect || !mainAlias?.hasMetadata) return runner;
+    return intercepting(runner, runner !== this.queryRunner, async (insert) => {
+      if (this.expressionMap.extraReturningColumns.length === 0)
+        return runner.query(...insert, true);
+      return this.complete(await insertAndRead(runner, this.describe(insert, mainAlias.metadata)));
+    });
+  }
+
   protected override createInsertExpression(): string {
-    this.narrowReturning();
-    const { returning, onUpdate, onIgnore } = this.expressionMap;
-    const needsReturning = this.needsReturning();
-    const isToldAll = needsReturning && typeof returning !== 'string';
-    this.isKnowing = this.learns() && !isToldAll && !onUpdate && !onIgnore;
-    if (isToldAll && this.learns()) this.learnKeys();
+    this.chooseReloadedColumns();
     const sql = super.createInsertExpression();
-    const columns = needsReturning ? this.createReturningExpression('insert') : '';
+    const columns = this.hasReturning ? this.createReturningExpression('insert') : '';
     return columns ? `${sql} RETURNING ${columns}` : sql;
   }
 
   /** Looks for names of properties only where the user has written a part of the statement. */
   protected override replacePropertyNamesForTheWholeQuery(statement: string): string {
-    const isUsersText = this.expressionMap.commonTableExpressions.length > 0 || this.hasExpressions;
-    return this.isKnowing && !isUsersText
-      ? statement
-      : super.replacePropertyNamesForTheWholeQuery(statement);
+    const { commonTableExpressions, insertFromSelect, onUpdate } = this.expressionMap;
+    const isUsersText =
+      commonTableExpressions.length > 0 ||
+      insertFromSelect ||
+      onUpdate ||
+      this.hasExpressions ||
+      this.hasReturning;
+    return isUsersText ? super.replacePropertyNamesForTheWholeQuery(statement) : statement;
+  }
+
+  protected override createValuesExpression(): string {
+    if (this.recorded === undefined) {
+      this.rows = this.getValueSets().map(() => new Map());
+      return super.createValuesExpression();
+    }
+    const rows = this.recorded.filter(({ size }) => size > 0);
+    return rows.map((row) => `(${[...row.values()].map(({ sql }) => sql).join(', ')})`).join(', ');
+  }
+
+  /** The statement for some of the rows. Transformers do not run again, and no new UUID is generated. */
+  private sqlFor(rows: readonly InsertedRow[]): string {
+    this.recorded = rows;
+    try {
+      return this.getQuery();
+    } finally {
+      this.recorded = undefined;
+    }
   }
 
   protected override createColumnValueExpression(
@@ -56,107 +101,69 @@ export class KnowingInsertQueryBuilder<
     index: number,
     column: ColumnMetadata,
   ): string {
+    const sql = super.createColumnValueExpression(valueSets, index, column);
     const valueSet = valueSets[index];
     const given: unknown = valueSet && column.getEntityValue(valueSet);
     this.hasExpressions ||= typeof given === 'function';
-    const expression = (): string => super.createColumnValueExpression(valueSets, index, column);
-    if (!this.isKnowing || valueSet === undefined || !this.isRead(column)) return expression();
-    const known = given === undefined ? this.knownValue(column) : this.storedValue(given, column);
-    if (known === undefined) return expression();
-    column.setEntityValue((this.expressionMap.locallyGenerated[index] ??= {}), known);
-    if (given !== undefined || !(known instanceof Date)) return expression();
-    return this.createParameter(this.dataSource.driver.preparePersistentValue(known, column));
+    this.rows[index]?.set(column, { sql, kind: this.kindOf(sql) });
+    return sql;
   }
 
-  /** Whether the entities are to be completed after the INSERT. */
-  private learns(): boolean {
-    const { extraReturningColumns, insertFromSelect } = this.expressionMap;
-    return extraReturningColumns.length > 0 && !insertFromSelect;
-  }
-
-  /** Leaves out columns of others that only share the table. */
-  private narrowReturning(): void {
-    const { extraReturningColumns, mainAlias } = this.expressionMap;
-    if (!this.learns() || !mainAlias?.hasMetadata) return;
-    const children = new Set(mainAlias.metadata.childEntityMetadatas.map(({ target }) => target));
-    this.expressionMap.extraReturningColumns = extraReturningColumns.filter(
-      ({ target }) => !children.has(target),
-    );
-  }
-
-  /** Whether TypeORM would read the column again after the INSERT. */
-  private isRead(column: ColumnMetadata): boolean {
-    const { extraReturningColumns: read } = this.expressionMap;
-    return (
-      read.includes(column) ||
-      (column.isPrimary && !column.isVirtual && read.some(({ isGenerated }) => !isGenerated))
-    );
-  }
-
-  /** As TypeORM, whose second statement reads the key with the rest. */
-  private learnKeys(): void {
-    const { extraReturningColumns, mainAlias } = this.expressionMap;
-    const keys = mainAlias?.metadata.primaryColumns.filter(({ isVirtual }) => !isVirtual);
-    this.expressionMap.extraReturningColumns = [
-      ...new Set([...(keys ?? []), ...extraReturningColumns]),
-    ];
-  }
-
-  private needsReturning(): boolean {
-    const { returning, extraReturningColumns: unknown, onUpdate, onIgnore } = this.expressionMap;
-    if (typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0))
-      return true;
-    if (!this.learns()) return false;
-    if (onUpdate || onIgnore) return true;
-    const valueSets = this.getValueSets();
-    const inserted = this.getInsertedColumns();
-    return unknown.some(
-      (column) =>
-        !(inserted.includes(column) || isIncremented(column)) || !this.isKnown(column, valueSets),
-    );
-  }
-
-  private isKnown(column: ColumnMetadata, valueSets: readonly ObjectLiteral[]): boolean {
-    const values: unknown[] = valueSets.map((valueSet) => column.getEntityValue(valueSet));
-    if (isIncremented(column)) {
-      // The ids of one INSERT count up to the last one, if all of them were made by the database.
-      return valueSets.length === 1 || values.every((value) => value === undefined);
+  private kindOf(sql: string): InsertedValue['kind'] {
+    const parameter = /^:(\w+)$/.exec(sql)?.[1];
+    if (parameter === undefined) {
+      if (sql.toUpperCase() === 'NULL') return 'null';
+      return /^(?:'[^']*'|-?[\d.]+)$/.test(sql) ? 'constant' : 'expression';
     }
-    return values.every((value) =>
-      value === undefined
-        ? column.generationStrategy === 'uuid' || this.knownValue(column) !== undefined
-        : typeof value !== 'function',
+    const value: unknown = this.expressionMap.parameters[parameter];
+    if (typeof value === 'function') return 'expression';
+    return value === null || value === undefined ? 'null' : 'constant';
+  }
+
+  private get hasReturning(): boolean {
+    return asksForReturning(this.expressionMap);
+  }
+
+  private get hasConflictClause(): boolean {
+    return Boolean(this.expressionMap.onUpdate) || this.expressionMap.onIgnore;
+  }
+
+  /** Adds the key, as TypeORM does, and leaves out the columns of entities that only share the table. */
+  private chooseReloadedColumns(): void {
+    const { extraReturningColumns, mainAlias } = this.expressionMap;
+    if (!mainAlias?.hasMetadata) return;
+    const { childEntityMetadatas, primaryColumns } = mainAlias.metadata;
+    const children = new Set(childEntityMetadatas.map(({ target }) => target));
+    const own = extraReturningColumns.filter(({ target }) => !children.has(target));
+    this.expressionMap.extraReturningColumns =
+      own.length === 0 ? [] : withKeyColumns(primaryColumns, own);
+  }
+
+  private describe(query: BuiltQuery, metadata: EntityMetadata): BuiltInsert {
+    const parameters = this.getParameters();
+    return {
+      query,
+      metadata,
+      table: this.getTableName(this.getMainTableName()),
+      rows: this.rows,
+      keys: this.rows.map((row) => keyOf(row, metadata, this.expressionMap)),
+      columns: this.expressionMap.extraReturningColumns,
+      hasReturning: this.hasReturning,
+      hasConflictClause: this.hasConflictClause,
+      sqlFor: (rows) => this.sqlFor(rows),
+      bind: (sql) => this.dataSource.driver.escapeQueryWithParameters(sql, parameters),
+    };
+  }
+
+  private complete({ write, rows }: Inserted): QueryResult {
+    // RETURNING yields no row for an ignored one, so its rows belong to the entities only if there are as many.
+    const returned: EntityRows = write.records.length === this.rows.length ? write.records : [];
+    const all = this.rows.map((_, at) =>
+      returned[at] === undefined ? rows[at] : { ...returned[at], ...rows[at] },
     );
+    if (!this.hasConflictClause) return completingResult(write, all, write.raw);
+    // A UUID that TypeORM generated is not stored if the row existed.
+    this.expressionMap.locallyGenerated = {};
+    return completingResult(write, all, this.hasReturning ? write.raw : all.filter(Boolean));
   }
-
-  /** A given value as the database would say it; undefined when only the database knows. */
-  private storedValue(given: unknown, column: ColumnMetadata): unknown {
-    if (typeof given === 'function') return undefined;
-    const { driver } = this.dataSource;
-    return driver.prepareHydratedValue(driver.preparePersistentValue(given, column), column);
-  }
-
-  /** What the column will hold when no value is given; undefined when only the database knows. */
-  private knownValue(column: ColumnMetadata): unknown {
-    if (column.transformer || column.asExpression !== undefined) return undefined;
-    if (column.isVersion) return 1;
-    if (column.isDeleteDate) return null;
-    if (column.isCreateDate || column.isUpdateDate) {
-      const isOurs = this.dataSource.driver.normalizeDefault(column) === NOW;
-      return isOurs ? this.now : undefined;
-    }
-    const { default: value } = column;
-    const isPlain =
-      (column.type === String && typeof value === 'string') ||
-      (column.type === 'varchar' && typeof value === 'string') ||
-      (column.type === 'text' && typeof value === 'string') ||
-      (column.type === Number && typeof value === 'number') ||
-      ((column.type === 'integer' || column.type === 'int') && Number.isInteger(value)) ||
-      ((column.type === Boolean || column.type === 'boolean') && typeof value === 'boolean');
-    return isPlain ? value : undefined;
-  }
-}
-
-function isIncremented(column: ColumnMetadata): boolean {
-  return column.isGenerated && column.generationStrategy === 'increment';
 }

@@ -23,7 +23,7 @@ export function sparingTransaction(
   return target === undefined ? [entity, settings] : [target, entity, settings];
 }
 
-/** Dates and versions need no second one: the data source sets them, or asks for them by RETURNING. */
+/** The read of dates, versions and defaults does not count: the engine runs it atomically with the write. */
 function isOneStatement(metadata: EntityMetadata, entity: ObjectLiteral): boolean {
   return (
     metadata.treeType === undefined &&

@@ -149,7 +149,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     return super.normalizeDefault(column)?.replace(/^jsonb(?=\()/, 'json');
   }
 
-  /** RETURNING is used where it saves a statement; see the insert query builder for INSERT. */
+  /** Allows `returning()`, and makes TypeORM complete entities from the rows that our query builders read back. */
   override isReturningSqlSupported(): boolean {
     return true;
   }
@@ -157,7 +157,7 @@ export class PooledDriver extends AbstractSqliteDriver {
   /**
    * What the database gave to row `index` of `count`.
    *
-   * @param result the row that RETURNING answered, or the id of the last row
+   * @param result the row that was read back, or the id of the last row
    */
   override createGeneratedMap(
     metadata: EntityMetadata,

@@ -12,6 +12,7 @@ import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/Abstra
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { validateIsolationLevel } from 'typeorm/driver/validate-isolation-level.js';
 import type { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import type { SqlStatement } from '../client/sequence.js';
 import { classify, type Statement } from '../client/statement.js';
 import { DqliteError } from '../errors/index.js';
 import type {
@@ -27,6 +28,7 @@ import { ImpatientConnection } from './impatient-connection.js';
 import { failed, observed } from './observed.js';
 import type { PooledDriver } from './pooled-driver.js';
 import { currentOptions } from './query-options.js';
+import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { RowStream } from './row-stream.js';
 import { surroundingBroadcaster } from './surrounding-transaction.js';
 import { toSqlParameters } from './parameters.js';
@@ -105,23 +107,28 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
     sql: string,
     parameters: unknown[] | ObjectLiteral | undefined,
     useStructuredResult: true,
-  ): Promise<QueryResult<SqlRow>>;
+    following?: readonly BuiltQuery[],
+  ): Promise<FollowedResult>;
   override query(
     sql: string,
     parameters?: unknown[] | ObjectLiteral,
     useStructuredResult?: boolean,
   ): Promise<unknown>;
-  /** @throws QueryFailedError with the `DqliteError` as its `driverError`; `DqliteError` `NOT_OPEN` before the database is open */
+  /**
+   * @param following statements that run directly after a write, in the same transaction
+   * @throws QueryFailedError with the `DqliteError` as its `driverError`; `DqliteError` `NOT_OPEN` before the database is open
+   */
   override async query(
     sql: string,
     parameters: unknown[] | ObjectLiteral = [],
     useStructuredResult = false,
+    following?: readonly BuiltQuery[],
   ): Promise<unknown> {
     this.refuseReleased();
     if (!Array.isArray(parameters)) throw new NamedPlaceholdersNotSupportedError();
     void this.driver.engine;
     const values: unknown[] = parameters;
-    const result = await observed(this, sql, values, () => this.execute(sql, values));
+    const result = await observed(this, sql, values, () => this.execute(sql, values, following));
     return useStructuredResult ? result : result.raw;
   }
 
@@ -136,9 +143,8 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.failing(sql, parameters, () => {
       this.refuseEnding();
-      const text = sentText(sql, parameters);
-      const values = toSqlParameters(text.values);
-      return executor.stream(withShortChains(text.sql), values, this.readOptions());
+      const sent = toSent(sql, parameters);
+      return executor.stream(sent.sql, sent.parameters, this.readOptions());
     });
     return new RowStream(rows, async (error) => {
       await (error ? onError?.(error) : onEnd?.());
@@ -217,10 +223,12 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
     return tables;
   }
 
-  private async execute(given: string, givenValues: readonly unknown[]): Promise<QueryResult> {
-    const text = sentText(given, givenValues);
-    const sql = withShortChains(text.sql);
-    const parameters = toSqlParameters(text.values);
+  private async execute(
+    given: string,
+    values: readonly unknown[],
+    following?: readonly BuiltQuery[],
+  ): Promise<QueryResult> {
+    const { sql, parameters } = toSent(given, values);
     const statement = classify(sql);
     if (this.servesOne && !this.isTransactionActive && belongsToConnection(statement)) {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -244,14 +252,30 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
         await this.rollbackNow();
         return new QueryResult();
       default:
+        if (following) return this.runFollowed(statement, { sql, parameters }, following);
         return this.toQueryResult(statement, await this.run(statement, sql, parameters));
     }
+  }
+
+  private async runFollowed(
+    statement: Statement,
+    { sql, parameters }: SqlStatement,
+    following: readonly BuiltQuery[],
+  ): Promise<FollowedResult> {
+    for (const query of following) this.dataSource.logger.logQuery(...query, this);
+    const followedBy = following.map((query) => toSent(...query));
+    const result = await this.run(statement, sql, parameters, followedBy);
+    const others = result.following?.map((next, at) =>
+      this.toQueryResult(classify(followedBy[at]?.sql ?? ''), next),
+    );
+    return Object.assign(this.toQueryResult(statement, result), others && { following: others });
   }
 
   protected async run(
     statement: Statement,
     sql: string,
-    parameters: ReturnType<typeof toSqlParameters>,
+    parameters: SqlStatement['parameters'],
+    followedBy?: readonly SqlStatement[],
   ): Promise<SqlResult> {
     this.refuseEnding();
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
@@ -271,6 +295,7 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
       ? await this.ownConnection(false)
       : (this.own ?? this.driver.engine);
     const options = this.readOptions();
+    if (followedBy) return executor.run(sql, parameters, { ...options, followedBy });
     if (!isAboutSchema(statement)) return executor.run(sql, parameters, options);
     const connection = this.own ?? (await this.driver.engine.acquire(options));
     try {
@@ -420,6 +445,12 @@ type TransactionEvent = Extract<
   Parameters<Broadcaster['broadcast']>[0],
   `${'Before' | 'After'}Transaction${string}`
 >;
+
+/** What the engine gets for a statement of TypeORM. */
+function toSent(sql: string, values: readonly unknown[]): SqlStatement {
+  const text = sentText(sql, values);
+  return { sql: withShortChains(text.sql), parameters: toSqlParameters(text.values) };
+}
 
 const ANY_READ = 'SELECT 1 FROM sqlite_master LIMIT 1';
 

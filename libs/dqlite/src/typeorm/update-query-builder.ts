@@ -1,77 +1,113 @@
-/** Makes an UPDATE of TypeORM learn by RETURNING what its own SQLite driver reads by a second statement. */
-import { type ObjectLiteral, UpdateQueryBuilder, type UpdateResult } from 'typeorm';
-import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
+/** Completes the entities of an UPDATE with the rows that it stored. */
+import {
+  type ObjectLiteral,
+  type QueryResult,
+  type QueryRunner,
+  UpdateQueryBuilder,
+  type UpdateResult,
+} from 'typeorm';
+import type { ReturningType } from 'typeorm/driver/types/ReturningType.js';
 import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import { signConverted } from './converted.js';
+import {
+  asksForReturning,
+  type BuiltQuery,
+  completingResult,
+  intercepting,
+  queryAll,
+  restoreRaw,
+  selectRows,
+  toEntityRows,
+  withKeyColumns,
+} from './read-back.js';
 
 export class KnowingUpdateQueryBuilder<
   Entity extends ObjectLiteral,
 > extends UpdateQueryBuilder<Entity> {
-  override execute(): Promise<UpdateResult> {
-    return completing(this, isChanged, () => super.execute());
+  override async execute(): Promise<UpdateResult> {
+    return finished(this, await super.execute());
+  }
+
+  protected override obtainQueryRunner(): QueryRunner {
+    const runner = super.obtainQueryRunner();
+    return intercepting(runner, runner !== this.queryRunner, (update) =>
+      updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
+    );
+  }
+
+  protected override createReturningExpression(type: ReturningType): string {
+    return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
 }
 
 export class KnowingSoftDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SoftDeleteQueryBuilder<Entity> {
-  override execute(): Promise<UpdateResult> {
-    const isRead = (column: ColumnMetadata): boolean => isChanged(column) || column.isDeleteDate;
-    return completing(this, isRead, () => super.execute());
+  override async execute(): Promise<UpdateResult> {
+    return finished(this, await super.execute());
+  }
+
+  protected override obtainQueryRunner(): QueryRunner {
+    const runner = super.obtainQueryRunner();
+    return intercepting(runner, runner !== this.queryRunner, (update) =>
+      updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
+    );
+  }
+
+  protected override createReturningExpression(type: ReturningType): string {
+    return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
 }
 
-/** Whether the database, or TypeORM, changes the column with each UPDATE. */
-function isChanged({ asExpression, isUpdateDate, isVersion }: ColumnMetadata): boolean {
-  return asExpression !== undefined || isUpdateDate || isVersion;
-}
-
-/**
- * Completes the entities that are updated. TypeORM would take the rows in the order in which the database returns them, and
- * show them as what the caller has asked for.
- *
- * @param isRead which columns the entities get
- */
-async function completing<Entity extends ObjectLiteral>(
-  { expressionMap, dataSource }: QueryBuilder<Entity>,
-  isRead: (column: ColumnMetadata) => boolean,
-  execute: () => Promise<UpdateResult>,
-): Promise<UpdateResult> {
-  const { mainAlias, updateEntity, whereEntities, returning } = expressionMap;
-  const isAsked = updateEntity && whereEntities.length > 0 && typeof returning !== 'string';
-  if (!isAsked || !mainAlias?.hasMetadata) return execute();
+/** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */
+async function updateAndRead<Entity extends ObjectLiteral>(
+  { expressionMap, dataSource: { driver } }: QueryBuilder<Entity>,
+  runner: QueryRunner,
+  update: BuiltQuery,
+  table: string,
+): Promise<QueryResult> {
+  const { mainAlias, extraReturningColumns, whereEntities, wheres, returning } = expressionMap;
+  if (extraReturningColumns.length === 0 || !mainAlias?.hasMetadata)
+    return runner.query(...update, true);
   const { metadata } = mainAlias;
-  const read = metadata.columns.filter(isRead);
-  if (read.length === 0) return execute();
+  const { primaryColumns } = metadata;
+  const asked = Array.isArray(returning)
+    ? returning.flatMap((path) => metadata.findColumnsWithPropertyPath(path))
+    : [];
+  const columns = withKeyColumns(primaryColumns, [...extraReturningColumns, ...asked]);
+  const parameters: ObjectLiteral = {};
+  const keys = whereEntities.map((entity, row) =>
+    primaryColumns.map((column, at) => {
+      parameters[`key_${row}_${at}`] = driver.preparePersistentValue(
+        column.getEntityValue(entity),
+        column,
+      );
+      return `:key_${row}_${at}`;
+    }),
+  );
+  const keyNames = primaryColumns.map(({ databaseName }) => databaseName);
+  const select = driver.escapeQueryWithParameters(
+    selectRows({ table, columns, keyNames, keys }),
+    parameters,
+  );
 
-  const isOne = whereEntities.length === 1;
-  const keys = isOne ? [] : metadata.primaryColumns;
-  expressionMap.extraReturningColumns = [...new Set([...keys, ...read])];
-  expressionMap.updateEntity = false;
-  try {
-    const result = await execute();
-    const rows: readonly ObjectLiteral[] = result.raw;
-    for (const entity of whereEntities) {
-      const row = isOne ? rows[0] : rows.find((it) => isRowOf(it, entity, metadata));
-      const generated = dataSource.driver.createGeneratedMap(metadata, row, 0, 1);
-      if (generated === undefined) continue;
-      dataSource.manager.merge<ObjectLiteral>(metadata.target, entity, generated);
-      result.generatedMaps.push({ ...metadata.getEntityIdMap(entity), ...generated });
-    }
-    signConverted(metadata, result.generatedMaps, expressionMap.callListeners);
-    if (!Array.isArray(returning)) result.raw = [];
-    return result;
-  } finally {
-    expressionMap.updateEntity = true;
-  }
+  const [write, read] = await queryAll(runner, update, [select]);
+  // An entity that a further condition excluded, such as its version, must not get the values of another writer.
+  const isExcluded = write.affected === 0 && wheres.length > whereEntities.length;
+  const rows = toEntityRows(isExcluded ? undefined : read, columns, keys.length);
+  // The rows of RETURNING come in any order, so only a single one can be assigned to its entity.
+  if (keys.length === 1 && write.records.length === 1)
+    rows[0] = { ...write.records[0], ...rows[0] };
+  return completingResult(write, rows, write.records);
 }
 
-function isRowOf(row: ObjectLiteral, entity: ObjectLiteral, metadata: EntityMetadata): boolean {
-  const { driver } = metadata.dataSource;
-  return metadata.primaryColumns.every((column) => {
-    const key: unknown = driver.preparePersistentValue(column.getEntityValue(entity), column);
-    return `${key}` === `${row[column.databaseName]}`;
-  });
+function finished<Entity extends ObjectLiteral>(
+  { expressionMap: { mainAlias, callListeners } }: QueryBuilder<Entity>,
+  result: UpdateResult,
+): UpdateResult {
+  restoreRaw(result);
+  if (mainAlias?.hasMetadata)
+    signConverted(mainAlias.metadata, result.generatedMaps, callListeners);
+  return result;
 }

@@ -150,7 +150,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await dataSource.sql`SELECT ${3} + ${4} AS sum`).toEqual([{ sum: 7 }]);
   });
 
-  it('upserts, and RETURNING tells what became of each row', async () => {
+  it('upserts several rows', async () => {
     const items = dataSource.getRepository(Item);
     await items.upsert(
       [
@@ -171,6 +171,11 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
       { name: 'b', amount: 2 },
       { name: 'c', amount: 3 },
     ]);
+  });
+
+  it.runIf(engine.supportsReturning)('yields the rows of RETURNING in plain SQL', async () => {
+    const items = dataSource.getRepository(Item);
+    await items.insert([{ name: 'a', amount: 9 }, { name: 'b' }, { name: 'c' }]);
     const upsert =
       'INSERT INTO item (name, amount) VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET amount = excluded.amount RETURNING id, amount';
     expect(await dataSource.query(upsert, ['b', 20])).toEqual([{ id: 2, amount: 20 }]);
@@ -183,13 +188,49 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     );
   });
 
-  it('knows the id of an upserted row, and what RETURNING was asked for', async () => {
+  it('knows the id of an upserted row', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
     const upserted = await items.upsert({ name: 'a', amount: 4 }, ['name']);
     expect(upserted.identifiers).toEqual([{ id: 1 }]);
     const insert = (name: string) => items.createQueryBuilder().insert().values({ name });
     expect((await insert('b').orIgnore().execute()).identifiers).toEqual([undefined]);
+  });
+
+  it.skipIf(engine.supportsReturning)(
+    'refuses RETURNING without any effect if the server lacks it',
+    async () => {
+      const items = dataSource.getRepository(Item);
+      await items.insert({ name: 'a' });
+      const builder = () => items.createQueryBuilder();
+      const expectRefusals = async (): Promise<void> => {
+        for (const write of [
+          () => dataSource.query('DELETE FROM item RETURNING id'),
+          () => builder().insert().values({ name: 'b' }).returning(['name']).execute(),
+          () => builder().update().set({ amount: 8 }).returning('id').execute(),
+        ]) {
+          const { driverError } = await failure(write());
+          expect(driverError).toMatchObject({ code: 'STATEMENT_REFUSED', outcome: 'not-executed' });
+          expect(driverError.message).toContain('Install the pinned engine');
+        }
+      };
+
+      await expectRefusals();
+      await dataSource.transaction(async () => {
+        await expectRefusals();
+        await items.insert({ name: 'c' });
+      });
+      expect(await items.find()).toMatchObject([
+        { name: 'a', amount: 0 },
+        { name: 'c', amount: 0 },
+      ]);
+    },
+  );
+
+  it.runIf(engine.supportsReturning)('yields the columns of returning()', async () => {
+    const items = dataSource.getRepository(Item);
+    await items.insert({ name: 'a' });
+    const insert = (name: string) => items.createQueryBuilder().insert().values({ name });
     expect((await insert('d').returning(['name', 'amount']).execute()).raw).toEqual([
       { name: 'd', amount: 0, id: expect.any(Number) },
     ]);
@@ -197,7 +238,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect((await update.returning('id, amount').execute()).raw).toEqual([{ id: 1, amount: 8 }]);
   });
 
-  it('inserts with one statement, dates and defaults included', async () => {
+  it('inserts with one write and one read, dates and defaults included', async () => {
     const statements: string[] = [];
     const logger = new RecordingLogger(statements);
     const logged = await databases.open({ entities: [Item, Audited], logger, logging: ['query'] });
@@ -205,7 +246,12 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     const audited = { note: 'x' };
     const { identifiers, generatedMaps } = await logged.getRepository(Audited).insert(audited);
     await logged.getRepository(Item).insert({ name: 'a' });
-    expect(statements).toHaveLength(2);
+    expect(statements.map((sql) => sql.split(' ')[0])).toEqual([
+      'INSERT',
+      'SELECT',
+      'INSERT',
+      'SELECT',
+    ]);
     expect(identifiers).toEqual([{ id: 1 }]);
     const read = await logged.getRepository(Audited).findOneByOrFail({ id: 1 });
     expect(generatedMaps).toEqual([

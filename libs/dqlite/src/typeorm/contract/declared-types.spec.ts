@@ -109,7 +109,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     expect(await dataSource.query('SELECT * FROM later')).toEqual([{ flag: null }]);
   });
 
-  it('do not change what a write returns', async () => {
+  it.runIf(engine.supportsReturning)('do not change what a write returns', async () => {
     const written = { done: null, day: null, moment: 7 };
     const insert = 'INSERT INTO item VALUES (NULL, NULL, 7) RETURNING';
     expect(await dataSource.query(`${insert} *`)).toEqual([written]);
@@ -173,6 +173,13 @@ describe.each(ENGINES)('a schema that others change on $name', (engine) => {
     expect(await one.query('SELECT * FROM known')).toEqual([
       { flag: null, more: null, last: null },
     ]);
+  });
+
+  it.runIf(engine.supportsReturning)('has the current columns in RETURNING *', async () => {
+    await other.query('ALTER TABLE known ADD COLUMN more text');
+    await one.query('SELECT * FROM known');
+    await other.query('ALTER TABLE known DROP COLUMN day');
+    await other.query('ALTER TABLE known ADD COLUMN last text');
     expect(await one.query('UPDATE known SET more = 1 RETURNING *')).toEqual([
       { flag: null, more: '1', last: null },
     ]);

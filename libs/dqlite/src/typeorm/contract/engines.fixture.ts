@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { startCluster } from '../../client/node.fixture.js';
+import { startCluster, supportsReturning } from '../../client/node.fixture.js';
 import { isDqliteError } from '../../errors/index.js';
 import { findLibrary } from '../../native/index.js';
 import { DqliteEngine } from '../../engine/dqlite/dqlite-engine.js';
@@ -25,11 +25,13 @@ export interface TestServer {
 
 export interface EngineCase {
   readonly name: 'dqlite' | 'sqlite';
+  readonly supportsReturning: boolean;
   start(): Promise<TestServer>;
 }
 
 const sqlite: EngineCase = {
   name: 'sqlite',
+  supportsReturning: true,
   async start() {
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-contract-'));
     return {
@@ -42,6 +44,9 @@ const sqlite: EngineCase = {
 
 const dqlite: EngineCase = {
   name: 'dqlite',
+  get supportsReturning() {
+    return supportsReturning();
+  },
   async start() {
     const cluster = await startCluster(1);
     return {

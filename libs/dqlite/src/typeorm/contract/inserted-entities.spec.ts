@@ -109,7 +109,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(generatedMaps).toMatchObject([{ level: 'high', notes: '{}' }]);
   });
 
-  it('are not read again, which a subscriber would be told of', async () => {
+  it('are read back without an afterLoad event', async () => {
     const loaded: unknown[] = [];
     dataSource.subscribers.push({ afterLoad: (entity) => void loaded.push(entity) });
     const counters = dataSource.getRepository(Counter);
@@ -130,7 +130,8 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     const { generatedMaps, raw } = await tickets.insert({ code: 'a', title: 'A', priority: 5 });
     expect(generatedMaps).toMatchObject([{ code: 'a', priority: 5, isOpen: false, version: 1 }]);
     expect(generatedMaps[0]).not.toHaveProperty('title');
-    expect(raw).toMatchObject([{ code: 'a', score: 7 }]);
+    expect(generatedMaps).toMatchObject([{ score: 7 }]);
+    expect(raw).toBe(1);
   });
 
   it('hold what an upsert has left as it was', async () => {

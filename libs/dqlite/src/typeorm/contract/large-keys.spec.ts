@@ -127,7 +127,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(await entries.findOneBy({ id: CHANNEL })).toEqual(entry);
   });
 
-  it('are what RETURNING says, once for each row', async () => {
+  it.runIf(engine.supportsReturning)('are what RETURNING says, once for each row', async () => {
     const insert = 'INSERT INTO entry (id, text, version) VALUES (?, ?, 1), (?, ?, 1)';
     const values = [CHANNEL, 'a', 5, 'b'];
     expect(await dataSource.query(`${insert} RETURNING "id", text;`, values)).toEqual([

@@ -67,16 +67,16 @@ describe.each(ENGINES)('on $name', (engine) => {
     return [...statements];
   };
 
-  it('one entity is one statement, and complete afterwards', async () => {
+  it('one entity needs no BEGIN, and is complete afterwards', async () => {
     const items = source.getRepository(Item);
     const item = items.create({ name: 'one' });
-    expect(await sent(() => items.save(item))).toEqual(['INSERT']);
+    expect(await sent(() => items.save(item))).toEqual(['INSERT', 'SELECT']);
     expect(await items.findOneBy({ name: 'one' })).toEqual(item);
 
     const audited = source.manager.create(Audited, { note: 'first' });
-    expect(await sent(() => source.manager.save(audited))).toEqual(['INSERT']);
+    expect(await sent(() => source.manager.save(audited))).toEqual(['INSERT', 'SELECT']);
     audited.note = 'second';
-    expect(await sent(() => source.manager.save(audited))).toEqual(['SELECT', 'UPDATE']);
+    expect(await sent(() => source.manager.save(audited))).toEqual(['SELECT', 'UPDATE', 'SELECT']);
     expect(audited.version).toBe(2);
     expect(await source.manager.findOneBy(Audited, { id: audited.id })).toEqual(audited);
   });

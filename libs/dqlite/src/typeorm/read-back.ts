@@ -1,0 +1,133 @@
+/** Reads the rows that a query builder has written, in the transaction of the write and without RETURNING. */
+import type { ObjectLiteral, QueryResult, QueryRunner } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
+import { classify } from '../client/statement.js';
+import type { SqlRow } from '../engine/engine.js';
+
+/** A statement as a query builder produces it. */
+export type BuiltQuery = readonly [sql: string, parameters: unknown[]];
+
+/** The result of a write, with those of the statements that followed it. */
+export type FollowedResult = QueryResult<SqlRow> & {
+  following?: readonly QueryResult<SqlRow>[];
+};
+
+/** A row for each entity, by column name; undefined where none was found. */
+export type EntityRows = (ObjectLiteral | undefined)[];
+
+export const LAST_ROWID = 'last_insert_rowid()';
+
+/** Which columns to read from which rows. */
+export interface RowSelection {
+  /** Escaped. */
+  readonly table: string;
+  readonly columns: readonly ColumnMetadata[];
+  /** The names of the columns that identify a row. */
+  readonly keyNames: readonly string[];
+  /** For each entity, the SQL expressions of its key. */
+  readonly keys: readonly (readonly string[])[];
+}
+
+/**
+ * A query that yields each row with the index of its entity. SQLite compares the keys, so that affinity and collation
+ * apply. The unary `+` removes a column's declared type, by which dqlite's protocol would convert its values.
+ */
+export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
+  const selected = columns.map(({ databaseName }, at) => `+t.${quoted(databaseName)} AS c${at}`);
+  const rows = keys.map((key, index) => `(${index}, ${key.join(', ')})`);
+  const matches = keyNames.map((name, at) => `t.${quoted(name)} = +k.column${at + 2}`);
+  return (
+    `SELECT k.column1 AS entity, ${selected.join(', ')} FROM (VALUES ${rows.join(', ')}) k ` +
+    `CROSS JOIN ${table} t ON ${matches.join(' AND ')}`
+  );
+}
+
+/** Converts the result of {@link selectRows} for `count` entities. */
+export function toEntityRows(
+  result: QueryResult<SqlRow> | undefined,
+  columns: readonly ColumnMetadata[],
+  count: number,
+): EntityRows {
+  const rows: EntityRows = Array.from({ length: count });
+  for (const record of result?.records ?? []) {
+    const values = columns.map(({ databaseName }, at) => [databaseName, record[`c${at}`]]);
+    rows[Number(record['entity'])] = Object.fromEntries(values);
+  }
+  return rows;
+}
+
+/** The columns without repetitions, preceded by those of the primary key that are properties of the entity. */
+export function withKeyColumns(
+  keys: readonly ColumnMetadata[],
+  columns: readonly ColumnMetadata[],
+): ColumnMetadata[] {
+  return [...new Set([...keys.filter(({ isVirtual }) => !isVirtual), ...columns])];
+}
+
+/** Whether the caller has asked for rows with `returning()`. */
+export function asksForReturning({ returning }: QueryExpressionMap): boolean {
+  return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
+}
+
+/** Runs a write and the statements that follow it atomically. @returns one result for each, in order */
+export async function queryAll(
+  runner: QueryRunner,
+  write: BuiltQuery,
+  following: readonly BuiltQuery[] = [],
+): Promise<[QueryResult<SqlRow>, ...QueryResult<SqlRow>[]]> {
+  const call = following.length === 0 ? [...write, true] : [...write, true, following];
+  const first: FollowedResult = await Reflect.apply(runner.query, runner, call);
+  if (first.following !== undefined) return [first, ...first.following];
+  // An application's own engine may ignore `followedBy`. The other statements may then run on other connections.
+  const results: QueryResult<SqlRow>[] = [];
+  for (const [sql, parameters] of following) {
+    const { raw } = results.at(-1) ?? first;
+    const id = typeof raw === 'number' || typeof raw === 'bigint' ? `(${raw})` : 'NULL';
+    const text = classify(sql).writes ? sql : sql.replaceAll(LAST_ROWID, id);
+    results.push(await runner.query(text, parameters, true));
+  }
+  return [first, ...results];
+}
+
+/**
+ * The runner for the `execute()` of a query builder, with `query` replaced.
+ *
+ * @param isOwned whether the builder created the runner. TypeORM releases every runner but the one that it was given.
+ */
+export function intercepting(
+  runner: QueryRunner,
+  isOwned: boolean,
+  query: (write: BuiltQuery) => Promise<QueryResult>,
+): QueryRunner {
+  return new Proxy(runner, {
+    get(target, name): unknown {
+      if (name === 'query') return (sql: string, values: unknown[]) => query([sql, values]);
+      if (name === 'release' && !isOwned) return () => Promise.resolve();
+      const member: unknown = Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
+
+const callersRaw = new WeakMap<object, unknown>();
+
+/**
+ * A result from which TypeORM completes each entity with the row at its index, as it does with RETURNING.
+ *
+ * @param raw what {@link restoreRaw} shows the caller instead of `rows`
+ */
+export function completingResult(write: QueryResult, rows: EntityRows, raw: unknown): QueryResult {
+  callersRaw.set(rows, raw);
+  return { ...write, raw: rows, records: rows };
+}
+
+/** Replaces the rows of a {@link completingResult} after TypeORM has used them. */
+export function restoreRaw(result: { raw: unknown }): void {
+  const { raw } = result;
+  if (Array.isArray(raw) && callersRaw.has(raw)) result.raw = callersRaw.get(raw);
+}
+
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
