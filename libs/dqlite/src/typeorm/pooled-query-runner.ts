@@ -2,6 +2,7 @@
 import {
   NamedPlaceholdersNotSupportedError,
   type ObjectLiteral,
+  QueryFailedError,
   QueryResult,
   QueryRunnerAlreadyReleasedError,
   type ReplicationMode,
@@ -14,7 +15,7 @@ import { validateIsolationLevel } from 'typeorm/driver/validate-isolation-level.
 import type { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
 import type { SqlStatement } from '../client/sequence.js';
 import { classify, type Statement } from '../client/statement.js';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError } from '../errors/index.js';
 import type {
   SqlCallOptions,
   SqlConnection,
@@ -38,6 +39,7 @@ import { withShortChains } from './short-chains.js';
 /** Rebuilding a large table takes longer than a query may; used when nobody set a deadline, milliseconds. */
 const MIGRATION_DEADLINE_MS = 600_000;
 const NO_LIMITS: SqlCallOptions = {};
+const SQLITE_AUTH = 23;
 
 /** A transaction that others take part in. */
 export interface SharedTransaction {
@@ -164,8 +166,7 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
         await this.query(
           this.mode === 'slave' ? 'BEGIN DEFERRED TRANSACTION' : 'BEGIN TRANSACTION',
         );
-        // Without an effect on connections that share no cache, but what was asked for can be read.
-        if (isolation === 'READ UNCOMMITTED') await this.query('PRAGMA read_uncommitted = true');
+        if (isolation === 'READ UNCOMMITTED') await this.noteReadUncommitted();
       } else {
         await this.query(`SAVEPOINT typeorm_${this.transactionDepth}`);
         this.transactionDepth += 1;
@@ -175,6 +176,16 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
       throw error;
     }
     await this.broadcast('AfterTransactionStart');
+  }
+
+  /** The pragma has no effect on connections that share no cache, but it can be read. Unpatched libdqlite 1.18.7 denies it. */
+  private async noteReadUncommitted(): Promise<void> {
+    try {
+      await this.query('PRAGMA read_uncommitted = true');
+    } catch (error) {
+      const cause = error instanceof QueryFailedError ? error.driverError : undefined;
+      if (!isDqliteError(cause, 'SQL') || cause.sqliteCode !== SQLITE_AUTH) throw error;
+    }
   }
 
   override async commitTransaction(): Promise<void> {

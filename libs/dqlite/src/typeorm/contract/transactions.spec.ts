@@ -71,8 +71,11 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     });
   });
 
-  it('says how isolated it was asked to be, and nobody after it does', async () => {
+  it('says how isolated it was asked to be, and nobody after it does', async ({ skip }) => {
     const read = 'PRAGMA read_uncommitted';
+    await dataSource.query(read).catch((error: unknown) => {
+      skip(String(error).includes('not authorized'), 'the server denies the pragma');
+    });
     const asked = await dataSource.transaction('READ UNCOMMITTED', (manager) =>
       manager.query(read),
     );
