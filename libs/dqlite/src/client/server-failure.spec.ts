@@ -12,6 +12,8 @@ describe('failureError', () => {
     [12, 'no database opened', 'none', 'NOT_LEADER', 'other-node', 'not-executed', true],
     [7, 'no more rows available', 'durable', 'NOT_LEADER', 'other-node', 'not-executed', true],
     [10_250, 'not leader', 'transaction', 'NOT_LEADER', 'transaction', 'not-executed', true],
+    [7, 'not an error', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
+    [7, 'not an error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
     [7, 'out of memory', 'durable', 'SQL', 'none', 'rejected', false],
     [10_506, 'disk I/O error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
     [8458, 'leadership lost', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],

@@ -61,7 +61,9 @@ export function failureError(
       broken: true,
     };
   }
-  if (code === 0 || code === ABORT || LEADERSHIP_LOST.has(code)) {
+  // libcowsql passes Raft's code 7 on with this text during a leadership transfer.
+  const isRaftError = code === NO_MEMORY && message === 'not an error';
+  if (code === 0 || code === ABORT || LEADERSHIP_LOST.has(code) || isRaftError) {
     return { error: leadershipLost(failure, address, effect), broken: true };
   }
   if (code === BUSY_SNAPSHOT) {
