@@ -94,9 +94,17 @@ describe('the client', () => {
       }
     };
     const transfer = async (): Promise<void> => {
-      for (let i = 0; i < 3; i++) {
+      for (let transfers = 0, attempts = 1; transfers < 3; attempts++) {
         const leader = await connector.connect();
-        await leader.transfer(0n).finally(() => leader.close());
+        try {
+          await leader.transfer(0n);
+          transfers += 1;
+        } catch (error) {
+          // libcowsql sometimes fails a transfer while writes are running.
+          if (!isDqliteError(error, 'MEMBERSHIP') || attempts >= 20) throw error;
+        } finally {
+          leader.close();
+        }
         await client.query('SELECT count(*) FROM t');
       }
     };
