@@ -1,17 +1,15 @@
 /** 'Move a cluster to the pinned engine' in docs/how-to/upgrade.md, on real daemons under write load. */
-import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import { segmentsOf, snapshotsOf } from '../../libs/dqlite/src/native/raft-files.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
+import { debian12LibraryFile } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
 import { identityOf } from '../support/leader.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
-import { REPOSITORY } from '../support/programs.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
 const TEST_TIMEOUT_MS = 900_000;
@@ -28,9 +26,7 @@ interface Library {
 const PINNED: Library = { setting: '', path: '/node_modules/@microcluster/engine-' };
 
 async function debian12Library(): Promise<Library> {
-  const args = ['scripts/on-library.mjs', '1.11', 'printenv', 'MICROCLUSTER_LIBDQLITE'];
-  const options = { cwd: REPOSITORY, timeout: STEP_TIMEOUT_MS };
-  const file = (await promisify(execFile)(process.execPath, args, options)).stdout.trim();
+  const file = await debian12LibraryFile();
   return { setting: file, path: file };
 }
 

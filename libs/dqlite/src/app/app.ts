@@ -12,6 +12,7 @@ import { believesToLead, dialWithLocal } from './local-node.js';
 import type { ClusterView } from './leader-session.js';
 import { askLeader, type MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
+import { OpenTransactions } from './open-transactions.js';
 import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './options.js';
 import { persist } from './persist.js';
 import { Prober } from './probe.js';
@@ -46,6 +47,9 @@ export class DqliteApp {
   readonly #readiness = new Readiness();
   readonly #loop: RoundLoop;
   readonly #clients: Set<DqliteClient>;
+  readonly #transactions = new OpenTransactions((isOpen) =>
+    this.#context.options.host.reportTransaction?.(isOpen),
+  );
   readonly #removalListeners = new Set<() => void>();
   readonly #stopWatchingHost: () => void;
   #status: AppStatus = 'open';
@@ -174,7 +178,17 @@ export class DqliteApp {
     this.#checkOpen();
     const { store } = this.#context;
     const servers = () => store.members;
-    const client = new DqliteClient({ ...options, dial: this.#dial, servers, database });
+    const onTransaction = (isOpen: boolean): void => {
+      this.#transactions.changed(isOpen);
+      options.onTransaction?.(isOpen);
+    };
+    const client = new DqliteClient({
+      ...options,
+      dial: this.#dial,
+      servers,
+      database,
+      onTransaction,
+    });
     this.#clients.add(client);
     return client;
   }

@@ -4,7 +4,8 @@ import type { StatementOptions } from './client-lease.js';
 import type { Deadline } from './deadline.js';
 import type { Receiver } from './exchanges.js';
 import type { LeaderConnector } from './leader-connector.js';
-import type { LeaderPool, PooledConnection } from './leader-pool.js';
+import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
+import { judgeLostRead } from './lost-reads.js';
 import type { ReadBarrier } from './read-barrier.js';
 import { isRetryable, retrying } from './retry.js';
 import type { SqlSession } from './sql-session.js';
@@ -81,13 +82,15 @@ export class CallRunner {
         failed(error);
       };
       const start = (): void => {
+        const sentAt = performance.now();
         try {
           send(connection.session, {
             done: (answer) => {
               pooled.release();
               done(answer);
             },
-            failed: fail,
+            failed: (error) =>
+              fail(judgeLostRead(error, { statement, connection, sentAt, deadline })),
           });
         } catch (error) {
           fail(error);
@@ -96,14 +99,14 @@ export class CallRunner {
       if (options?.consistency !== 'linearizable') start();
       else void this.#parts.barrier.pass(connection, deadline).then(start, fail);
     };
-    this.#parts.pool.request(deadline, statement.writes, use, failed);
+    this.#parts.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
   }
 
   /** Calls `work` until it succeeds; whoever calls holds the ticket. */
   onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T> {
     const onRetry = (error: DqliteError): void => this.countRetry(error);
     return retrying({ deadline, what: this.#what, idempotent: true, onRetry }, async () => {
-      const { connection, release } = await this.#parts.pool.acquire(deadline, true);
+      const { connection, release } = await this.#parts.pool.acquire(deadline, 'writer');
       try {
         return await work(connection.session);
       } finally {

@@ -73,6 +73,11 @@ export class Channel {
     return this.#current === undefined;
   }
 
+  /** The request whose response has not arrived completely, if there is one. */
+  get outstanding(): Exchange | undefined {
+    return this.#current?.exchange;
+  }
+
   /** Queues a request, or sends it at once when nothing is outstanding. */
   submit(exchange: Exchange): void {
     const { deadline } = exchange;

@@ -1,11 +1,13 @@
 /** A connection of the client in one user's hands: statements and transactions that belong together. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { SqlParameter } from '../values.js';
+import { BEGIN_BRIEF } from './brief-transaction.js';
 import type { DqliteConnection } from './connection.js';
 import type { Deadline } from './deadline.js';
 import type { QueryResult } from './exchanges.js';
 import type { FifoLock } from './fifo-lock.js';
-import type { LeaderPool, PooledConnection } from './leader-pool.js';
+import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
+import { judgeLostRead } from './lost-reads.js';
 import type { Consistency, ReadBarrier } from './read-barrier.js';
 import { retrying } from './retry.js';
 import { rowsOf } from './result-stream.js';
@@ -24,6 +26,11 @@ export interface StatementOptions {
   readonly idempotent?: boolean | undefined;
   /** What the statement may miss, or with BEGIN the whole transaction; within one, what its BEGIN was given. Default `leader`. */
   readonly consistency?: Consistency | undefined;
+  /**
+   * For the daemon's own short work. It uses reserved connections, and its transaction may be ended after a few seconds
+   * of silence. For a lease, this is decided when it is acquired. Default false.
+   */
+  readonly internal?: boolean | undefined;
 }
 
 /** What a lease needs of its client. */
@@ -34,6 +41,8 @@ export interface LeaseHost {
   readonly barrier: ReadBarrier;
   deadline(options: StatementOptions | undefined): Deadline;
   retried(error: DqliteError): void;
+  /** A transaction of the application has begun or ended. */
+  transactionChanged(isOpen: boolean): void;
 }
 
 /**
@@ -56,10 +65,18 @@ export class ClientLease {
   #ticketOnItsWay: Promise<void> | undefined;
   #connectionOnItsWay: Promise<PooledConnection> | undefined;
   #runningWrites = 0;
+  readonly #isInternal: boolean;
+  #isTransactionReported = false;
 
   /** @internal Made by `DqliteClient.acquire`. */
-  constructor(host: LeaseHost, pooled: PooledConnection | undefined, hasTicket: boolean) {
+  constructor(
+    host: LeaseHost,
+    pooled: PooledConnection | undefined,
+    hasTicket: boolean,
+    isInternal = false,
+  ) {
     this.#host = host;
+    this.#isInternal = isInternal;
     this.#pooled = pooled;
     this.#hasTicket = hasTicket;
     this.#keepsTicket = hasTicket;
@@ -75,7 +92,8 @@ export class ClientLease {
     mode: 'immediate' | 'deferred' = 'immediate',
     options?: StatementOptions,
   ): Promise<void> {
-    await this.exec(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN', [], options);
+    const immediate = this.#isInternal ? BEGIN_BRIEF : 'BEGIN IMMEDIATE';
+    await this.exec(mode === 'immediate' ? immediate : 'BEGIN', [], options);
   }
 
   async commit(options?: StatementOptions): Promise<void> {
@@ -191,6 +209,7 @@ export class ClientLease {
       else await connection.session.leave();
     }
     this.#dropConnection();
+    this.#reportTransaction();
     this.#dropTicket();
   }
 
@@ -236,7 +255,10 @@ export class ClientLease {
         try {
           if (isConfirmed) await this.#host.barrier.pass(connection, deadline);
           if (transaction !== undefined) this.#refuseAfter(transaction, connection);
-          return await send(connection.session);
+          const attempt = { statement, connection, deadline, sentAt: performance.now() };
+          return await send(connection.session).catch((error: unknown) => {
+            throw judgeLostRead(error, attempt);
+          });
         } catch (error) {
           if (!isPinned) this.#lost(error);
           throw error;
@@ -284,7 +306,10 @@ export class ClientLease {
 
   async #waitForConnection(deadline: Deadline): Promise<PooledConnection> {
     try {
-      const pooled = await this.#host.pool.acquire(deadline, this.#hasTicket);
+      const pooled = await this.#host.pool.acquire(
+        deadline,
+        laneOf(this.#hasTicket, this.#isInternal),
+      );
       if (!this.#isReleased) return pooled;
       pooled.release();
       throw new DqliteError('CLOSED', { what: 'The lease' });
@@ -296,7 +321,14 @@ export class ClientLease {
   /** Outside of a transaction: the next attempt uses another connection if this one is done for. */
   #lost(error: unknown): void {
     if (
-      isDqliteError(error, 'NOT_LEADER', 'LEADERSHIP_LOST', 'CONNECTION_LOST', 'OUTCOME_UNKNOWN')
+      isDqliteError(
+        error,
+        'NOT_LEADER',
+        'LEADERSHIP_LOST',
+        'CONNECTION_LOST',
+        'READ_NOT_RETRIED',
+        'OUTCOME_UNKNOWN',
+      )
     ) {
       const address = this.#pooled?.connection.address;
       this.#dropConnection();
@@ -306,9 +338,16 @@ export class ClientLease {
 
   /** The ticket goes to the next writer as soon as nothing is left uncommitted. */
   #settle(kind: Statement['kind']): void {
+    this.#reportTransaction();
     if (this.inTransaction) return;
     if (kind === 'commit' || kind === 'rollback') this.#keepsTicket = false;
     if (!this.#keepsTicket && this.#runningWrites === 0) this.#dropTicket();
+  }
+
+  #reportTransaction(): void {
+    if (this.#isInternal || this.inTransaction === this.#isTransactionReported) return;
+    this.#isTransactionReported = this.inTransaction;
+    this.#host.transactionChanged(this.inTransaction);
   }
 
   #dropConnection(): void {

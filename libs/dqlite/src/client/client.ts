@@ -10,7 +10,7 @@ import type { QueryResult } from './exchanges.js';
 import { FifoLock } from './fifo-lock.js';
 import { GroupCommit } from './group-commit.js';
 import { LeaderConnector, type LeaderConnectorOptions } from './leader-connector.js';
-import { LeaderPool } from './leader-pool.js';
+import { laneOf, LeaderPool } from './leader-pool.js';
 import { ReadBarrier } from './read-barrier.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
@@ -20,6 +20,7 @@ import {
   type SequenceResult,
   type SqlStatement,
 } from './sequence.js';
+import { DEFAULT_RETAINED_BYTES } from './snapshot-watch.js';
 import type { ExecResult } from './statement-runner.js';
 import { classify, classifyAll, type Statement } from './statement.js';
 
@@ -47,6 +48,13 @@ export interface DqliteClientOptions extends Pick<
    * result. Makes a small table, `core_commits`. Default false.
    */
   readonly groupCommit?: boolean;
+  /**
+   * How many bytes of writes, beyond the size of the database, an open read may make the leader retain before it is
+   * ended with `SNAPSHOT_TOO_OLD`. Default 256 MiB.
+   */
+  readonly maxRetainedBytes?: number;
+  /** Called when a transaction of a lease that is not `internal` has begun, and when it has ended. */
+  readonly onTransaction?: (isOpen: boolean) => void;
 }
 
 export interface AcquireOptions extends StatementOptions {
@@ -109,6 +117,10 @@ export class DqliteClient {
       size: this.#poolSize,
       silenceMs: options.silenceMs,
       onAbandoned: (address) => this.#barrier.abandon(address),
+      snapshots: {
+        ask: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
+        maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
+      },
     });
     this.#calls = new CallRunner({
       database: this.database,
@@ -130,6 +142,7 @@ export class DqliteClient {
       barrier: this.#barrier,
       deadline: (given) => this.#deadline(given),
       retried: (error) => this.#calls.countRetry(error),
+      transactionChanged: (isOpen) => options.onTransaction?.(isOpen),
     };
   }
 
@@ -246,9 +259,9 @@ export class DqliteClient {
     if (write) await this.#writers.acquire(deadline);
     try {
       const pooled = await this.#calls.attempts(deadline, options, () =>
-        this.#pool.acquire(deadline, write),
+        this.#pool.acquire(deadline, laneOf(write, options.internal)),
       );
-      return new ClientLease(this.#host, pooled, write);
+      return new ClientLease(this.#host, pooled, write, options.internal);
     } catch (error) {
       if (write) this.#writers.release();
       throw error;
@@ -272,7 +285,8 @@ export class DqliteClient {
     const mayRetry = (): boolean => !isStarted || options.rerun !== false;
     return this.#calls.attempts(deadline, { ...options, mayRetry }, async () => {
       const rest = { signal: options.signal, deadlineMs: deadline.remainingMs };
-      const lease = await this.acquire({ ...rest, write: options.mode !== 'deferred' });
+      const write = options.mode !== 'deferred';
+      const lease = await this.acquire({ ...rest, write, internal: options.internal });
       try {
         await lease.begin(options.mode, { ...rest, consistency: options.consistency });
         isStarted = true;
@@ -300,7 +314,7 @@ export class DqliteClient {
     const goOn = await this.#pool.reserve(deadline);
     try {
       const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
-      const lease = await this.acquire({ ...rest, write: true });
+      const lease = await this.acquire({ ...rest, write: true, internal: true });
       try {
         await lease.begin('immediate', { ...rest, deadlineMs: deadline.remainingMs });
       } catch (error) {

@@ -45,6 +45,8 @@ export class DqliteConnection {
   readonly #schema: SchemaGeneration;
   readonly #preparedStatements: number;
   #session: SqlSession | undefined;
+  #isAbandoned = false;
+  #hasPinnedEngine = false;
 
   private constructor(channel: Channel, options: ConnectOptions) {
     this.#channel = channel;
@@ -134,7 +136,34 @@ export class DqliteConnection {
    * may have committed, and otherwise with CONNECTION_LOST, which may be repeated elsewhere.
    */
   abandon(cause: Error): void {
+    this.#isAbandoned = true;
     this.#channel.destroy(cause);
+  }
+
+  /** @internal Whether the client ended it by {@link abandon}. */
+  get isAbandoned(): boolean {
+    return this.#isAbandoned;
+  }
+
+  /** @internal Whether the server is our build of libdqlite; false before {@link identifyEngine}. */
+  get hasPinnedEngine(): boolean {
+    return this.#hasPinnedEngine;
+  }
+
+  /** @internal Sends a pragma that only our build knows. The other libraries return no row for it. */
+  async identifyEngine(options: WaitOptions): Promise<void> {
+    const { rows } = await this.query('PRAGMA microcluster_wal_pages', [], options);
+    this.#hasPinnedEngine = rows.length > 0;
+  }
+
+  /** @internal Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
+  get snapshot(): unknown {
+    return this.closed ? undefined : this.#session?.snapshot;
+  }
+
+  /** @internal Whether the server, rather than the caller, is the one that takes its time. */
+  get isAwaitingResponse(): boolean {
+    return !this.#channel.isIdle && !this.#channel.isPaused;
   }
 
   /** Who leads, in the eyes of this node; undefined when it knows of nobody. Ask that node itself before believing it. */

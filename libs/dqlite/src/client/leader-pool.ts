@@ -5,6 +5,7 @@ import type { Deadline } from './deadline.js';
 import { FifoLock } from './fifo-lock.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { LeaderWatch } from './leader-watch.js';
+import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
 
 /**
  * A connection that has rested for longer, milliseconds, is asked whether its node still leads before a write goes out on
@@ -12,6 +13,20 @@ import { LeaderWatch } from './leader-watch.js';
  * writes now and then. Higher: more writes of unknown outcome when a leader ends.
  */
 const REST_MS = 100;
+
+/** Connections that only internal calls may use, so that an application cannot keep the daemon from its own tables. */
+export const INTERNAL_CONNECTIONS = 2;
+
+/**
+ * Which connections a caller may wait for. The `writer` holds the write ticket and never waits, because the holders of
+ * the other connections may be waiting for that ticket.
+ */
+export type Lane = 'shared' | 'internal' | 'writer';
+
+export function laneOf(isWriter: boolean, isInternal = false): Lane {
+  if (isWriter) return 'writer';
+  return isInternal ? 'internal' : 'shared';
+}
 
 /** A connection in somebody's hands. */
 export interface PooledConnection {
@@ -29,6 +44,7 @@ export interface LeaderPoolOptions {
   readonly silenceMs?: number | undefined;
   /** Told of a node that was found silent while another one leads. */
   readonly onAbandoned: (address: string) => void;
+  readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
 
 export class LeaderPool {
@@ -36,6 +52,10 @@ export class LeaderPool {
   readonly #database: string;
   readonly #size: number;
   readonly #places: FifoLock;
+  readonly #internalPlaces = new FifoLock(
+    'Waiting for an internal connection to the database',
+    INTERNAL_CONNECTIONS,
+  );
   /** Last one back is the first one out: its statements are prepared and its buffers warm. */
   readonly #idle: DqliteConnection[] = [];
   /** When a connection came back. */
@@ -44,16 +64,18 @@ export class LeaderPool {
   /** Connected, and not ready for their users yet. */
   readonly #opening = new Set<DqliteConnection>();
   readonly #watch: LeaderWatch;
+  readonly #snapshots: SnapshotWatch;
   readonly #onAbandoned: (address: string) => void;
   #closed: DqliteError | undefined;
   #onDrained: (() => void) | undefined;
 
-  constructor({ connector, database, size, silenceMs, onAbandoned }: LeaderPoolOptions) {
+  constructor({ connector, database, size, silenceMs, onAbandoned, snapshots }: LeaderPoolOptions) {
     this.#connector = connector;
     this.#database = database;
     this.#size = size;
     this.#places = new FifoLock('Waiting for a free connection to the database', size);
     this.#onAbandoned = onAbandoned;
+    this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse });
     this.#watch = new LeaderWatch({
       connector,
       silenceMs,
@@ -74,45 +96,42 @@ export class LeaderPool {
     return this.#places.waiting;
   }
 
-  /**
-   * An idle connection, or a new one to the leader.
-   *
-   * @param reserved for the holder of the write ticket: never waits for others, who may be waiting for the ticket
-   */
-  acquire(deadline: Deadline, reserved: boolean): Promise<PooledConnection> {
-    return new Promise((resolve, reject) => this.request(deadline, reserved, resolve, reject));
+  /** An idle connection, or a new one to the leader. */
+  acquire(deadline: Deadline, lane: Lane): Promise<PooledConnection> {
+    return new Promise((resolve, reject) => this.request(deadline, lane, resolve, reject));
   }
 
   /** As {@link acquire}; `got` is called at once when a connection is idle, or as soon as one comes back. */
   request(
     deadline: Deadline,
-    reserved: boolean,
+    lane: Lane,
     got: (connection: PooledConnection) => void,
     refused: (error: unknown) => void,
   ): void {
     if (this.#closed !== undefined) return refused(this.#closed);
-    const proceed = (hasPlace: boolean): void => {
+    const proceed = (place: FifoLock | undefined): void => {
       const idle = this.#takeIdle();
       if (idle !== undefined) {
-        const lent = this.#lend(idle, hasPlace);
-        if (!reserved || !this.#hasRested(idle)) return got(lent);
+        const lent = this.#lend(idle, place);
+        if (lane !== 'writer' || !this.#hasRested(idle)) return got(lent);
         return void this.#leads(idle, deadline).then((isAlive) => {
           if (isAlive) return got(lent);
           idle.close();
           lent.release();
-          return this.request(deadline, reserved, got, refused);
+          return this.request(deadline, lane, got, refused);
         });
       }
       this.#connect(deadline).then(
-        (connection) => got(this.#lend(connection, hasPlace)),
+        (connection) => got(this.#lend(connection, place)),
         (error: unknown) => {
-          if (hasPlace) this.#places.release();
+          place?.release();
           refused(error);
         },
       );
     };
-    if (reserved) proceed(this.#places.tryAcquire());
-    else this.#places.request(deadline, () => proceed(true), refused);
+    const places = lane === 'internal' ? this.#internalPlaces : this.#places;
+    if (lane === 'writer') proceed(places.tryAcquire() ? places : undefined);
+    else places.request(deadline, () => proceed(places), refused);
   }
 
   /**
@@ -122,15 +141,18 @@ export class LeaderPool {
    * @throws DqliteError `TIMEOUT`, `ABORTED`; everybody may go on then
    */
   async reserve(deadline: Deadline): Promise<() => void> {
-    let taken = 0;
+    const taken: FifoLock[] = [];
     const release = (): void => {
-      for (; taken > 0; taken--) this.#places.release();
+      for (const place of taken.splice(0)) place.release();
     };
-    const take = async (): Promise<void> => {
-      await this.#places.acquire(deadline);
-      taken++;
+    const take = async (place: FifoLock): Promise<void> => {
+      await place.acquire(deadline);
+      taken.push(place);
     };
-    const places = await Promise.allSettled(Array.from({ length: this.#size }, take));
+    const places = await Promise.allSettled([
+      ...Array.from({ length: this.#size }, () => take(this.#places)),
+      ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalPlaces)),
+    ]);
     const refused = places.find((place) => place.status === 'rejected');
     if (refused === undefined) return release;
     release();
@@ -147,6 +169,8 @@ export class LeaderPool {
   close(error: DqliteError): void {
     this.#closed = error;
     this.#places.close(error);
+    this.#internalPlaces.close(error);
+    this.#snapshots.close();
     this.#watch.close();
     this.#closeIdle(() => true);
   }
@@ -196,6 +220,7 @@ export class LeaderPool {
     try {
       if (this.#closed !== undefined) throw this.#closed;
       await connection.open(this.#database, wait);
+      await connection.identifyEngine(wait);
       if (this.#closed !== undefined) throw this.#closed;
     } catch (error) {
       connection.close();
@@ -220,19 +245,20 @@ export class LeaderPool {
     for (const address of new Set(silent.map((one) => one.address))) this.#onAbandoned(address);
   }
 
-  #lend(connection: DqliteConnection, hasPlace: boolean): PooledConnection {
+  #lend(connection: DqliteConnection, place: FifoLock | undefined): PooledConnection {
     this.#inUse.add(connection);
     this.#watch.wake();
-    return { connection, release: () => this.#release(connection, hasPlace) };
+    this.#snapshots.wake();
+    return { connection, release: () => this.#release(connection, place) };
   }
 
-  #release(connection: DqliteConnection, hasPlace: boolean): void {
+  #release(connection: DqliteConnection, place: FifoLock | undefined): void {
     if (!this.#inUse.delete(connection)) return;
     if (this.#closed === undefined && connection.isReusable) {
       this.#restingSince.set(connection, performance.now());
       this.#idle.push(connection);
     } else connection.close();
-    if (hasPlace) this.#places.release();
+    place?.release();
     if (this.#inUse.size === 0) this.#onDrained?.();
   }
 }

@@ -14,6 +14,8 @@ describe('failureError', () => {
     [10_250, 'not leader', 'transaction', 'NOT_LEADER', 'transaction', 'not-executed', true],
     [7, 'not an error', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
     [7, 'not an error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
+    [9, 'interrupted', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
+    [1, 'nonempty statement tail', 'none', 'LEADERSHIP_LOST', 'other-node', 'not-executed', true],
     [7, 'out of memory', 'durable', 'SQL', 'none', 'rejected', false],
     [10_506, 'disk I/O error', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],
     [8458, 'leadership lost', 'durable', 'OUTCOME_UNKNOWN', 'none', 'unknown', true],

@@ -14,6 +14,7 @@ export type Effect = 'none' | 'transaction' | 'durable';
 const ABORT = 4;
 const BUSY = 5;
 const NO_MEMORY = 7;
+const INTERRUPTED = 9;
 const INPUT_OUTPUT = 10;
 const NOT_FOUND = 12;
 const CONSTRAINT = 19;
@@ -63,7 +64,11 @@ export function failureError(
   }
   // libcowsql passes Raft's code 7 on with this text during a leadership transfer.
   const isRaftError = code === NO_MEMORY && message === 'not an error';
-  if (code === 0 || code === ABORT || LEADERSHIP_LOST.has(code) || isRaftError) {
+  // 1.18.7 reports this for a query whose barrier failed. Our queries have no tail.
+  const isFailedBarrier = code === SQLITE_ERROR && message === 'nonempty statement tail';
+  const isDeposed =
+    code === 0 || code === ABORT || code === INTERRUPTED || LEADERSHIP_LOST.has(code);
+  if (isDeposed || isRaftError || isFailedBarrier) {
     return { error: leadershipLost(failure, address, effect), broken: true };
   }
   if (code === BUSY_SNAPSHOT) {
@@ -136,7 +141,7 @@ export function lostError(
   if (sent && effect === 'durable') {
     return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, { cause });
   }
-  if (isDqliteError(cause, 'CLOSED')) return cause;
+  if (isDqliteError(cause, 'CLOSED', 'SNAPSHOT_TOO_OLD')) return cause;
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';
   return new DqliteError('CONNECTION_LOST', { address, reason }, { cause, retry });
 }

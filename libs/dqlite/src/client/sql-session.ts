@@ -90,6 +90,14 @@ export class SqlSession {
     return this.#runner.isTainted;
   }
 
+  /** Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
+  get snapshot(): unknown {
+    if (this.#transaction.hasWritten) return undefined;
+    if (this.#transaction.status === 'open') return this.#transaction.current;
+    const { outstanding } = this.#channel;
+    return outstanding?.effect === 'none' ? outstanding : undefined;
+  }
+
   /** Makes a fresh connection safe to use (rule 3). */
   async warmUp(deadline: Deadline): Promise<void> {
     // The write buffer of the server grows once, here, and no longer overflows under wide rows.

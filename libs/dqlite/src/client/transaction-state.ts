@@ -23,6 +23,11 @@ export class TransactionState {
     return this.#isBrief ? undefined : this.#current;
   }
 
+  /** Whether the open transaction has written. */
+  get hasWritten(): boolean {
+    return this.#isBrief || (this.#status === 'open' && this.#wrote);
+  }
+
   /** The status for the user of the connection, to whom a brief transaction is a single statement. */
   get callerStatus(): TransactionStatus {
     return this.#isBrief ? 'none' : this.#status;

@@ -18,6 +18,11 @@ export interface SqlCallOptions {
    * and dates of those in columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP. The embedded engine never does.
    */
   readonly asStored?: boolean;
+  /**
+   * For the daemon's own short work: it uses reserved connections, and its transaction may be ended after a few seconds
+   * of silence. Default false.
+   */
+  readonly internal?: boolean;
 }
 
 export interface SqlRunOptions extends SqlCallOptions {

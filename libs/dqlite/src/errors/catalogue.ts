@@ -153,6 +153,16 @@ export const DQLITE_ERRORS = {
     'none',
     'not-executed',
   ),
+  READ_NOT_RETRIED: entry(
+    'The leader at {address} failed while it ran this read. The read may have caused the failure, so it was not retried; check that it is not endless or too large before you run it again',
+    'none',
+    'not-executed',
+  ),
+  SNAPSHOT_TOO_OLD: entry(
+    'A read transaction or stream was ended because {reason}; end read transactions promptly, and read large tables in pages',
+    'none',
+    'not-executed',
+  ),
   // The embedded engine
   SQLITE3_MISSING: entry(
     "The npm package sqlite3 is not installed or was not compiled for this Node.js; run 'npm install sqlite3' (compiling it takes a C++ compiler, make and python3)",

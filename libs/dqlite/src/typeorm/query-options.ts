@@ -7,6 +7,7 @@ interface Scope {
   /** In milliseconds of `performance.now()`. */
   readonly endsAt: number | undefined;
   readonly consistency: SqlCallOptions['consistency'];
+  readonly internal: boolean | undefined;
 }
 
 const scopes = new PassingScopes<Scope>();
@@ -22,7 +23,8 @@ const UNLIMITED: SqlCallOptions = {};
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
   const isLimited = options.signal !== undefined || options.deadlineMs !== undefined;
-  if (!isLimited && options.consistency === undefined) return fn();
+  if (!isLimited && options.consistency === undefined && options.internal === undefined)
+    return fn();
   const outer = scopes.get();
   return scopes.run(
     {
@@ -32,6 +34,7 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
         options.deadlineMs === undefined ? undefined : performance.now() + options.deadlineMs,
       ),
       consistency: options.consistency ?? outer?.consistency,
+      internal: options.internal ?? outer?.internal,
     },
     fn,
   );
@@ -41,11 +44,12 @@ export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
 export function currentOptions(): SqlCallOptions {
   const scope = scopes.get();
   if (!scope) return UNLIMITED;
-  const { signal, endsAt, consistency } = scope;
+  const { signal, endsAt, consistency, internal } = scope;
   return {
     ...(signal && { signal }),
     ...(endsAt !== undefined && { deadlineMs: Math.max(0, endsAt - performance.now()) }),
     ...(consistency && { consistency }),
+    ...(internal && { internal }),
   };
 }
 

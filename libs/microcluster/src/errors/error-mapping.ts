@@ -160,6 +160,8 @@ function dqliteStatus(error: Error, code: string): number {
     case 'NODE_CRASHED':
     case 'BUSY':
     case 'BUSY_SNAPSHOT':
+    case 'READ_NOT_RETRIED':
+    case 'SNAPSHOT_TOO_OLD':
     case 'TIMEOUT':
     case 'ABORTED':
       return 503;

@@ -210,6 +210,11 @@ export interface DynamicSettings {
    * Lower risks a node that cannot start; higher refuses earlier.
    */
   readonly minimumFreeBytes?: number;
+  /**
+   * How many database connections the application may use at once, a whole number from 1 to 64. Each query, stream and read transaction
+   * holds one; the writer and the daemon have their own. Default 8, and 4 on the embedded engine.
+   */
+  readonly poolSize?: number;
   /** Take backups regularly. Each member that has this setting takes its own. Default: none. */
   readonly backups?: BackupSettings;
   /**

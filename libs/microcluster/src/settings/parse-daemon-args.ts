@@ -58,6 +58,7 @@ export interface ParsedDaemonArgs {
     readonly coreApi: boolean;
   };
   readonly minimumFreeBytes: number;
+  readonly poolSize?: number | undefined;
   readonly backups:
     | { readonly directory: string; readonly intervalMs: number; readonly keep: number }
     | undefined;
@@ -183,6 +184,11 @@ const settings = z.object({
     .min(0, { error: 'must be at least 0 bytes' })
     .max(2 ** 40, { error: 'must be at most 2^40 bytes' })
     .default(64 * 1024 * 1024),
+  poolSize: z
+    .int({ error: 'must be a whole number from 1 to 64' })
+    .min(1, { error: 'must be at least 1' })
+    .max(64, { error: 'must be at most 64' })
+    .optional(),
   backups: z
     .object({
       directory: z

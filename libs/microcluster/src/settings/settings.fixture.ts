@@ -14,6 +14,7 @@ export function timeoutsOf(limitMs: number): ParsedDaemonArgs['timeouts'] {
   return {
     request: limitMs,
     statement: limitMs,
+    stall: 60_000,
     ready: limitMs,
     probe: limitMs,
     handover: limitMs,

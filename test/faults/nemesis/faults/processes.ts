@@ -11,7 +11,7 @@ import {
   type Scene,
 } from '../fault.js';
 
-/** Longer than the dead man's switch waits (10 s), so that it has to act. */
+/** Longer than the dead man's switch waits (10 s at most), so that it has to act. */
 const STALL_MS = 12_000;
 
 function onMember(

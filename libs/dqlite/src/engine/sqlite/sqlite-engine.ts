@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
+import { INTERNAL_CONNECTIONS } from '../../client/leader-pool.js';
 import { classify } from '../../client/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
@@ -35,6 +36,8 @@ interface OpenDatabase {
   readonly file: string;
   readonly temporary: string | undefined;
   readonly slots: FifoLock;
+  /** Reserved for calls that are `internal`. */
+  readonly internalSlots: FifoLock;
   /** The right to write. */
   readonly ticket: FifoLock;
   /** All connections that are not closed yet. */
@@ -134,6 +137,7 @@ export class SqliteEngine implements SqlEngine {
     database.isClosed = true;
     const closed = new DqliteError('CLOSED', { what: 'The database' });
     database.slots.close(closed);
+    database.internalSlots.close(closed);
     database.ticket.close(closed);
     await Promise.all([...database.inUse].map((handle) => handle.abort()));
     // Those see that it is closed, and close again.
@@ -146,7 +150,8 @@ export class SqliteEngine implements SqlEngine {
     database: OpenDatabase,
     options: SqlAcquireOptions,
   ): Promise<SqliteConnection> {
-    await database.slots.acquire(new Deadline(options, this.deadlineMs));
+    const slots = options.internal ? database.internalSlots : database.slots;
+    await slots.acquire(new Deadline(options, this.deadlineMs));
     try {
       const handle = database.idle.pop() ?? (await this.openHandle(database));
       database.inUse.add(handle);
@@ -158,11 +163,11 @@ export class SqliteEngine implements SqlEngine {
           database.inUse.delete(handle);
           if (broken) await closeHandle(database, handle);
           else database.idle.push(handle);
-          database.slots.release();
+          slots.release();
         },
       });
     } catch (error) {
-      database.slots.release();
+      slots.release();
       throw error;
     }
   }
@@ -222,6 +227,10 @@ export class SqliteEngine implements SqlEngine {
       file,
       temporary,
       slots: new FifoLock('Waiting for a database connection', this.poolSize),
+      internalSlots: new FifoLock(
+        'Waiting for an internal database connection',
+        INTERNAL_CONNECTIONS,
+      ),
       ticket: new FifoLock('Waiting for other writers'),
       handles: new Set(),
       idle: [],

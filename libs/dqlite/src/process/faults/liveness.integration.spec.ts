@@ -30,6 +30,34 @@ it('accepts writes beside an endless statement that began during a large write',
   await expect(write).resolves.toMatchObject({ rowsAffected: 1 });
 });
 
+it('loses at most one leader to an endless read', async () => {
+  const voters = await relayedVoters(100);
+  const client = clientOf(voters);
+
+  const read = client.query(ENDLESS_QUERY, [], { deadlineMs: isPinned ? 3_000 : 60_000 });
+
+  await expect(read).rejects.toMatchObject({ code: isPinned ? 'TIMEOUT' : 'READ_NOT_RETRIED' });
+  await expect(client.exec(WRITE)).resolves.toMatchObject({ rowsAffected: 1 });
+});
+
+it('does not crash one leader after another with the same read', async () => {
+  const voters = await relayedVoters(100);
+  const client = clientOf(voters);
+  await client.exec('CREATE TABLE dates (d DATE)');
+  await client.exec('INSERT INTO dates VALUES (1.5)');
+  let crashes = 0;
+  for (const voter of voters) {
+    voter.process.onStatus((status) => (crashes += Number(status === 'restarting')));
+  }
+
+  await expect(client.query('SELECT d FROM dates')).rejects.toMatchObject({
+    code: 'READ_NOT_RETRIED',
+  });
+
+  await expect(client.exec(WRITE)).resolves.toMatchObject({ rowsAffected: 1 });
+  expect(crashes).toBeLessThanOrEqual(2);
+});
+
 it('replaces a leader in a long statement that no follower can reach', async () => {
   const [leader, ...followers] = await relayedVoters(100);
   const reader = await leader.connect('test');

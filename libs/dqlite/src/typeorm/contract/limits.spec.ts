@@ -8,7 +8,7 @@ import { Audited, Author, Book, Item, Tag } from './entities.fixture.js';
 const ENTITIES = [Author, Book, Tag, Item, Audited];
 const FILL = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)
   INSERT INTO item (name, amount) SELECT 'name ' || i, i FROM n`;
-/** Takes a second or so. A dqlite server, once told to, cannot stop it and does nothing else meanwhile. */
+/** Takes a second or so. Only the pinned engine and the embedded one can interrupt it. */
 const LONG =
   'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3000000) SELECT max(i) AS m FROM n';
 
@@ -58,6 +58,18 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     await expect(failing.toArray()).rejects.toBeInstanceOf(QueryFailedError);
     await runner.release();
     expect(await dataSource.getRepository(Item).count()).toBe(50_000);
+  });
+
+  it('serves internal calls while the application holds every connection', async () => {
+    const runners = [dataSource.createQueryRunner(), dataSource.createQueryRunner()];
+    for (const runner of runners) await runner.connect();
+    const count = () => dataSource.getRepository(Item).count();
+
+    await expect(dataSource.withOptions({ deadlineMs: 50 }, count)).rejects.toMatchObject({
+      driverError: { code: 'TIMEOUT' },
+    });
+    expect(await dataSource.withOptions({ internal: true }, count)).toBe(0);
+    for (const runner of runners) await runner.release();
   });
 
   it('streams integers beyond 2^53 exactly', async () => {

@@ -48,6 +48,7 @@ function join(joinAddresses: readonly string[]): Promise<unknown> {
       timeouts: {
         request: LIMIT_MS,
         statement: LIMIT_MS,
+        stall: 60_000,
         ready: LIMIT_MS,
         probe: LIMIT_MS,
         handover: LIMIT_MS,

@@ -53,7 +53,7 @@ export class ClusterRecords {
   async read<T>(work: (tables: Tables) => Promise<T>, limits: SqlCallOptions = {}): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
-    return this.dataSource.withOptions(limits, () =>
+    return this.dataSource.withOptions({ ...limits, internal: true }, () =>
       sessionsOf(this.dataSource)((session) =>
         work(tablesOf(session, this.lastSeen.watch(session, database))),
       ),
@@ -67,9 +67,11 @@ export class ClusterRecords {
   }
 
   private transact<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
-    return this.dataSource.retryableTransaction(
-      (manager) => work(tablesOf(executorOf(manager))),
-      options,
+    return this.dataSource.withOptions({ internal: true }, () =>
+      this.dataSource.retryableTransaction(
+        (manager) => work(tablesOf(executorOf(manager))),
+        options,
+      ),
     );
   }
 

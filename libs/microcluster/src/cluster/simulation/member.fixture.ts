@@ -39,6 +39,7 @@ const OPEN = { open: true, transactions: true, text: 'Database is online' };
 const TIMEOUTS = {
   request: 30_000,
   statement: 20_000,
+  stall: 60_000,
   ready: 120_000,
   probe: 2_000,
   handover: 10_000,

@@ -72,6 +72,7 @@ export async function openDqlite(
   const client = app.client(DATABASE_NAME, {
     deadlineMs: timeouts.statement,
     groupCommit: true,
+    ...(args.poolSize !== undefined && { poolSize: args.poolSize }),
   });
   const sql = new DqliteEngine({ client });
   const memory = new MemoryGuard({ processId: () => host.pid, sql, logger });

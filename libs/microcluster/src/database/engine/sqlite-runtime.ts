@@ -29,7 +29,7 @@ export function requireEmbeddedFile(directory: string): void {
 
 /** Opens the database file below `options.directory` and reports rounds as the leader of a cluster of one. */
 export function openSqlite(
-  args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts'>,
+  args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'poolSize'>,
   options: OpenOptions,
   onRound: OnRound,
   guard: SpaceGuard,
@@ -39,7 +39,11 @@ export function openSqlite(
   }
   const file = path.join(options.directory, EMBEDDED_FILE);
   if (options.plan.kind === 'restart') requireEmbeddedFile(options.directory);
-  const sql = new SqliteEngine({ file, deadlineMs: args.timeouts.statement });
+  const sql = new SqliteEngine({
+    file,
+    deadlineMs: args.timeouts.statement,
+    ...(args.poolSize !== undefined && { poolSize: args.poolSize }),
+  });
   const self: NodeInfo = { id: BOOTSTRAP_ID, address: options.address, role: 'voter' };
   let running = Promise.resolve();
   const round = () => {

@@ -81,7 +81,7 @@ export class Health {
   private query(): Promise<Outcome<number>> {
     return this.ask(async ({ sql }, signal) => {
       const startedAt = performance.now();
-      await sql.run('SELECT 1', [], { signal });
+      await sql.run('SELECT 1', [], { signal, internal: true });
       return performance.now() - startedAt;
     });
   }

@@ -100,7 +100,10 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
 }
 
 async function readSize({ sql }: Pick<OpenEngine, 'sql'>): Promise<number | undefined> {
-  const { rows } = await sql.run(DATABASE_SIZE, [], { signal: timeLimit(QUESTION_MS) });
+  const { rows } = await sql.run(DATABASE_SIZE, [], {
+    signal: timeLimit(QUESTION_MS),
+    internal: true,
+  });
   const size = rows[0]?.[0];
   return typeof size === 'number' || typeof size === 'bigint' ? Number(size) : undefined;
 }
