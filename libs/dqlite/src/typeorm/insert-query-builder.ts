@@ -10,6 +10,7 @@ import {
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { signConverted } from './converted.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from './insert-and-read.js';
+import { hasComputedValues } from './insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from './inserted-keys.js';
 import {
   asksForReturning,
@@ -161,9 +162,13 @@ export class KnowingInsertQueryBuilder<
     const all = this.rows.map((_, at) =>
       returned[at] === undefined ? rows[at] : { ...returned[at], ...rows[at] },
     );
-    if (!this.hasConflictClause) return completingResult(write, all, write.raw);
     // A UUID that TypeORM generated is not stored if the row existed.
-    this.expressionMap.locallyGenerated = {};
-    return completingResult(write, all, this.hasReturning ? write.raw : all.filter(Boolean));
+    if (this.hasConflictClause) this.expressionMap.locallyGenerated = {};
+    const { extraReturningColumns: reloaded } = this.expressionMap;
+    const showsRows =
+      !this.hasReturning &&
+      (this.hasConflictClause ||
+        hasComputedValues(reloaded, this.getInsertedColumns(), this.getValueSets()));
+    return completingResult(write, all, showsRows ? all.filter(Boolean) : write.raw);
   }
 }

@@ -131,7 +131,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(generatedMaps).toMatchObject([{ code: 'a', priority: 5, isOpen: false, version: 1 }]);
     expect(generatedMaps[0]).not.toHaveProperty('title');
     expect(generatedMaps).toMatchObject([{ score: 7 }]);
-    expect(raw).toBe(1);
+    expect(raw).toMatchObject([{ code: 'a', score: 7 }]);
   });
 
   it('hold what an upsert has left as it was', async () => {
