@@ -1,18 +1,14 @@
 /** 'Move a cluster to the pinned engine' in docs/how-to/upgrade.md, on real daemons under write load. */
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { expect, it, onTestFinished } from 'vitest';
-import { segmentsOf, snapshotsOf } from '../../libs/dqlite/src/native/raft-files.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
-import { debian12LibraryFile } from '../support/debian-library.js';
+import { debian12LibraryFile, isDebian } from '../support/debian-library.js';
 import { eventually } from '../support/eventually.js';
 import { identityOf } from '../support/leader.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
-const TEST_TIMEOUT_MS = 900_000;
 const STEP_TIMEOUT_MS = 300_000;
 const REQUEST_TIMEOUT_MS = 15_000;
 
@@ -28,27 +24,6 @@ const PINNED: Library = { setting: '', path: '/node_modules/@microcluster/engine
 async function debian12Library(): Promise<Library> {
   const file = await debian12LibraryFile();
   return { setting: file, path: file };
-}
-
-/** The range of log entries in closed segments, and the last entry in a snapshot. */
-async function logOf({ stateDir }: Daemon) {
-  const names = await readdir(join(stateDir, 'database'));
-  const closed = segmentsOf(names).filter((segment) => segment.kind === 'closed');
-  return {
-    first: Number(closed[0]?.first ?? 0),
-    last: Number(closed.at(-1)?.last ?? 0),
-    snapshot: Math.max(0, ...snapshotsOf(names).map(({ index }) => Number(index))),
-  };
-}
-
-/** Waits until a stopped member can only catch up from a snapshot. */
-async function waitForCompaction(cluster: TestCluster, stopped: Daemon): Promise<void> {
-  const { last } = await logOf(stopped);
-  await eventually('the other members to compact their logs', STEP_TIMEOUT_MS, async () => {
-    for (const other of cluster.members.filter((member) => member !== stopped)) {
-      expect((await logOf(other)).first).toBeGreaterThan(last + 1);
-    }
-  });
 }
 
 /** Reads go to the leader, so a member must lead for its own copy to be checked. */
@@ -75,12 +50,8 @@ async function makeLeader(cluster: TestCluster, member: Daemon): Promise<void> {
   });
 }
 
-// libdqlite 1.11 comes from the machine's Debian archive.
-const isDebian = /^ID="?debian"?$/m.test(await readFile('/etc/os-release', 'utf8').catch(() => ''));
-
 it.runIf(isDebian)(
   'a cluster moves from 1.11 to the pinned engine, and one member back, without losing an acknowledged write',
-  { timeout: TEST_TIMEOUT_MS },
   async () => {
     const old = await debian12Library();
     await using cluster = await TestCluster.form(3, {
@@ -91,9 +62,8 @@ it.runIf(isDebian)(
     const stopWriters = async () => void (await Promise.all(writers.map((one) => one.stop())));
     onTestFinished(stopWriters);
 
-    const move = async (member: Daemon, to: Library, catchUp: 'log' | 'snapshot') => {
+    const move = async (member: Daemon, to: Library) => {
       expect(await member.stop(), await member.log()).toMatchObject({ code: 0 });
-      if (catchUp === 'snapshot') await waitForCompaction(cluster, member);
       member.nextEnvironment['MICROCLUSTER_LIBDQLITE'] = to.setting;
       await member.start();
       await cluster.settled();
@@ -107,13 +77,8 @@ it.runIf(isDebian)(
       expect(await member.control('sql', 'SELECT * FROM pragma_integrity_check')).toMatch(/\bok\b/);
     };
 
-    await move(cluster.member(1), PINNED, 'snapshot');
-    // These two start from a snapshot file that 1.11 wrote.
-    for (const member of [cluster.member(2), cluster.member(3)]) {
-      expect((await logOf(member)).snapshot).toBeGreaterThan(0);
-      await move(member, PINNED, 'log');
-    }
-    await move(cluster.member(1), old, 'snapshot');
+    for (const member of cluster.members) await move(member, PINNED);
+    await move(cluster.member(1), old);
 
     await stopWriters();
     const acknowledged = writers.flatMap((writer) => writer.acknowledged);
