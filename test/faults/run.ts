@@ -133,10 +133,16 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     durationMs: clock(),
     workloads: reports,
     injected: nemesis.injected,
+    writeGapsMs: gapsBetween(workloads.flatMap((workload) => workload.acknowledgedWrites())),
     unavailabilityMs,
     cutOffMs,
     ...(failure !== undefined && { failure }),
   };
+}
+
+function gapsBetween(times: readonly number[]): number[] {
+  const sorted = times.toSorted((a, b) => a - b);
+  return sorted.slice(1).map((time, at) => time - (sorted[at] ?? time));
 }
 
 function faultsOf({ upgradeTo, faults }: RunOptions): Fault[] {

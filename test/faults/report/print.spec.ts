@@ -26,6 +26,7 @@ const REPORT: RunReport = {
   ],
   unavailabilityMs: [1000, 3000, 2000],
   cutOffMs: [],
+  writeGapsMs: [10, 20, 4_000],
 };
 
 describe('a report', () => {
@@ -36,6 +37,7 @@ describe('a report', () => {
     expect(text).toContain('set: 9 ok, 1 failed, 2 unknown');
     expect(text).toContain('faults: kill 1\n');
     expect(text).toContain('p50 2.0 s, p99 3.0 s, longest 3.0 s (3 times)');
+    expect(text).toContain('acknowledged writes: p50 0.0 s, p99 4.0 s, longest 4.0 s');
     expect(text).toContain('cut off: not measured');
     expect(text).toContain('no violations');
     expect(isClean(REPORT)).toBe(true);

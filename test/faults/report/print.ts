@@ -16,6 +16,7 @@ export function reportText(report: RunReport): string {
       'recovery after a moment of faults',
       report.injected.map((it) => it.recoveryMs),
     ),
+    spread('time between acknowledged writes', report.writeGapsMs),
     spread('unavailability after the kill of a leader', report.unavailabilityMs),
     spread('unavailability after a leader was cut off', report.cutOffMs),
     '',

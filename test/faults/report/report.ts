@@ -20,6 +20,8 @@ export interface RunReport {
   readonly durationMs: number;
   readonly workloads: readonly WorkloadReport[];
   readonly injected: readonly Injected[];
+  /** The time between consecutive acknowledged writes of the whole cluster under load, milliseconds each. */
+  readonly writeGapsMs: readonly number[];
   /** From the kill of a leader until a write was acknowledged by a survivor, milliseconds each. */
   readonly unavailabilityMs: readonly number[];
   /** The same, where the leader was cut off from all others. */

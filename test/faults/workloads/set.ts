@@ -31,6 +31,10 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetAnswer> {
     return checkSet(this.history);
   }
 
+  protected override alwaysCommits({ kind }: SetCall): boolean {
+    return kind === 'add';
+  }
+
   private send(session: Session, call: SetCall) {
     const isFresh = call.kind === 'read' && !call.mayBeStale;
     const body = { ...call, consistency: isFresh ? 'linearizable' : 'leader' };

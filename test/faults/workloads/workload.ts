@@ -14,6 +14,8 @@ export interface Workload {
   check(): Verdict;
   /** When, on the run's clock, the latest successful operation through that host began; minus infinity if none did. */
   lastSuccess(host: number): number;
+  /** When, on the run's clock, each write was acknowledged. Only writes that always commit something count. */
+  acknowledgedWrites(): readonly number[];
 }
 
 export type OutcomeCounts = Record<Operation<unknown, unknown>['outcome'], number>;
@@ -36,6 +38,16 @@ export abstract class RecordedWorkload<Call, Answer> implements Workload {
 
   lastSuccess(host: number): number {
     return this.successes.get(host) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  acknowledgedWrites(): readonly number[] {
+    return this.history
+      .filter(({ outcome, call }) => outcome === 'ok' && this.alwaysCommits(call))
+      .map(({ ended }) => ended);
+  }
+
+  protected alwaysCommits(_call: Call): boolean {
+    return false;
   }
 
   /** Sends the body to the member, and writes down what came of it. */
