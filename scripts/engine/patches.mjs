@@ -40,6 +40,18 @@ const SUBSTITUTIONS = [
     replace: 'vfsRedirectShm(f) : SQLITE_OK;',
   },
   {
+    // SQLite maps the regions of the WAL index from the last one down. libdqlite aborted when one was skipped.
+    file: 'src/vfs.c',
+    find: '\tif (region_index < f->mappedShmRegions.len) {',
+    replace: `\twhile (region_index > f->mappedShmRegions.len) {
+\t\tint status = vfsMainFileShmMap(file, f->mappedShmRegions.len, region_size, extend, out);
+\t\tif (status != SQLITE_OK || *out == NULL) {
+\t\t\treturn status;
+\t\t}
+\t}
+\tif (region_index < f->mappedShmRegions.len) {`,
+  },
+  {
     // A database above 500 MiB could not be sent to a new member, nor be restored. Release 1.11 has no such limit.
     file: 'src/raft/uv_recv.c',
     find: '(500 * 1024 * 1024) /* 500 MiB */',

@@ -109,6 +109,16 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     await expect(writeWhenUnlocked()).resolves.toBeUndefined();
   });
 
+  it('serves a connection that has not seen a long log grow', async () => {
+    const [reader, idle, writer] = [await connect(), await connect(), await connect()];
+    await reader.exec('BEGIN');
+    await reader.query('SELECT n FROM counter');
+    // Three regions of the WAL index, each of 4,096 pages.
+    await writer.exec('CREATE TABLE large AS SELECT zeroblob(36000000) AS a');
+
+    expect((await idle.query('SELECT count(*) FROM large')).rows).toEqual([[1]]);
+  });
+
   it('accepts a Raft message of more than 500 MiB', async () => {
     const peer = await dialTcp(address, timeLimit(60_000));
     const entry = [1n, (600n << 52n) | 1n];
