@@ -14,7 +14,7 @@ import { Nemesis } from './nemesis/nemesis.js';
 import { schedule, type Moment } from './nemesis/schedule.js';
 import { Random } from './random.js';
 import { MachineWatch } from './report/machine.js';
-import type { RunReport, WorkloadReport } from './report/report.js';
+import type { RunReport, WorkloadReport, WriteGap } from './report/report.js';
 import { SchemaWatch } from './schema-watch.js';
 import { createWorkload, Session, type Workload, type WorkloadName } from './workloads/index.js';
 
@@ -133,16 +133,16 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
     durationMs: clock(),
     workloads: reports,
     injected: nemesis.injected,
-    writeGapsMs: gapsBetween(workloads.flatMap((workload) => workload.acknowledgedWrites())),
+    writeGaps: gapsBetween(workloads.flatMap((workload) => workload.acknowledgedWrites())),
     unavailabilityMs,
     cutOffMs,
     ...(failure !== undefined && { failure }),
   };
 }
 
-function gapsBetween(times: readonly number[]): number[] {
+function gapsBetween(times: readonly number[]): WriteGap[] {
   const sorted = times.toSorted((a, b) => a - b);
-  return sorted.slice(1).map((time, at) => time - (sorted[at] ?? time));
+  return sorted.map((at, index) => ({ at, durationMs: (sorted[index + 1] ?? at) - at }));
 }
 
 function faultsOf({ upgradeTo, faults }: RunOptions): Fault[] {

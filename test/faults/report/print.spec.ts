@@ -26,7 +26,10 @@ const REPORT: RunReport = {
   ],
   unavailabilityMs: [1000, 3000, 2000],
   cutOffMs: [],
-  writeGapsMs: [10, 20, 4_000],
+  writeGaps: [
+    { at: 100, durationMs: 20 },
+    { at: 500, durationMs: 4_000 },
+  ],
 };
 
 describe('a report', () => {
@@ -37,7 +40,9 @@ describe('a report', () => {
     expect(text).toContain('set: 9 ok, 1 failed, 2 unknown');
     expect(text).toContain('faults: kill 1\n');
     expect(text).toContain('p50 2.0 s, p99 3.0 s, longest 3.0 s (3 times)');
-    expect(text).toContain('acknowledged writes: p50 0.0 s, p99 4.0 s, longest 4.0 s');
+    expect(text).toContain(
+      '\n\nno acknowledged write for 4.0 s from 0.5 s (kill and delay, 0.0 s)',
+    );
     expect(text).toContain('cut off: not measured');
     expect(text).toContain('no violations');
     expect(isClean(REPORT)).toBe(true);

@@ -2,6 +2,8 @@
 import { percentile } from './percentile.js';
 import type { RunReport } from './report.js';
 
+const GAPS_SHOWN = 5;
+
 export function reportText(report: RunReport): string {
   return [
     '',
@@ -16,9 +18,10 @@ export function reportText(report: RunReport): string {
       'recovery after a moment of faults',
       report.injected.map((it) => it.recoveryMs),
     ),
-    spread('time between acknowledged writes', report.writeGapsMs),
     spread('unavailability after the kill of a leader', report.unavailabilityMs),
     spread('unavailability after a leader was cut off', report.cutOffMs),
+    '',
+    ...longestWriteGaps(report),
     '',
     ...violations(report),
     ...(report.failure === undefined ? [] : [`not finished: ${report.failure}`]),
@@ -48,6 +51,16 @@ function faults({ injected }: RunReport): string[] {
   }
   const all = [...counts].toSorted().map(([name, count]) => `${name} ${count}`);
   return [`faults: ${all.join(', ') || 'none'}`];
+}
+
+/** Two faults can remove the quorum, so each gap is shown with the faults that were in effect. */
+function longestWriteGaps({ writeGaps, injected }: RunReport): string[] {
+  const longest = writeGaps.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, GAPS_SHOWN);
+  return longest.map(({ at, durationMs }) => {
+    const moment = injected.findLast((it) => it.at <= at + durationMs);
+    const cause = moment ? ` (${moment.faults.join(' and ')}, ${seconds(moment.durationMs)})` : '';
+    return `no acknowledged write for ${seconds(durationMs)} from ${seconds(at)}${cause}`;
+  });
 }
 
 function violations({ workloads }: RunReport): string[] {

@@ -11,6 +11,13 @@ export interface WorkloadReport {
   readonly undecided: readonly string[];
 }
 
+/** The time between two consecutive acknowledged writes of the whole cluster under load. */
+export interface WriteGap {
+  /** Milliseconds since the run began. */
+  readonly at: number;
+  readonly durationMs: number;
+}
+
 export interface RunReport {
   readonly seed: number;
   readonly members: number;
@@ -20,8 +27,7 @@ export interface RunReport {
   readonly durationMs: number;
   readonly workloads: readonly WorkloadReport[];
   readonly injected: readonly Injected[];
-  /** The time between consecutive acknowledged writes of the whole cluster under load, milliseconds each. */
-  readonly writeGapsMs: readonly number[];
+  readonly writeGaps: readonly WriteGap[];
   /** From the kill of a leader until a write was acknowledged by a survivor, milliseconds each. */
   readonly unavailabilityMs: readonly number[];
   /** The same, where the leader was cut off from all others. */
