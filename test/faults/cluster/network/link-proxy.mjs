@@ -8,6 +8,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
+import { endLostPeers } from '../../../../libs/dqlite/dist/native/lost-peers.js';
 
 /** What a sender waits before it sends again what was lost; TCP's smallest. */
 const RETRANSMISSION_MS = 200;
@@ -77,6 +78,10 @@ async function carry(from, to, direction) {
     to.destroy();
   }
 }
+
+// This process holds the sockets that the member would watch. Unwatched, a connection that was cut repeatedly stays in
+// TCP's backoff for a minute after the network is back.
+endLostPeers();
 
 const directions = new Map();
 const ports = {};
