@@ -64,6 +64,15 @@ describe('failureError', () => {
       expect(result.broken).toBe(broken);
     },
   );
+
+  it.each([
+    [10_506, 'the node lost its leadership'],
+    [778, 'disk I/O error'],
+  ])('names the cause of an unknown outcome with code %i', (code, cause) => {
+    const { error } = failureError({ code, message: 'disk I/O error' }, at, 'durable');
+
+    expect(error.message).toContain(cause);
+  });
 });
 
 describe('lostError', () => {

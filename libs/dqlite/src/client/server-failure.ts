@@ -118,7 +118,10 @@ function leadershipLost(
 ): DqliteError {
   const details = { sqliteCode: code, serverMessage: message };
   if (effect === 'durable') {
-    const reason = `the node answered '${message}', code ${code}`;
+    // SQLite's text for these codes is "disk I/O error", which would send the operator to the wrong place.
+    const reason = LEADERSHIP_LOST.has(code)
+      ? `the node lost its leadership, code ${code}`
+      : `the node answered '${message}', code ${code}`;
     return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, details);
   }
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';
