@@ -94,14 +94,15 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
   });
 
   it('does not acknowledge a write by a synthetic response', async () => {
-    const { former, leader, follower, writer } = await depose(150);
+    const { former, leader, follower, writer } = await depose(100);
     await writer.query('SELECT count(*) FROM t');
-    const dumper = await former.connect();
+    // Concurrent dumps keep the engine busy for several heartbeat intervals.
+    const dumpers = await Promise.all(Array.from({ length: 4 }, () => former.connect()));
     former.to(leader).hold({ newConnections: false });
     await eventually('a delayed response', () => former.to(leader).hasHeldBytes);
     for (const voter of [former, follower]) leader.to(voter).hold();
 
-    dumper.dump('test').catch(() => undefined);
+    for (const dumper of dumpers) dumper.dump('test').catch(() => undefined);
     const write = writer.exec("INSERT INTO t (a) VALUES ('on one disk')");
 
     await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
