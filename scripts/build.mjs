@@ -18,6 +18,7 @@ const TEST_PROGRAMS = [
   'test/failpoints/microd',
   'test/faults/cluster/application',
   'test/faults/cluster/next-release',
+  'test/lifecycle/application',
   'test/servers/application',
   'test/upgrades/application',
   'test/upgrades/shop',

@@ -39,15 +39,6 @@ export class ControlEndpoints {
     doc: { summary: 'Stop the daemon' },
   })
   async shutdown({ afterReply }: CoreRequest): Promise<void> {
-    let failure: Error | undefined;
-    afterReply(() => {
-      this.daemon.requestExit(failure);
-    });
-    try {
-      await this.daemon.stop();
-    } catch (error) {
-      failure = error instanceof Error ? error : new Error(String(error));
-      throw error;
-    }
+    await this.daemon.shutDown(new Promise((resolve) => afterReply(resolve)));
   }
 }

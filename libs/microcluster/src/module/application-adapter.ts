@@ -1,5 +1,6 @@
 /** The HTTP adapter of the application, as the daemon needs it. */
 import type { HttpAdapterHost } from '@nestjs/core';
+import { ConfigurationError } from '../errors/expected-failure.js';
 import type { RequestTaker } from '../http/listeners/http-front.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 
@@ -10,7 +11,7 @@ import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 export function adapterOf(host: HttpAdapterHost): MicroclusterAdapter {
   const adapter: unknown = host.httpAdapter;
   if (!(adapter instanceof MicroclusterAdapter)) {
-    throw new TypeError(
+    throw new ConfigurationError(
       'MicroclusterModule needs its own HTTP adapter; create the application with NestFactory.create(AppModule, new MicroclusterAdapter())',
     );
   }

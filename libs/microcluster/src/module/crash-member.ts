@@ -24,7 +24,7 @@ export async function crashMember(app: INestApplicationContext): Promise<void> {
   await Promise.all([listeners.closeAll({ drainMs: 0 }), daemon.stop({ handover: false })]);
 }
 
-/** Calls `listener` when a client has asked the daemon to shut down and has its answer. */
+/** Calls `listener` when the daemon wants to end. The listener must close the application. */
 export function stopRequests(app: INestApplicationContext, listener: () => void): void {
   app.get(Daemon, { strict: false }).onExitRequest(listener);
 }

@@ -10,8 +10,8 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
 
 /**
- * Starts the daemon once all routes are registered. Leadership is handed over in
- * `beforeApplicationShutdown`, while peers can still reach this member; the control socket goes last.
+ * Starts the daemon once all routes are registered. It stops in the same phases as a plain Nest application: requests
+ * drain after every `beforeApplicationShutdown`, and the database closes after every `onApplicationShutdown`.
  */
 @Injectable()
 export class DaemonLifetime
@@ -30,10 +30,14 @@ export class DaemonLifetime
   async beforeApplicationShutdown(): Promise<void> {
     await this.schemaUpdates.close();
     await this.heartbeats.close();
-    await this.daemon.stop();
+    await this.daemon.drain();
   }
 
   async onApplicationShutdown(): Promise<void> {
-    await this.daemon.release();
+    try {
+      await this.daemon.stop();
+    } finally {
+      await this.daemon.release();
+    }
   }
 }

@@ -18,6 +18,7 @@ import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Rounds } from '../cluster/heartbeat/rounds.js';
 import { sendHeartbeat } from '../cluster/heartbeat/send-heartbeat.js';
 import { ClusterState } from '../cluster/hooks/cluster-state.js';
+import { DatabaseHooks } from '../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../cluster/hooks/hook-runner.js';
 import { StartHooks } from '../cluster/hooks/start-hooks.js';
 import { Membership } from '../cluster/join/membership.js';
@@ -236,6 +237,7 @@ const DAEMON_ITSELF: Provider[] = [
     (parts) =>
       new Daemon({
         ...parts,
+        databaseHooks: new DatabaseHooks({ ...parts, limitMs: parts.args.timeouts.request }),
         isInitialised: async () => {
           await undoInterrupted(parts);
           return isInitialised(parts.state);
@@ -335,13 +337,15 @@ const OBSERVABILITY_PARTS: Provider[] = [
     Metrics,
     { ...DAEMON, slot: EngineSlot, watch: ClusterWatch, heartbeats: HeartbeatService },
     ({ slot, ...parts }) => {
-      const metrics = new Metrics(() =>
-        takeSnapshot({
-          ...parts,
-          version: parts.args.version,
-          certificates: () => shownExpiries(parts),
-          databasePath: parts.state.databasePath,
-        }),
+      const metrics = new Metrics(
+        () =>
+          takeSnapshot({
+            ...parts,
+            version: parts.args.version,
+            certificates: () => shownExpiries(parts),
+            databasePath: parts.state.databasePath,
+          }),
+        (collect) => parts.startHooks.runAhead(collect),
       );
       slot.observe(metrics.observeTransaction);
       return metrics;

@@ -8,11 +8,12 @@ import {
   type OnModuleInit,
   type Provider,
 } from '@nestjs/common';
-import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
+import { DiscoveryModule, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import { StartHooks } from '../cluster/hooks/start-hooks.js';
-import { wrapStartHooks } from '../cluster/hooks/wrap-start-hooks.js';
+import { SHUTDOWN_HOOKS, START_HOOKS, wrapHooks } from '../cluster/hooks/wrap-nest-hooks.js';
 import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
+import { adapterOf } from './application-adapter.js';
 import { Attachment } from './attachment.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
 import { DAEMON_PARTS } from './daemon-parts.js';
@@ -26,7 +27,14 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
     private readonly modules: ModulesContainer,
     private readonly startHooks: StartHooks,
     private readonly lastFilter: LastFilter,
-  ) {}
+    private readonly host: HttpAdapterHost,
+  ) {
+    // Nest starts the most distant module first and stops it last. Global modules tie at Number.MAX_VALUE, where the
+    // order of imports would decide whether a queue consumer stops before the database closes.
+    for (const module of modules.values()) {
+      if (module.metatype === MicroclusterCoreModule) module.distance = Infinity;
+    }
+  }
 
   /** @param settings providers of `DAEMON_ARGS`, and what they need */
   static with(settings: {
@@ -53,16 +61,18 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   configure(_consumer: MiddlewareConsumer): void {
     this.attachment.attach();
     this.lastFilter.place();
-    this.wrapStartHooksOf('providers', 'controllers', 'injectables');
+    adapterOf(this.host).onBeforeClose(() => {
+      this.wrap(SHUTDOWN_HOOKS, (...hook) => this.startHooks.runShutdownHook(...hook));
+    });
+  }
+
+  /** Runs before the hooks of all other modules, and after Nest has created the middleware. */
+  onModuleInit(): void {
+    this.wrap(START_HOOKS, (...hook) => this.startHooks.run(...hook));
     this.startHooks.begin();
   }
 
-  /** Middleware is made after {@link configure}. */
-  onModuleInit(): void {
-    this.wrapStartHooksOf('middlewares');
-  }
-
-  private wrapStartHooksOf(...collections: Parameters<typeof wrapStartHooks>[3]): void {
-    wrapStartHooks(this.modules, MicroclusterCoreModule, this.startHooks, collections);
+  private wrap(methods: readonly string[], run: Parameters<typeof wrapHooks>[1]): void {
+    wrapHooks({ modules: this.modules, except: MicroclusterCoreModule, methods }, run);
   }
 }

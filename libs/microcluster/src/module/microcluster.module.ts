@@ -1,5 +1,6 @@
 /** The module that an application imports to become a member of a cluster. */
 import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/common';
+import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import {
   parseDaemonArgs,
@@ -109,7 +110,7 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   }
   const factory = useExisting ?? useClass;
   if (factory === undefined) {
-    throw new TypeError(
+    throw new ConfigurationError(
       'MicroclusterModule.forRootAsync needs one of useFactory, useClass and useExisting',
     );
   }
@@ -138,7 +139,7 @@ function mergeServers(
   for (const [name, added] of Object.entries(settings)) {
     const server = declared[name];
     if (server === undefined) {
-      throw new TypeError(
+      throw new ConfigurationError(
         `The factory of MicroclusterModule.forRootAsync has settings for the server "${name}", which is not among its static servers; declare its name, flags and resources there`,
       );
     }

@@ -31,7 +31,7 @@ export interface ServerSettings {
   readonly dedicatedCertificate?: boolean;
   /**
    * How long requests in flight may finish when the listener closes, milliseconds, 0 to 3,600,000; 0
-   * (default) cuts at once. Longer delays shutdown, shorter cuts clients.
+   * cuts them at once. Default: 30,000 for a public server, otherwise 0.
    */
   readonly drainConnectionsTimeout?: number;
 }

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { Logger, type LoggerService } from '@nestjs/common';
 import { z } from 'zod';
+import { ConfigurationError } from '../errors/expected-failure.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address, DEFAULT_PORT, isSocketPath } from '../protocol/address.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
@@ -249,7 +250,9 @@ export function parseDaemonArgs(
       if (!fields.has(name)) fields.set(name, message);
     }
     const faults = [...fields].map(([name, message]) => `${name} ${message}`);
-    throw new TypeError(`The options of MicroclusterModule are not usable: ${faults.join('; ')}`);
+    throw new ConfigurationError(
+      `The options of MicroclusterModule are not usable: ${faults.join('; ')}`,
+    );
   }
   const { data } = parsed;
   return {

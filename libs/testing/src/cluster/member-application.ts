@@ -27,7 +27,7 @@ export interface ApplicationParts {
 /**
  * Starts the application of a member.
  *
- * @param onStopRequest called when a client has asked the member to shut down and has its answer
+ * @param onStopRequest called when a client has asked the member to shut down; it must close the application
  * @throws whatever the application throws; nothing of it runs then
  */
 export async function startApplication(

@@ -131,12 +131,15 @@ function configureBeforeInit(app: NestFastifyApplication, configure: ConfigureAp
   });
 }
 
-function disposeAfter(closable: { close(): Promise<void> }, dispose: () => Promise<void>): void {
+function disposeAfter(
+  closable: { close(signal?: string): Promise<void> },
+  dispose: () => Promise<void>,
+): void {
   const close = closable.close.bind(closable);
   Object.defineProperty(closable, 'close', {
-    value: async () => {
+    value: async (signal?: string) => {
       try {
-        await close();
+        await close(signal);
       } finally {
         await dispose();
       }

@@ -3,15 +3,18 @@ import { notStarted } from '../../errors/not-started.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { StartHooks } from './start-hooks.js';
 
-/** The daemon as the application's own routes see it: its database opens when no start hook uses it any more. */
+/** The daemon as the application's own routes see it: its database opens when the application has started. */
 export function viewOfApplication(
-  view: DaemonView,
-  hooks: Pick<StartHooks, 'areRunning'>,
+  view: DaemonView & { readonly isApplicationStarting: boolean },
+  hooks: Pick<StartHooks, 'runRequest'>,
 ): DaemonView {
   return {
     isShuttingDown: () => view.isShuttingDown(),
     databaseStatus: () =>
-      hooks.areRunning ? { open: false, text: notStarted().message } : view.databaseStatus(),
+      view.isApplicationStarting
+        ? { open: false, text: notStarted().message }
+        : view.databaseStatus(),
+    runRequest: (response, handle) => hooks.runRequest(response, handle),
     address: () => view.address(),
     trustedMember: (fingerprint) => view.trustedMember(fingerprint),
     preInitTrustsEverybody: () => view.preInitTrustsEverybody(),

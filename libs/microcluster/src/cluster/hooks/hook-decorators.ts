@@ -32,6 +32,10 @@ export const OnPostJoin = hookDecorator('postJoin');
 export const OnNewMember = hookDecorator('newMember');
 /** Runs at each start of the process. */
 export const OnStart = hookDecorator('start');
+/** Runs each time the application gets its database: after a bootstrap, a join or a restart. */
+export const OnDatabaseOpen = hookDecorator('databaseOpen');
+/** Runs before the database closes: at shutdown, and after this member was removed. */
+export const OnDatabaseClose = hookDecorator('databaseClose');
 /** Runs on the leader after each heartbeat round. */
 export const OnHeartbeat = hookDecorator('heartbeat');
 /** Runs on a member before it is removed. */

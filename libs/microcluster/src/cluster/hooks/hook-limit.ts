@@ -11,7 +11,7 @@ export interface HookLimit {
   /** Milliseconds. */
   readonly limitMs: number;
   /** Gives up what the hook belongs to. */
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -25,8 +25,8 @@ export async function runWithin(
   { hook, limitMs, signal }: HookLimit,
   run: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const bounded = AbortSignal.any([signal, timeLimit(limitMs)]);
+  const bounded = AbortSignal.any([timeLimit(limitMs), ...(signal === undefined ? [] : [signal])]);
   if (await untilAbort(run(bounded), bounded)) return;
-  signal.throwIfAborted();
+  signal?.throwIfAborted();
   throw new MicroclusterError('HOOK_TIMEOUT', { hook, limitMs }, { cause: bounded.reason });
 }

@@ -38,6 +38,16 @@ export interface HookArguments {
   /** At each start of the process, initialised or not; the signal lives until shutdown. A failure ends the process. */
   start: [context: HookContext];
   /**
+   * After a bootstrap, a join or a restart, once the database is open and has this release's schema. The member is not
+   * ready until the hook returns. The signal aborts when the database is about to close. A failure ends the process.
+   */
+  databaseOpen: [context: HookContext];
+  /**
+   * Before a database closes for which `databaseOpen` has run: at shutdown, after requests have drained, and after this
+   * member was removed. The daemon waits for `timeouts.request` at most, and logs a failure.
+   */
+  databaseClose: [context: HookContext];
+  /**
    * On the leader after each heartbeat round: the roles by member name. The next round waits for it, for two heartbeat
    * intervals at most.
    */

@@ -1,26 +1,40 @@
 /** Decides in which order the application may use a database that has just been opened. */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
+import { QueryBacklog } from './query-backlog.js';
 import { StartHook, type HookOwner } from './start-hook.js';
 
 /** Hooks that use the open database longer than this are named in the log, milliseconds. */
 const SLOW_MS = 10_000;
 
-/** On whose behalf something is asked: a hook of Nest's, or one of the cluster's life. */
-interface Asker {
-  /** Whether it may go on before the application has started. */
+/** How long a shutdown hook may take while background work waits for a database that will not open, in milliseconds. */
+const BLOCKED_SHUTDOWN_MS = 3_000;
+
+/** A request, a cluster hook or a shutdown hook. Its caller waits for the result, so its queries never wait. */
+interface Foreground {
+  /** Whether it may use an open database before the start hooks have finished. */
   readonly isAhead: boolean;
+  /** Once this is true, whatever it has left running is background work. */
+  readonly hasEnded: boolean;
 }
 
 /**
  * First come the hooks of the cluster's life, then Nest's start hooks, then everybody else, as where the database is
  * there before the application. A start hook that is too early waits; Nest's start goes on without it, so that there is
- * a daemon that can be initialised.
+ * a daemon that can be initialised. Background work that is too early waits in the backlog.
  */
 export class StartHooks {
-  private readonly context = new AsyncLocalStorage<Asker | undefined>();
+  /**
+   * Whether a query that no hook or request has started is background work. This holds in a daemon's own process. In a
+   * test, such a query comes from the test itself, which could not bootstrap the member while it waits.
+   */
+  ownsProcess = false;
+  private readonly context = new AsyncLocalStorage<StartHook | Foreground | undefined>();
+  private readonly backlog: QueryBacklog;
   /** Those that have used the database, or wait for it, and have not ended well. */
   private readonly unfinished = new Set<StartHook>();
   private readonly failing = new AbortController();
@@ -32,6 +46,7 @@ export class StartHooks {
     this.open = resolve;
   });
   private haveServed = false;
+  private isDisposed = false;
   /** How many hooks run now, of both kinds. */
   private running = 0;
 
@@ -39,7 +54,9 @@ export class StartHooks {
   constructor(
     private readonly logger: Pick<LoggerService, 'warn' | 'verbose'>,
     private readonly now: () => number = () => performance.now(),
-  ) {}
+  ) {
+    this.backlog = new QueryBacklog(logger);
+  }
 
   /** Aborts, with the error that names it, when a hook has failed without which Nest's start went on. */
   get failed(): AbortSignal {
@@ -88,18 +105,51 @@ export class StartHooks {
     await Promise.race([hook.over, hook.leaving]);
   }
 
-  /** Runs a hook of the cluster's life, which may use the database before the application has started. */
-  async runAhead(hook: () => Promise<void>): Promise<void> {
-    const asker = { isAhead: true };
+  /** Runs code of the application that the daemon awaits. It may use an open database, and never waits for a closed one. */
+  async runAhead<T>(hook: () => Promise<T>): Promise<T> {
+    const asker = { isAhead: true, hasEnded: false };
     this.running += 1;
     try {
-      await this.context.run(asker, hook);
+      return await this.context.run(asker, hook);
     } finally {
       // What it has begun goes on as everything else.
       asker.isAhead = false;
+      asker.hasEnded = true;
       this.running -= 1;
       this.forgetAskers();
     }
+  }
+
+  /**
+   * Runs one of Nest's shutdown hooks. A consumer's hook waits for its current job, and that job may wait in the backlog.
+   * Rejecting the job's query would fail the job, so the shutdown continues without the hook instead. The queue then
+   * treats the job like that of a worker that has crashed.
+   */
+  async runShutdownHook(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
+    const result = this.runAhead(async () => {
+      await call();
+    });
+    while (!(await untilAbort(result, timeLimit(BLOCKED_SHUTDOWN_MS)))) {
+      if (!this.isOpen && this.backlog.size > 0) {
+        this.logger.warn({ event: 'shutdown-hook-abandoned', hook: `${method} of ${owner.name}` });
+        return;
+      }
+    }
+  }
+
+  /** Handles a request. If it arrives before the application has started, its queries are rejected and do not wait. */
+  runRequest(response: { readonly writableEnded: boolean }, handle: () => void): void {
+    if (this.hasStarted) {
+      handle();
+      return;
+    }
+    const request = {
+      isAhead: false,
+      get hasEnded() {
+        return response.writableEnded;
+      },
+    };
+    this.context.run(request, handle);
   }
 
   /** Runs `work` as if no hook had asked for it: it may be what that hook waits for. */
@@ -130,6 +180,25 @@ export class StartHooks {
   }
 
   /**
+   * Makes background work wait until the database is open, and until the start hooks that plain Nest would have finished
+   * before it are over.
+   *
+   * @param signal ends the wait
+   * @returns a function to call when the query has finished, or `undefined` at once if the caller is no background work
+   * @throws the reason of `signal`
+   */
+  async waitInBackground(signal?: AbortSignal): Promise<(() => void) | undefined> {
+    const asker = this.context.getStore();
+    if (!(await this.isBackground(asker))) return undefined;
+    const mayRun = (): boolean =>
+      this.isOpen &&
+      (asker instanceof StartHook
+        ? !asker.before.some((hook) => this.unfinished.has(hook))
+        : this.unfinished.size === 0);
+    return mayRun() ? () => undefined : this.backlog.wait(mayRun, signal);
+  }
+
+  /**
    * Lets the start hooks use the database, and waits for those without which Nest's start went on.
    *
    * @throws the error of the first that fails, which names it
@@ -137,6 +206,8 @@ export class StartHooks {
   async letIn(): Promise<void> {
     this.isOpen = true;
     this.open();
+    this.backlog.resume();
+    this.forgetAskers();
     const slow = setTimeout(() => {
       const hooks = [...this.unfinished].map(({ name }) => name);
       this.logger.warn({ event: 'start-hooks-slow', hooks });
@@ -153,7 +224,18 @@ export class StartHooks {
     }
   }
 
-  /** Ends every wait. What hooks throw from now on is no failure. */
+  /** Makes background work wait again. Call it before the database closes. */
+  closeDatabase(): void {
+    this.isOpen = false;
+  }
+
+  /** Stops tracking asynchronous contexts, once the application is closed. */
+  dispose(): void {
+    this.isDisposed = true;
+    this.context.disable();
+  }
+
+  /** Ends the wait of every start hook. What hooks throw from now on is no failure. */
   stop(reason: Error): void {
     this.stopping.abort(reason);
   }
@@ -163,7 +245,19 @@ export class StartHooks {
    * (see `PassingScopes` of the data source).
    */
   private forgetAskers(): void {
-    if (this.running === 0 && this.unfinished.size === 0) this.context.disable();
+    if (this.running === 0 && (this.hasStarted || this.isDisposed)) this.context.disable();
+  }
+
+  private get hasStarted(): boolean {
+    return this.isOpen && this.unfinished.size === 0;
+  }
+
+  private async isBackground(asker: StartHook | Foreground | undefined): Promise<boolean> {
+    if (asker === undefined) return this.ownsProcess && this.haveBegun;
+    if (asker instanceof StartHook) return !asker.asks(this.now());
+    // A hook or handler that starts a query without awaiting it ends within this turn of the event loop.
+    if (!asker.hasEnded) await nextTurn();
+    return asker.hasEnded;
   }
 
   private left(): readonly StartHook[] {
@@ -192,5 +286,6 @@ export class StartHooks {
       throw error;
     }
     this.unfinished.delete(hook);
+    this.backlog.resume();
   }
 }

@@ -13,7 +13,7 @@ import { joinCluster, type JoinParts } from './join.js';
 export type MembershipParts = JoinParts &
   AdmissionParts & {
     /** Nest's own, of the application. */
-    readonly startHooks: Pick<StartHooks, 'haveUsedDatabase' | 'letIn' | 'outside'>;
+    readonly startHooks: Pick<StartHooks, 'haveUsedDatabase' | 'outside'>;
   };
 
 /** What the endpoints call; a removal begins at `Removal`. */
@@ -62,7 +62,7 @@ export class Membership {
         await joinCluster(this.parts, control.join_token, request, signal);
       }
     });
-    await startHooks.letIn();
+    await daemon.startApplication();
   }
 
   /** Handles `POST /core/internal/cluster`: decides as the leader, or passes the request on to it. */

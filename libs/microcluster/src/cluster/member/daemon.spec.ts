@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { DatabaseHooks } from '../hooks/database-hooks.js';
 import { StartHooks } from '../hooks/start-hooks.js';
 import { DaemonState } from './daemon-state.js';
 import { Daemon, type BringUp, type DaemonParts } from './daemon.js';
@@ -15,6 +16,12 @@ const none = () => Promise.resolve(0);
  * @param parts what is not as everywhere
  */
 function daemonOf(restart: BringUp, happened: string[], parts: Partial<DaemonParts> = {}): Daemon {
+  const hooks = {
+    run: (...given: readonly unknown[]) => {
+      happened.push(String(given[0]));
+      return Promise.resolve();
+    },
+  };
   return new Daemon({
     life: new DaemonState({ log: never }),
     args: { socketGroup: undefined, drainConnectionsTimeout: 0 },
@@ -24,12 +31,8 @@ function daemonOf(restart: BringUp, happened: string[], parts: Partial<DaemonPar
     listeners: { openUnix: done, settle: none, closeAll: none },
     servers: { checkCoreAddress: never, openBeforeInit: done, retirePreInit: never },
     runtime: { handOver: done, closeListeners: done, closeDatabase: done },
-    hooks: {
-      run: (...given: readonly unknown[]) => {
-        happened.push(String(given[0]));
-        return Promise.resolve();
-      },
-    },
+    hooks,
+    databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, limitMs: 1_000 }),
     startHooks: new StartHooks({ warn: never }),
     logger: { log: never, warn: never, error: never },
     isInitialised: () => Promise.resolve(true),

@@ -1,4 +1,6 @@
 /** The daemon: owns the life of this member, from the start of the process to its end. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -10,6 +12,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { DatabaseHooks } from '../hooks/database-hooks.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { StartHooks } from '../hooks/start-hooks.js';
 import type { Waiting } from '../upgrade/schema-gate.js';
@@ -19,6 +22,9 @@ import type { MemberRuntime } from './member-runtime.js';
 
 /** Brings an initialised member up again, or forgets it where the cluster has removed it; see `restartMember`. */
 export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member' | 'removed'>;
+
+/** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
+const SHUTDOWN_RESPONSE_MS = 5_000;
 
 /** What a daemon is made of. */
 export interface DaemonParts {
@@ -33,7 +39,11 @@ export interface DaemonParts {
   readonly runtime: Pick<MemberRuntime, 'handOver' | 'closeListeners' | 'closeDatabase'>;
   readonly hooks: Pick<HookRunner, 'run'>;
   /** Nest's own, of the application. */
-  readonly startHooks: Pick<StartHooks, 'failed' | 'areRunning' | 'letIn' | 'stop'>;
+  readonly startHooks: Pick<
+    StartHooks,
+    'failed' | 'areRunning' | 'letIn' | 'stop' | 'closeDatabase' | 'dispose'
+  >;
+  readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly logger: LoggerService;
   /** Whether the state directory belongs to a member of a cluster. */
   readonly isInitialised: () => Promise<boolean>;
@@ -43,7 +53,10 @@ export interface DaemonParts {
 /** One state machine decides what may happen; everything else asks this object. */
 export class Daemon implements DaemonView {
   private startFinished = false;
+  private draining: Promise<void> | undefined;
   private stopped: Promise<void> | undefined;
+  /** Resolves when the client that has requested the shutdown has its response. */
+  private shutdownResponse: Promise<void> | undefined;
   private readonly context = new AbortController();
   private readonly drainOver = new AbortController();
   /** Ends a start that is under way when the member is forgotten meanwhile. */
@@ -75,7 +88,13 @@ export class Daemon implements DaemonView {
    * too, whose start hooks wait for the database.
    */
   get isReady(): boolean {
-    return this.startFinished && !this.parts.startHooks.areRunning;
+    return this.startFinished && !this.isApplicationStarting;
+  }
+
+  /** Whether the database is open, but a start hook or a `databaseOpen` hook has not succeeded yet. */
+  get isApplicationStarting(): boolean {
+    const { life, startHooks, databaseHooks } = this.parts;
+    return life.name === 'ready' && (startHooks.areRunning || !databaseHooks.isOpen);
   }
 
   /** Whether this daemon belongs to a cluster, or is about to: a bootstrap or a join has begun. */
@@ -129,7 +148,7 @@ export class Daemon implements DaemonView {
       if (await this.parts.isInitialised()) {
         await this.openControlSocket();
         await this.bringUp();
-        if (this.databaseStatus().open) await startHooks.letIn();
+        if (this.databaseStatus().open) await this.startApplication();
       } else {
         await this.openPreInitListener();
         this.transition({ type: 'uninitialised' });
@@ -143,6 +162,21 @@ export class Daemon implements DaemonView {
       await this.release();
       throw error;
     }
+  }
+
+  /**
+   * Gives the open database to the application: resumes its start hooks and background work, then runs `databaseOpen`.
+   * A hook that fails ends the process.
+   */
+  async startApplication(): Promise<void> {
+    const { life, startHooks, databaseHooks } = this.parts;
+    // The member can be stopped or removed during each step.
+    if (life.name === 'ready') await startHooks.letIn();
+    if (life.name !== 'ready') return;
+    await databaseHooks.open().catch((error: Error) => {
+      this.failStart(error);
+      throw error;
+    });
   }
 
   private async openControlSocket(): Promise<void> {
@@ -197,6 +231,15 @@ export class Daemon implements DaemonView {
   }
 
   /**
+   * The first half of {@link stop}: hands over, drains requests and runs `databaseClose`. The database stays open.
+   * Idempotent: later callers wait for the first.
+   */
+  drain(options: { readonly handover: boolean } = { handover: true }): Promise<void> {
+    this.draining ??= this.runDrain(options);
+    return this.draining;
+  }
+
+  /**
    * Hands over, drains and stops everything but the control socket, which still has to carry the answer.
    * Idempotent: later callers wait for the first.
    */
@@ -205,8 +248,31 @@ export class Daemon implements DaemonView {
     return this.stopped;
   }
 
+  /**
+   * Stops the daemon for a client. The owner of the process closes the application, as for a signal, so that Nest's
+   * shutdown hooks run while the database is open. Without an owner, only the daemon stops.
+   *
+   * @param responded resolves when the client has its response
+   * @throws MicroclusterError `SHUTTING_DOWN` for a second request; the error of the stop
+   */
+  async shutDown(responded: Promise<void>): Promise<void> {
+    if (this.shutdownResponse !== undefined) throw new MicroclusterError('SHUTTING_DOWN', {});
+    this.shutdownResponse = responded;
+    if (this.exitListeners.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.onTransition(({ name }) => name === 'offline' && resolve());
+        this.requestExit();
+      });
+    }
+    await this.stop();
+  }
+
   /** Closes the control socket and lets go of the state directory; after {@link stop}. */
   async release(): Promise<void> {
+    if (this.shutdownResponse !== undefined) {
+      await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
+    }
+    this.parts.startHooks.dispose();
     await this.parts.listeners.closeAll({ drainMs: this.parts.args.drainConnectionsTimeout });
     await this.parts.trust.close();
     await this.parts.state.close();
@@ -223,6 +289,8 @@ export class Daemon implements DaemonView {
     this.transition({ type: 'reset' });
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
+      await this.parts.databaseHooks.close();
+      this.parts.startHooks.closeDatabase();
       await forget();
       this.transition({ type: 'wiped' });
       await this.openPreInitListener();
@@ -240,7 +308,7 @@ export class Daemon implements DaemonView {
     }
   }
 
-  /** Calls `listener` when a client has asked the daemon to shut down and has its answer. */
+  /** Calls `listener` when the daemon wants the process to end. The listener must close the application. */
   onExitRequest(listener: (failure: Error | undefined) => void): void {
     this.exitListeners.add(listener);
   }
@@ -253,7 +321,18 @@ export class Daemon implements DaemonView {
   }
 
   private async runStop(options: { readonly handover: boolean }): Promise<void> {
-    const { args, runtime } = this.parts;
+    try {
+      await this.drain(options);
+    } finally {
+      this.parts.startHooks.closeDatabase();
+      await this.parts.runtime.closeDatabase().finally(() => {
+        this.transition({ type: 'stopped' });
+      });
+    }
+  }
+
+  private async runDrain(options: { readonly handover: boolean }): Promise<void> {
+    const { args, runtime, databaseHooks } = this.parts;
     const drainMs = args.drainConnectionsTimeout;
     const reason = new MicroclusterError('SHUTTING_DOWN', {});
     this.transition({ type: 'stop' });
@@ -268,9 +347,9 @@ export class Daemon implements DaemonView {
       ]);
     } finally {
       this.drainOver.abort(reason);
-      await runtime.closeDatabase();
+      if (options.handover) await databaseHooks.close();
+      else databaseHooks.abort();
     }
-    this.transition({ type: 'stopped' });
   }
 
   /** Requests on the control socket need the database as much as those on the network do. */

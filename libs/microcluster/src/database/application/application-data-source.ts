@@ -74,10 +74,9 @@ export class ApplicationDataSource extends DqliteDataSource {
     }
   }
 
-  /** As in the library; the time that a start hook waits until the database is open does not count. */
+  /** As in the library; the default deadline starts when the database is open. */
   override async retrying<T>(fn: () => Promise<T>, options: RetryCallOptions = {}): Promise<T> {
-    await this.door.enter(options.signal);
-    return super.retrying(fn, options);
+    return super.retrying(fn, await this.door.enter(options, (_engine, left) => left));
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type SqlRow,
   type SqlRunOptions,
 } from '@microcluster/dqlite';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
 
@@ -20,13 +21,17 @@ export interface DoorParts {
   readonly engine: () => SqlEngine;
   /** Whether whoever asks may pass an open door; a start hook waits until it may. */
   readonly admits: (signal?: AbortSignal) => Promise<boolean>;
+  /**
+   * Makes background work wait until it may use the database. Resolves with a function to call when the query has
+   * finished, or with `undefined` for any other caller.
+   */
+  readonly waitInBackground: (signal?: AbortSignal) => Promise<(() => void) | undefined>;
   /** The status text that says why the door is shut. */
   readonly reason: () => string;
 }
 
 /**
- * An engine of which each statement is refused or passed on at the moment when it comes. What was passed on ends with
- * the engine behind the door.
+ * An engine that forwards, delays or rejects each statement. A forwarded statement ends with the engine behind the door.
  */
 export class DatabaseDoor implements SqlEngine {
   /** Whether statements get here, where it is decided about them. */
@@ -56,21 +61,34 @@ export class DatabaseDoor implements SqlEngine {
     return this.engine.deadlineMs;
   }
 
-  /** @throws DqliteError `NOT_OPEN`, MicroclusterError `UNAVAILABLE`; what a start hook that waits is told meanwhile */
-  async enter(signal?: AbortSignal): Promise<SqlEngine> {
-    const isAdmitted = await this.parts.admits(signal);
-    const { engine } = this;
-    if (!isAdmitted) throw notStarted();
-    return engine;
+  /**
+   * Calls `use` when the caller may use the database.
+   *
+   * @param use gets `options` with the part of their deadline that is left
+   * @throws DqliteError `NOT_OPEN`, MicroclusterError `UNAVAILABLE`; the error that ends the wait of a start hook
+   */
+  async enter<T, Options extends SqlCallOptions>(
+    options: Options | undefined,
+    use: (engine: SqlEngine, options: Options | undefined) => T | Promise<T>,
+  ): Promise<T> {
+    const isAdmitted = await this.parts.admits(options?.signal);
+    if (isAdmitted && this.behind !== undefined) return use(this.behind, options);
+    const startedAt = performance.now();
+    const done = await this.waitInBackground(options);
+    if (done === undefined) throw this.behind === undefined ? this.notOpen() : notStarted();
+    try {
+      return await use(this.engine, afterWaiting(options, performance.now() - startedAt));
+    } finally {
+      done();
+    }
   }
 
-  async run(
+  run(
     sql: string,
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    const engine = await this.enter(options?.signal);
-    return engine.run(sql, parameters, options);
+    return this.enter(options, (engine, left) => engine.run(sql, parameters, left));
   }
 
   async *stream(
@@ -78,13 +96,11 @@ export class DatabaseDoor implements SqlEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlCallOptions,
   ): AsyncGenerator<SqlRow, void, undefined> {
-    const engine = await this.enter(options?.signal);
-    yield* engine.stream(sql, parameters, options);
+    yield* await this.enter(options, (engine, left) => engine.stream(sql, parameters, left));
   }
 
-  async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    const engine = await this.enter(options?.signal);
-    return engine.acquire(options);
+  acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
+    return this.enter(options, (engine, left) => engine.acquire(left));
   }
 
   /** The engine is opened and closed by the daemon. */
@@ -97,12 +113,36 @@ export class DatabaseDoor implements SqlEngine {
   }
 
   private get engine(): SqlEngine {
-    if (this.behind === undefined) {
-      const reason = this.parts.reason();
-      const cause = new MicroclusterError('DATABASE_NOT_OPEN', { reason });
-      // As every data source that is not open.
-      throw new DqliteError('NOT_OPEN', { what: `The database (${reason})` }, { cause });
-    }
+    if (this.behind === undefined) throw this.notOpen();
     return this.behind;
   }
+
+  /** Resolves with `undefined` also when the caller's own signal or deadline ends the wait. */
+  private async waitInBackground({ signal, deadlineMs }: SqlCallOptions = {}): Promise<
+    (() => void) | undefined
+  > {
+    const limits = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
+    const limit = AbortSignal.any(limits.filter((given) => given !== undefined));
+    try {
+      return await this.parts.waitInBackground(limit);
+    } catch (error) {
+      if (!limit.aborted) throw error;
+      return undefined;
+    }
+  }
+
+  /** The error of every data source that is not open, with the reason. */
+  private notOpen(): DqliteError {
+    const reason = this.parts.reason();
+    const cause = new MicroclusterError('DATABASE_NOT_OPEN', { reason });
+    return new DqliteError('NOT_OPEN', { what: `The database (${reason})` }, { cause });
+  }
+}
+
+function afterWaiting<Options extends SqlCallOptions>(
+  options: Options | undefined,
+  waitedMs: number,
+): Options | undefined {
+  if (options?.deadlineMs === undefined) return options;
+  return { ...options, deadlineMs: Math.max(0, options.deadlineMs - waitedMs) };
 }

@@ -30,6 +30,8 @@ export interface DaemonView {
   trustedMember(fingerprint: string): TrustedPeer | undefined;
   /** Whether the pre-init listener currently trusts everybody (protocol.md, "Trust"). */
   preInitTrustsEverybody(): boolean;
+  /** Calls `handle` in the asynchronous context that the handlers of a request need. Default: in the current one. */
+  runRequest?(response: { readonly writableEnded: boolean }, handle: () => void): void;
 }
 
 /** What is true until a daemon is attached: nothing is open, nobody is trusted. */

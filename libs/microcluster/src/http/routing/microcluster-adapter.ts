@@ -97,6 +97,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
   private readonly gate = new RouteGate(this.placements, () => this.viewOfRoutes);
   private currentView: DaemonView = DETACHED_VIEW;
   private viewOfRoutes: DaemonView = DETACHED_VIEW;
+  private beforeCloseListener: (() => void) | undefined;
   /** What public listeners pass their requests to. */
   readonly application: ApplicationServer;
 
@@ -407,6 +408,16 @@ export class MicroclusterAdapter extends FastifyAdapter {
   override listen(...where: unknown[]): void {
     if (!this.requests.mayListen) throw new MicroclusterError('LISTEN_REFUSED', {});
     Reflect.apply(super.listen, this, where);
+  }
+
+  /** Calls `listener` when the application starts to close, before Nest calls any shutdown hook. */
+  onBeforeClose(listener: () => void): void {
+    this.beforeCloseListener = listener;
+  }
+
+  override beforeClose(): void {
+    this.beforeCloseListener?.();
+    super.beforeClose();
   }
 
   override async close(): Promise<void> {

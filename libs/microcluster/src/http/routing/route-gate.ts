@@ -23,12 +23,12 @@ export class RouteGate {
     const access = noteFound(request);
     const publicServer = publicServerOf(request);
     if (publicServer !== undefined) {
-      if (access === undefined || this.isOpenTo(publicServer, access.rule)) done();
+      if (access === undefined || this.isOpenTo(publicServer, access.rule)) this.admit(reply, done);
       else void reply.code(503).header('connection', 'close').send(UNAVAILABLE);
       return;
     }
     const refusal = this.refusalOf(request, access?.rule);
-    if (refusal === undefined) done();
+    if (refusal === undefined) this.admit(reply, done);
     else replyWithReport(reply, describeError(refusal));
   }
 
@@ -48,6 +48,12 @@ export class RouteGate {
       database,
       trusted: true,
     }).allow;
+  }
+
+  private admit(reply: FastifyReply, done: () => void): void {
+    const view = this.view();
+    if (view.runRequest === undefined) done();
+    else view.runRequest(reply.raw, done);
   }
 
   /** @param own the rule of the request's route; `undefined` where it has none */

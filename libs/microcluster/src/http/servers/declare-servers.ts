@@ -9,6 +9,9 @@ import { placementOn } from '../access/access-metadata.js';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import { DeclaredServers, listenAddress, type DeclaredServer } from './declared-servers.js';
 
+/** How long a public server drains by default, in milliseconds. It is well within the 90 s that systemd allows a stop. */
+const PUBLIC_DRAIN_MS = 30_000;
+
 /**
  * Names that mean something else: the listeners that every daemon has, and the certificates that are not
  * those of an additional server (protocol.md, "Certificates").
@@ -87,7 +90,7 @@ function declare(name: string, server: ServerArgs, controllers: readonly Type[])
     preInit:
       server.preInit === true ||
       (!coreApi && [...members].some((controller) => placementOn(controller).preInit === true)),
-    drainTimeoutMs: server.drainConnectionsTimeout ?? 0,
+    drainTimeoutMs: server.drainConnectionsTimeout ?? (isPublic ? PUBLIC_DRAIN_MS : 0),
   };
 }
 

@@ -2,8 +2,10 @@
 import type { LoggerService, NestApplicationOptions, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import { StartHooks } from '../../cluster/hooks/start-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
-import { errorMessage } from '../../errors/causes.js';
+import { errorMessage, stackOf } from '../../errors/causes.js';
+import { ConfigurationError, isExpectedFailure } from '../../errors/expected-failure.js';
 import { withAdvice } from '../../errors/system-advice.js';
 import {
   MicroclusterAdapter,
@@ -25,7 +27,7 @@ const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGPWR'] as const;
 export const EXIT_STATUS = {
   /** It was stopped, by a signal or `POST /core/control/shutdown`, and the stop was clean. */
   stopped: 0,
-  /** The start or the stop failed, or a member could not be reset; standard error says why in one sentence. */
+  /** The start or the stop failed, or a member could not be reset; the last line of standard error says why. */
   failed: 1,
 } as const;
 
@@ -45,6 +47,11 @@ export interface RunDaemonOptions {
   readonly signals?: readonly NodeJS.Signals[];
   /** What Fastify is told of requests to the application, such as `trustProxy` and `bodyLimit`. Default: its own settings. */
   readonly http?: MicroclusterAdapterOptions;
+  /**
+   * An adapter that the application has created and configured, for example with plugins. Use it instead of {@link http}.
+   * Default: a new one.
+   */
+  readonly adapter?: MicroclusterAdapter;
   /** What Nest is told when it creates the application, such as `rawBody`, `cors` and `cookies`. Default: its own settings. */
   readonly nest?: CreationOptions;
   /** Called with the application before it is initialised: for its versioning, pipes, or documents. */
@@ -73,24 +80,26 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
   const manager = ServiceManager.fromEnvironment(logger === false ? SILENT : logger);
   let app: NestFastifyApplication | undefined;
   let stopping: Promise<void> | undefined;
-  const stop = (failure?: Error) => {
-    stopping ??= end(app, manager, failure);
+  const stop = (reason: StopReason) => {
+    stopping ??= end(app, manager, reason);
   };
-  process.on('SIGHUP', () => undefined);
-  for (const signal of options.signals ?? STOP_SIGNALS) {
-    process.on(signal, () => {
-      stop();
-    });
-  }
+  const removeSignalHandlers = handleSignals(options.signals ?? STOP_SIGNALS, (signal) => {
+    stop({ signal });
+  });
   try {
-    const adapter = new MicroclusterAdapter(options.http);
+    const adapter = adapterFrom(options);
     app = await NestFactory.create<NestFastifyApplication>(module, adapter, {
       ...options.nest,
       abortOnError: false,
       logger: logger === false ? false : withoutStartFailures(logger),
     });
     const daemon = app.get(Daemon);
-    daemon.onExitRequest(stop);
+    const startHooks = app.get(StartHooks);
+    startHooks.ownsProcess = true;
+    daemon.onExitRequest((failure) => {
+      // To shutdown hooks, `microctl shutdown` looks like a stop by the service manager.
+      stop(failure === undefined ? { signal: 'SIGTERM' } : { failure });
+    });
     if (manager !== undefined) {
       superviseDaemon(manager, {
         daemon,
@@ -103,12 +112,56 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
     await options.configure?.(app);
     await app.init();
     await adapter.complete();
+    daemon.onTransition(({ name }) => {
+      if (name !== 'offline' || stopping !== undefined) return;
+      // The program has closed the application itself and keeps the process, as hot module replacement does.
+      removeSignalHandlers();
+      startHooks.ownsProcess = false;
+    });
     manager?.notify({ ready: true });
   } catch (error) {
+    // A stop interrupts the start, which is no failure.
+    if (stopping !== undefined) return;
     const failure = withAdvice(error);
     report(failure);
-    stop(failure);
+    stop({ failure });
   }
+}
+
+/** Why the process ends. */
+interface StopReason {
+  /** Nest passes it to the shutdown hooks. */
+  readonly signal?: NodeJS.Signals;
+  readonly failure?: Error;
+}
+
+/** Calls `stop` on each of `signals`, and ignores SIGHUP. @returns a function that removes the handlers */
+function handleSignals(
+  signals: readonly NodeJS.Signals[],
+  stop: (signal: NodeJS.Signals) => void,
+): () => void {
+  const ignore = (): void => undefined;
+  process.on('SIGHUP', ignore);
+  for (const signal of signals) process.on(signal, stop);
+  return () => {
+    process.off('SIGHUP', ignore);
+    for (const signal of signals) process.off(signal, stop);
+  };
+}
+
+function adapterFrom({ adapter, http }: RunDaemonOptions): MicroclusterAdapter {
+  if (adapter === undefined) return new MicroclusterAdapter(http);
+  if (!(adapter instanceof MicroclusterAdapter)) {
+    throw new ConfigurationError(
+      'The adapter option of runDaemon must be a MicroclusterAdapter. Replace new FastifyAdapter(options) with new MicroclusterAdapter(options).',
+    );
+  }
+  if (http !== undefined) {
+    throw new ConfigurationError(
+      'runDaemon accepts either the adapter option or the http option. Pass the http options to new MicroclusterAdapter(options).',
+    );
+  }
+  return adapter;
 }
 
 function fromEnvironment(text = ''): boolean | string {
@@ -141,15 +194,25 @@ const SILENT = { warn: () => undefined };
 async function end(
   app: NestFastifyApplication | undefined,
   manager: ServiceManager | undefined,
-  failure?: Error,
+  { signal, failure }: StopReason,
 ): Promise<void> {
   let status: number = failure === undefined ? EXIT_STATUS.stopped : EXIT_STATUS.failed;
   manager?.notify({
     stopping: true,
     ...(failure !== undefined && { status: `Failed: ${failure.message}` }),
   });
+  // Closing the database cancels the statements of timers that still run. Their rejections must not interrupt the stop.
+  process.on('unhandledRejection', (error) => {
+    app
+      ?.get<ParsedDaemonArgs>(DAEMON_ARGS)
+      .logger.warn({ event: 'rejection-during-shutdown', error });
+  });
   try {
-    await app?.close();
+    // Nest's interfaces omit the parameter that its class has.
+    const closable: { close(signal?: string): Promise<void> } | undefined = app;
+    await closable?.close(signal);
+    // Nest only logs the errors of shutdown hooks. This rethrows the daemon's own.
+    await app?.get(Daemon).stop();
   } catch (error) {
     report(error);
     status = EXIT_STATUS.failed;
@@ -158,14 +221,18 @@ async function end(
   process.exit(status);
 }
 
+/** Prints one line, preceded by the stack trace if the error is unexpected. */
 function report(error: unknown): void {
+  if (!isExpectedFailure(error)) {
+    process.stderr.write(`${stackOf(error).split('\n').map(visible).join('\n')}\n\n`);
+  }
   const text = errorMessage(error);
   process.stderr.write(`Error: ${visible(text)}\n`);
 }
 
 /**
- * Nest logs an error of the start with its stack before it throws it. `runDaemon` reports that error itself, in
- * one sentence, so that an operator does not have to find it among stacks; `debug` still has the stack.
+ * Nest logs an error of the start with its stack before it throws it. `runDaemon` reports that error itself, so
+ * that an operator does not have to find it among stacks; `debug` still has the stack.
  */
 function withoutStartFailures(logger: LoggerService): LoggerService {
   return new Proxy(logger, {

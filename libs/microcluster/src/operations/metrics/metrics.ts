@@ -17,7 +17,11 @@ export class Metrics {
   private running: Promise<string> | undefined;
   private hasDefaults = false;
 
-  constructor(private readonly snapshot: () => Promise<MemberSnapshot>) {}
+  /** @param runCollectors calls its argument, which runs the collectors that the application has registered */
+  constructor(
+    private readonly snapshot: () => Promise<MemberSnapshot>,
+    private readonly runCollectors = (collect: () => Promise<string>): Promise<string> => collect(),
+  ) {}
 
   /** Content-Type of {@link text}. */
   get contentType(): string {
@@ -39,6 +43,6 @@ export class Metrics {
       collectDefaultMetrics({ register: this.registry });
     }
     present(this.instruments, await this.snapshot());
-    return this.registry.metrics();
+    return this.runCollectors(() => this.registry.metrics());
   }
 }

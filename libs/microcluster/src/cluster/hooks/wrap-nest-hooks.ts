@@ -1,40 +1,44 @@
-/** Finds the providers whose start hooks Nest is going to call, and puts `StartHooks` around these. */
+/** Finds the lifecycle hooks that Nest is about to call, and makes Nest call them through `StartHooks`. */
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import type { HookOwner } from './start-hook.js';
-import type { StartHooks } from './start-hooks.js';
 
 /** What Nest knows about a provider, a controller or a module. */
 type Wrapper = NonNullable<ReturnType<NestModule['providers']['get']>>;
 type NestModule = NonNullable<ReturnType<ModulesContainer['get']>>;
 
-/** Where a module keeps what may have hooks. Middleware is made last. */
-type Collection = 'providers' | 'controllers' | 'injectables' | 'middlewares';
+/** Where a module keeps the instances that may have hooks. */
+const COLLECTIONS = ['providers', 'controllers', 'injectables', 'middlewares'] as const;
 
-const METHODS = ['onModuleInit', 'onApplicationBootstrap'] as const;
+export const START_HOOKS = ['onModuleInit', 'onApplicationBootstrap'];
+export const SHUTDOWN_HOOKS = [
+  'onModuleDestroy',
+  'beforeApplicationShutdown',
+  'onApplicationShutdown',
+];
 
-/**
- * Makes Nest call the start hooks of the application through `hooks`.
- *
- * @param modules all modules of the application
- * @param own the module whose hooks start the daemon, for which those of the others wait
- * @param collections of which all instances are made by now
- */
-export function wrapStartHooks(
-  modules: ModulesContainer,
-  own: Type,
-  hooks: StartHooks,
-  collections: readonly Collection[],
-): void {
+/** Runs one hook by calling `call`. Nest awaits the result. */
+type RunHook = (owner: HookOwner, method: string, call: () => unknown) => Promise<void>;
+
+/** Which hooks to wrap. */
+export interface HookSelection {
+  readonly modules: ModulesContainer;
+  /** The module whose hooks start and stop the daemon. */
+  readonly except: Type;
+  readonly methods: readonly string[];
+}
+
+/** Makes Nest call the selected hooks through `run`. */
+export function wrapHooks({ modules, except, methods }: HookSelection, run: RunHook): void {
   const found = new Map<object, Wrapper>();
   for (const module of modules.values()) {
-    if (module.metatype === own) continue;
-    for (const wrapper of collections.flatMap((name) => [...module[name].values()])) {
+    if (module.metatype === except) continue;
+    for (const wrapper of COLLECTIONS.flatMap((name) => [...module[name].values()])) {
       for (const instance of instancesOf(wrapper)) found.set(instance, wrapper);
     }
   }
   for (const [instance, wrapper] of found) {
-    for (const method of METHODS) wrap(instance, method, new NestProvider(wrapper), hooks);
+    for (const method of methods) wrap(instance, method, new NestProvider(wrapper), run);
   }
 }
 
@@ -52,7 +56,7 @@ function hasMembers(value: unknown): value is object {
 }
 
 /** Until Nest calls the hook: afterwards the object is what it was, also for a test that watches it. */
-function wrap(instance: object, method: string, owner: HookOwner, hooks: StartHooks): void {
+function wrap(instance: object, method: string, owner: HookOwner, run: RunHook): void {
   const hook: unknown = Reflect.get(instance, method);
   if (typeof hook !== 'function') return;
   const own = Reflect.getOwnPropertyDescriptor(instance, method);
@@ -62,7 +66,7 @@ function wrap(instance: object, method: string, owner: HookOwner, hooks: StartHo
     value: (...args: unknown[]) => {
       Reflect.deleteProperty(instance, method);
       if (own !== undefined) Reflect.defineProperty(instance, method, own);
-      return hooks.run(owner, method, () => Reflect.apply(hook, instance, args));
+      return run(owner, method, () => Reflect.apply(hook, instance, args));
     },
   });
 }
@@ -80,9 +84,18 @@ class NestProvider implements HookOwner {
     // Grows while it is gone through.
     for (const wrapper of seen) {
       if (wrapper === other.wrapper) return true;
-      for (const injected of wrapper.getCtorMetadata() ?? []) seen.add(injected);
-      for (const property of wrapper.getPropertiesMetadata() ?? []) seen.add(property.wrapper);
+      for (const injected of dependenciesOf(wrapper)) seen.add(injected);
     }
     return false;
   }
+}
+
+function dependenciesOf(wrapper: Wrapper): Wrapper[] {
+  const properties = wrapper.getPropertiesMetadata() ?? [];
+  // Despite its type, the list has a hole for each `@Optional()` dependency that was not resolved.
+  const injected: (Wrapper | undefined)[] = [
+    ...(wrapper.getCtorMetadata() ?? []),
+    ...properties.map((property) => property.wrapper),
+  ];
+  return injected.filter((dependency) => dependency !== undefined);
 }

@@ -1,0 +1,59 @@
+/** Runs the hooks `databaseOpen` and `databaseClose`, once for each time that the application gets a database. */
+import type { LoggerService } from '@nestjs/common';
+import { failedWith } from '../../errors/failed-with.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { runWithin } from './hook-limit.js';
+import type { HookRunner } from './hook-runner.js';
+
+/** What {@link DatabaseHooks} needs. */
+export interface DatabaseHooksParts {
+  readonly hooks: Pick<HookRunner, 'run'>;
+  readonly logger: Pick<LoggerService, 'error'>;
+  /** How long `databaseClose` may take, in milliseconds. */
+  readonly limitMs: number;
+}
+
+export class DatabaseHooks {
+  /** Exists from the start of `databaseOpen` until the start of `databaseClose`. */
+  private session: AbortController | undefined;
+  private hasOpened = false;
+
+  constructor(private readonly parts: DatabaseHooksParts) {}
+
+  /** Whether `databaseOpen` has succeeded for the database that is open now. */
+  get isOpen(): boolean {
+    return this.hasOpened;
+  }
+
+  /** @throws MicroclusterError `FAILED` with the hook's error as its cause */
+  async open(): Promise<void> {
+    const session = new AbortController();
+    this.session = session;
+    try {
+      await this.parts.hooks.run('databaseOpen', { signal: session.signal });
+    } catch (error) {
+      if (!session.signal.aborted) failedWith('Failed to run the databaseOpen hook')(error);
+    }
+    this.hasOpened = !session.signal.aborted;
+  }
+
+  /** Runs `databaseClose` if `databaseOpen` has run. A failure or a timeout is logged: the database closes anyway. */
+  async close(): Promise<void> {
+    if (this.session === undefined) return;
+    this.abort();
+    const { hooks, logger, limitMs } = this.parts;
+    await runWithin({ hook: 'databaseClose', limitMs }, (signal) =>
+      hooks.run('databaseClose', { signal }),
+    ).catch((error: unknown) => {
+      logger.error({ event: 'database-close-hook-failed', error });
+    });
+  }
+
+  /** Aborts the signal of `databaseOpen`, and skips `databaseClose`. */
+  abort(): void {
+    const reason = 'The database is about to close';
+    this.session?.abort(new MicroclusterError('UNAVAILABLE', { reason }));
+    this.session = undefined;
+    this.hasOpened = false;
+  }
+}
