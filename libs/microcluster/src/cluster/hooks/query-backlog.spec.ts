@@ -62,7 +62,7 @@ it('drops the excess ticks of a timer with one warning, and still takes the job 
   await open();
   expect(ran).toEqual([...Array(MAX_TICKS_PER_CALL_SITE).fill('tick'), 'job']);
   expect(warnings).toEqual([
-    { event: 'background-queries-dropped', stack: expect.stringContaining('query-backlog.spec') },
+    { event: 'background-queries-dropped', callers: expect.arrayContaining([expect.any(String)]) },
   ]);
 });
 

@@ -95,7 +95,8 @@ export class QueryBacklog {
     const turn = this.currentTurn();
     if (turn !== site.lastTurn) {
       if (site.ticks === MAX_TICKS_PER_CALL_SITE) {
-        if (!site.hasWarned) this.logger.warn({ event: 'background-queries-dropped', stack });
+        if (!site.hasWarned)
+          this.logger.warn({ event: 'background-queries-dropped', callers: callersIn(stack) });
         site.hasWarned = true;
         return undefined;
       }
@@ -121,6 +122,11 @@ export class QueryBacklog {
     }
     return this.turn;
   }
+}
+
+/** The names of the outermost functions, which are those of the application. */
+function callersIn(stack: string): string[] {
+  return [...stack.matchAll(/^ +at (?:async )?(\S+)/gm)].slice(-4).map(([, name = '']) => name);
 }
 
 /** Includes the asynchronous functions that await the caller. */

@@ -183,7 +183,7 @@ describe('each state of a daemon', () => {
       using receiver = new DatagramReceiver(path.join(directory, 'notify'));
       const manager = new ServiceManager(receiver.address, undefined, logger);
       const timeouts = {
-        request: 1,
+        request: 5_000,
         statement: 1,
         stall: 60_000,
         ready: 120_000,
@@ -198,7 +198,7 @@ describe('each state of a daemon', () => {
         servers: { additional: drainLimits.map((drainTimeoutMs) => ({ drainTimeoutMs })) },
       });
       await manager.flush();
-      expect(receiver.take().join()).toContain(`EXTEND_TIMEOUT_USEC=${seconds + 30}000000\n`);
+      expect(receiver.take().join()).toContain(`EXTEND_TIMEOUT_USEC=${seconds + 5 + 30}000000\n`);
     },
   );
 });

@@ -41,11 +41,11 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
 
 /**
  * How long a stop may take, milliseconds: the hand-over; all listeners, which drain at the same time, each within its
- * own limit; then what is left on the control socket, which closes after the database.
+ * own limit; the `databaseClose` hook; then what is left on the control socket, which closes after the database.
  */
 function stopLimit({ args, servers }: Pick<Supervised, 'args' | 'servers'>): number {
   const { timeouts, drainConnectionsTimeout } = args;
   const ofServers = servers.additional.map(({ drainTimeoutMs }) => drainTimeoutMs);
   const longestDrain = Math.max(drainConnectionsTimeout, ...ofServers);
-  return timeouts.handover + longestDrain + drainConnectionsTimeout + MARGIN_MS;
+  return timeouts.handover + longestDrain + timeouts.request + drainConnectionsTimeout + MARGIN_MS;
 }
