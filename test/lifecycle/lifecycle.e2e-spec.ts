@@ -64,11 +64,16 @@ describe('a queue consumer and a timer', () => {
     second.spawn();
     await expect.poll(() => second.log(), POLL).toContain('to=waiting');
     await expect.poll(() => jobs('active'), POLL).toBe(1);
+    expect(await second.stop()).toEqual(CLEAN);
+    second.spawn();
+    await expect.poll(() => jobs('active'), POLL).toBe(2);
 
     await first.stop();
     await first.start();
 
-    await expect.poll(() => jobs('done'), POLL).toBe(20);
+    await expect.poll(() => jobs('done'), POLL).toBe(19);
+    // A real queue delivers the job of the stopped process again.
+    expect([await jobs('active'), await jobs('failed')]).toEqual([1, 0]);
   });
 
   it('do not block the shutdown of a daemon without a database, and the job does not fail', async () => {

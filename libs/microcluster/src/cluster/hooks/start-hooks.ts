@@ -1,7 +1,6 @@
 /** Decides in which order the application may use a database that has just been opened. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
@@ -129,11 +128,15 @@ export class StartHooks {
     const result = this.runAhead(async () => {
       await call();
     });
-    while (!(await untilAbort(result, timeLimit(BLOCKED_SHUTDOWN_MS)))) {
-      if (!this.isOpen && this.backlog.size > 0) {
-        this.logger.warn({ event: 'shutdown-hook-abandoned', hook: `${method} of ${owner.name}` });
-        return;
-      }
+    const abandon = new AbortController();
+    const check = setInterval(() => {
+      if (!this.hasStarted && this.backlog.size > 0) abandon.abort();
+    }, BLOCKED_SHUTDOWN_MS);
+    try {
+      if (await untilAbort(result, abandon.signal)) return;
+      this.logger.warn({ event: 'shutdown-hook-abandoned', hook: `${method} of ${owner.name}` });
+    } finally {
+      clearInterval(check);
     }
   }
 
@@ -232,7 +235,7 @@ export class StartHooks {
   /** Stops tracking asynchronous contexts, once the application is closed. */
   dispose(): void {
     this.isDisposed = true;
-    this.context.disable();
+    this.forgetAskers();
   }
 
   /** Ends the wait of every start hook. What hooks throw from now on is no failure. */
