@@ -68,7 +68,7 @@ export function fromDriver(value: unknown, column: ColumnMetadata): unknown {
 }
 
 /** Text without a zone is UTC; numbers are a time since 1970, and text where the column is. */
-function toDate(value: unknown): unknown {
+export function toDate(value: unknown): unknown {
   if (typeof value === 'number') return ofNumber(value);
   if (typeof value !== 'string') return value;
   if (/^-?\d+$/.test(value)) return ofNumber(Number(value));

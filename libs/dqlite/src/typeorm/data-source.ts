@@ -12,6 +12,8 @@ import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOp
 import { MigrationExecutor } from 'typeorm/migration/MigrationExecutor.js';
 import { DqliteError } from '../errors/index.js';
 import { allowBigintKeys } from './bigint-json.js';
+import { adaptEntity } from './dialects/types.js';
+import { warnOfIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { KnowingSelectQueryBuilder } from './select-query-builder.js';
 import { PooledDriver } from './pooled-driver.js';
@@ -69,6 +71,7 @@ export class DqliteDataSource extends DataSource {
     super({ ...options, type: 'better-sqlite3', database: 'main', driver: {} });
     this.driver = new PooledDriver(this, engine);
     allowBigintKeys();
+    warnOfIgnoredOptions(options);
     this.given = options;
   }
 
@@ -234,6 +237,7 @@ export class DqliteDataSource extends DataSource {
       return;
     }
     await super.buildMetadatas();
+    this.entityMetadatas.forEach(adaptEntity);
     for (const { columns, database, name } of this.entityMetadatas) {
       if (database !== undefined) {
         throw new DqliteError('MISUSE', {

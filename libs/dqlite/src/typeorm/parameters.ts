@@ -5,6 +5,11 @@ import type { SqlParameter } from '../values.js';
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
+/** Stands for a value that its column cannot hold, so that the statement fails as with any other invalid parameter. */
+export class InvalidValue {
+  constructor(readonly reason: string) {}
+}
+
 /**
  * Parses the parameters of one statement. Booleans become 0 and 1, dates text in UTC with milliseconds
  * (`2026-01-31 12:00:00.000`), every byte array a Buffer.
@@ -40,6 +45,7 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
 }
 
 function toSqlObject(value: unknown, index: number): SqlParameter {
+  if (value instanceof InvalidValue) throw invalid(index, value.reason);
   if (Buffer.isBuffer(value)) return value;
   if (value instanceof Uint8Array) {
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength);

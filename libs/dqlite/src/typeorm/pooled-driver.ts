@@ -1,9 +1,18 @@
 /** TypeORM's abstract SQLite driver, over an engine with a pool instead of a single connection. */
-import type { EntityMetadata, ObjectLiteral, ReplicationMode, TableColumn } from 'typeorm';
+import {
+  type ColumnType,
+  type EntityMetadata,
+  InstanceChecker,
+  type ObjectLiteral,
+  type ReplicationMode,
+  TableColumn,
+} from 'typeorm';
 import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
 import { DqliteError } from '../errors/index.js';
+import { adjustWrite } from './built-writes.js';
 import {
   declaredType,
   fromDriver,
@@ -14,12 +23,23 @@ import {
 } from './column-types.js';
 import { alreadyConverted } from './converted.js';
 import type { DqliteDataSource } from './data-source.js';
+import { translateDefault } from './dialects/defaults.js';
+import {
+  ARRAY_TYPE,
+  ENUM_TYPE,
+  isSqliteCollation,
+  mappedType,
+  requireSupportedType,
+  sqliteCollation,
+} from './dialects/types.js';
+import { codecOf, decodeValue, encodeValue } from './dialects/values.js';
 import type { SqlEngine } from '../engine/engine.js';
 import { JoinedQueryRunner } from './joined-query-runner.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions } from './query-options.js';
 import { surroundingRunner } from './surrounding-transaction.js';
 import { shownText } from './shown-texts.js';
+import { isSameSql } from './table-definition.js';
 
 /** How TypeORM sets the update and delete date columns of an UPDATE, which a comment or a WITH may precede. */
 const TYPEORM_NOW =
@@ -27,6 +47,9 @@ const TYPEORM_NOW =
 
 /** The default of its date columns, which has seconds only. */
 const TYPEORM_NOW_DEFAULT = "datetime('now')";
+
+/** TypeORM's `ColumnType` lists only the types of its own drivers. */
+const OWN_TYPES = [ENUM_TYPE, ARRAY_TYPE] as string[] as ColumnType[];
 
 export class PooledDriver extends AbstractSqliteDriver {
   private current: SqlEngine | undefined;
@@ -37,7 +60,8 @@ export class PooledDriver extends AbstractSqliteDriver {
     private readonly source: SqlEngine | (() => SqlEngine),
   ) {
     super(dataSource);
-    this.supportedDataTypes = [...this.supportedDataTypes, 'bool'];
+    this.supportedDataTypes = [...this.supportedDataTypes, 'bool', 'citext', ...OWN_TYPES];
+    this.withLengthColumnTypes = [...this.withLengthColumnTypes, ...OWN_TYPES];
     this.mappedDataTypes = {
       ...this.mappedDataTypes,
       createDateDefault: NOW,
@@ -93,13 +117,17 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   override normalizeType(column: Parameters<AbstractSqliteDriver['normalizeType']>[0]): string {
     const type: unknown = column.type;
-    if (isBigint(column) && isIncremented(column)) return 'integer';
+    if (InstanceChecker.isColumnMetadata(column)) requireSupportedType(column);
+    if ('isArray' in column && column.isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
+    // SQLite increments only a column that is declared exactly so.
+    if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
     if (type === BigInt) return 'bigint';
     if (typeof type === 'function' && type.prototype instanceof Uint8Array) return 'blob';
-    return declaredType(super.normalizeType(column));
+    return mappedType(type) ?? declaredType(super.normalizeType(column));
   }
 
   override createFullType(column: TableColumn): string {
+    if (column.type === ENUM_TYPE || column.type === ARRAY_TYPE) return column.type;
     return safeDeclaration(super.createFullType(column));
   }
 
@@ -112,16 +140,34 @@ export class PooledDriver extends AbstractSqliteDriver {
   describeColumn(column: TableColumn, metadata: ColumnMetadata | undefined): void {
     column.type = declaredType(column.type);
     if (metadata === undefined) return;
-    const type = this.normalizeType(metadata);
-    if (wasDeclaredAs(type, column.type)) {
-      Object.assign(column, { type, precision: metadata.precision });
+    const wanted = new TableColumn(TableUtils.createTableColumnOptions(metadata, this));
+    const { type, length, precision, scale, isArray } = wanted;
+    if (wasDeclaredAs(type, column.type)) Object.assign(column, { type, precision });
+    // A declaration does not keep every option, such as the length of an enum or of an array's elements.
+    if (this.createFullType(column) === this.createFullType(wanted)) {
+      Object.assign(column, { type, length, precision, scale, isArray });
     }
-    if (column.default === TYPEORM_NOW_DEFAULT && this.normalizeDefault(metadata) === NOW) {
-      column.default = NOW;
-    }
+    const isSameDefault =
+      isSameSql(column.default, wanted.default) ||
+      column.default === super.normalizeDefault(metadata) ||
+      (column.default === TYPEORM_NOW_DEFAULT && wanted.default === NOW);
+    if (isSameDefault) column.default = wanted.default;
+  }
+
+  /** Also compares the collations that were mapped from MySQL or PostgreSQL; TypeORM compares none on SQLite. */
+  override findChangedColumns(table: TableColumn[], columns: ColumnMetadata[]): ColumnMetadata[] {
+    const changed = super.findChangedColumns(table, columns);
+    return columns.filter((column) => {
+      if (changed.includes(column)) return true;
+      if (column.collation === undefined || isSqliteCollation(column.collation)) return false;
+      const stored = table.find(({ name }) => name === column.databaseName);
+      return stored !== undefined && sqliteCollation(stored) !== sqliteCollation(column);
+    });
   }
 
   override preparePersistentValue(value: unknown, column: ColumnMetadata): unknown {
+    const codec = codecOf(column);
+    if (codec !== undefined) return encodeValue(value, column, codec);
     const prepared: unknown = super.preparePersistentValue(value, column);
     // A property declared string may hold a 64-bit integer; it is stored and compared as one.
     return isBigint(column) && typeof prepared === 'string' && /^-?\d{1,19}$/.test(prepared)
@@ -132,12 +178,16 @@ export class PooledDriver extends AbstractSqliteDriver {
   override prepareHydratedValue(value: unknown, column: ColumnMetadata): unknown {
     const converted = alreadyConverted(value);
     if (converted !== undefined) return converted.value;
+    const codec = codecOf(column);
+    if (codec !== undefined) return decodeValue(value, column, codec);
     return super.prepareHydratedValue(fromDriver(value, column), column);
   }
 
   /** Shows what the base class does; see {@link shownText} for what is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    return shownText(sql, parameters, (text) => text.replace(TYPEORM_NOW, NOW));
+    return shownText(sql, parameters, (text) =>
+      adjustWrite(text.replace(TYPEORM_NOW, NOW), this.dataSource.entityMetadatas),
+    );
   }
 
   /** JSON is stored as text, which every SQLite reads: only 3.45 and later have a binary form, and dqlite is often older. */
@@ -146,7 +196,8 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override normalizeDefault(column: ColumnMetadata): string | undefined {
-    return super.normalizeDefault(column)?.replace(/^jsonb(?=\()/, 'json');
+    const sql = super.normalizeDefault(column)?.replace(/^jsonb(?=\()/, 'json');
+    return sql === undefined ? undefined : translateDefault(column, sql);
   }
 
   /** Allows `returning()`, and makes TypeORM complete entities from the rows that our query builders read back. */

@@ -6,10 +6,8 @@ import {
   QueryResult,
   QueryRunnerAlreadyReleasedError,
   type ReplicationMode,
-  type Table,
   TransactionNotStartedError,
 } from 'typeorm';
-import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { validateIsolationLevel } from 'typeorm/driver/validate-isolation-level.js';
 import type { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
@@ -31,6 +29,8 @@ import type { PooledDriver } from './pooled-driver.js';
 import { currentOptions } from './query-options.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { RowStream } from './row-stream.js';
+import { columnProbe } from './schema-probes.js';
+import { SchemaQueryRunner } from './schema-query-runner.js';
 import { surroundingBroadcaster } from './surrounding-transaction.js';
 import { toSqlParameters } from './parameters.js';
 import { sentText } from './shown-texts.js';
@@ -50,7 +50,7 @@ export interface SharedTransaction {
   isOver(): boolean;
 }
 
-export class PooledQueryRunner extends AbstractSqliteQueryRunner {
+export class PooledQueryRunner extends SchemaQueryRunner {
   declare driver: PooledDriver;
   /** Whether it is released after one statement, so that nobody would find what that leaves on the connection. */
   servesOne = false;
@@ -223,17 +223,6 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
     this.migrating = false;
   }
 
-  protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
-    const tables = await super.loadTables(tableNames);
-    for (const { name, columns } of tables) {
-      const entity = this.dataSource.entityMetadatas.find(({ tableName }) => tableName === name);
-      for (const column of columns) {
-        this.driver.describeColumn(column, entity?.findColumnWithDatabaseName(column.name));
-      }
-    }
-    return tables;
-  }
-
   private async execute(
     given: string,
     values: readonly unknown[],
@@ -248,6 +237,8 @@ export class PooledQueryRunner extends AbstractSqliteQueryRunner {
           'the next call may have another connection; use transaction(), or a query runner for all of them',
       });
     }
+    const probe = columnProbe(sql);
+    if (probe !== undefined) await this.run(classify(probe), probe, []);
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(

@@ -1,5 +1,6 @@
 /** The entry point of every query builder of the data source. */
 import {
+  type DeleteQueryBuilder,
   type EntityTarget,
   type InsertQueryBuilder,
   type ObjectLiteral,
@@ -8,11 +9,17 @@ import {
 } from 'typeorm';
 import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialEntity.js';
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
+import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { DqliteError } from '../errors/index.js';
+import { KnowingDeleteQueryBuilder } from './delete-query-builder.js';
+import { storedCondition } from './dialects/conditions.js';
 import { KnowingInsertQueryBuilder } from './insert-query-builder.js';
 import {
   KnowingSoftDeleteQueryBuilder,
   KnowingUpdateQueryBuilder,
 } from './update-query-builder.js';
+
+const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
 
 /** Its INSERTs and UPDATEs know what they stored. */
 export class KnowingSelectQueryBuilder<
@@ -38,12 +45,45 @@ export class KnowingSelectQueryBuilder<
     return new KnowingUpdateQueryBuilder(Reflect.apply(super.update, this, given));
   }
 
+  override delete(): DeleteQueryBuilder<Entity> {
+    return new KnowingDeleteQueryBuilder<Entity>(super.delete());
+  }
+
   override softDelete(): SoftDeleteQueryBuilder<Entity> {
     return new KnowingSoftDeleteQueryBuilder<Entity>(super.softDelete());
   }
 
   override restore(): SoftDeleteQueryBuilder<Entity> {
     return new KnowingSoftDeleteQueryBuilder<Entity>(super.restore());
+  }
+
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    const stored = storedCondition(this.expressionMap, path, value, (it) =>
+      this.createParameter(it),
+    );
+    return super.getWherePredicateCondition(path, stored);
+  }
+
+  /**
+   * A write transaction excludes all other writers from its start, which is stronger than any row lock. So a lock needs no
+   * SQL, and no row is ever locked by another transaction. TypeORM itself rejects a lock outside a transaction.
+   */
+  protected override createLockExpression(): string {
+    const { lockMode = '' } = this.expressionMap;
+    if (!PESSIMISTIC_LOCK.test(lockMode)) return super.createLockExpression();
+    if (
+      this.queryRunner?.isTransactionActive &&
+      this.queryRunner.getReplicationMode() === 'slave'
+    ) {
+      throw new DqliteError('STATEMENT_REFUSED', {
+        statement: `A query with the lock '${lockMode}'`,
+        reason: 'a read-only transaction does not block writers; use transaction()',
+      });
+    }
+    return '';
   }
 }
 

@@ -7,9 +7,14 @@ import {
   type UpdateResult,
 } from 'typeorm';
 import type { ReturningType } from 'typeorm/driver/types/ReturningType.js';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
+import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { signConverted } from './converted.js';
+import { storedCondition } from './dialects/conditions.js';
+import { isSetOnUpdate } from './dialects/defaults.js';
 import {
   asksForReturning,
   type BuiltQuery,
@@ -39,6 +44,16 @@ export class KnowingUpdateQueryBuilder<
   protected override createReturningExpression(type: ReturningType): string {
     return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
+
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    const stored = storedCondition(this.expressionMap, path, value, (it) =>
+      this.createParameter(it),
+    );
+    return super.getWherePredicateCondition(path, stored);
+  }
 }
 
 export class KnowingSoftDeleteQueryBuilder<
@@ -58,6 +73,16 @@ export class KnowingSoftDeleteQueryBuilder<
   protected override createReturningExpression(type: ReturningType): string {
     return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
+
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    const stored = storedCondition(this.expressionMap, path, value, (it) =>
+      this.createParameter(it),
+    );
+    return super.getWherePredicateCondition(path, stored);
+  }
 }
 
 /** Runs the UPDATE, followed by a read of the columns that TypeORM reloads for the entities of `whereEntity()`. */
@@ -67,15 +92,15 @@ async function updateAndRead<Entity extends ObjectLiteral>(
   update: BuiltQuery,
   table: string,
 ): Promise<QueryResult> {
-  const { mainAlias, extraReturningColumns, whereEntities, wheres, returning } = expressionMap;
-  if (extraReturningColumns.length === 0 || !mainAlias?.hasMetadata)
-    return runner.query(...update, true);
+  const { mainAlias, whereEntities, wheres, returning } = expressionMap;
+  const reloaded = reloadedColumns(expressionMap);
+  if (reloaded.length === 0 || !mainAlias?.hasMetadata) return runner.query(...update, true);
   const { metadata } = mainAlias;
   const { primaryColumns } = metadata;
   const asked = Array.isArray(returning)
     ? returning.flatMap((path) => metadata.findColumnsWithPropertyPath(path))
     : [];
-  const columns = withKeyColumns(primaryColumns, [...extraReturningColumns, ...asked]);
+  const columns = withKeyColumns(primaryColumns, [...reloaded, ...asked]);
   const parameters: ObjectLiteral = {};
   const keys = whereEntities.map((entity, row) =>
     primaryColumns.map((column, at) => {
@@ -100,6 +125,15 @@ async function updateAndRead<Entity extends ObjectLiteral>(
   if (keys.length === 1 && write.records.length === 1)
     rows[0] = { ...write.records[0], ...rows[0] };
   return completingResult(write, rows, write.records);
+}
+
+/** The columns that TypeORM reloads, and those with `onUpdate`. */
+function reloadedColumns(map: QueryExpressionMap): ColumnMetadata[] {
+  const { mainAlias, extraReturningColumns, updateEntity, whereEntities } = map;
+  if (!updateEntity || whereEntities.length === 0 || !mainAlias?.hasMetadata) {
+    return extraReturningColumns;
+  }
+  return [...extraReturningColumns, ...mainAlias.metadata.columns.filter(isSetOnUpdate)];
 }
 
 function finished<Entity extends ObjectLiteral>(

@@ -6,6 +6,7 @@
  * from a table with such a column is sent as a statement that selects `+column` for each column of its result.
  */
 import { classify, type Statement } from '../../client/statement.js';
+import { splitAtCommas } from '../../client/sql-lists.js';
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql-tokens.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
@@ -121,18 +122,6 @@ function writtenTable(sql: string, all: readonly Token[]): string | undefined {
   const at = verb + (isWord(all[verb + 1], 'OR') ? 3 : 1);
   const last = isPunctuation(all[at + 1], '.') ? at + 2 : at;
   return sql.slice(all[at]?.start, all[last]?.end);
-}
-
-function splitAtCommas(list: readonly Token[]): Token[][] {
-  const items: Token[][] = [[]];
-  let depth = 0;
-  for (const token of list) {
-    if (isPunctuation(token, '(')) depth += 1;
-    if (isPunctuation(token, ')')) depth -= 1;
-    if (depth === 0 && isPunctuation(token, ',')) items.push([]);
-    else items.at(-1)?.push(token);
-  }
-  return items;
 }
 
 function quoted(name: string): string {

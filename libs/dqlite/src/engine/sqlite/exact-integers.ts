@@ -16,7 +16,7 @@ export function mayBeRounded(row: Sqlite3Row): boolean {
   return false;
 }
 
-const NAME = String.raw`(?:"(?:[^"]|"")+"|\w+)`;
+const NAME = '(?:"(?:[^"]|"")+"|`(?:[^`]|``)+`|\\w+)';
 const RETURNS_COLUMNS = new RegExp(
   String.raw`\sRETURNING\s+(?:\*|${NAME}(?:\s*,\s*${NAME})*)[\s;]*$`,
   'i',

@@ -19,6 +19,21 @@ describe.each(ENGINES)('differences on $name', (engine) => {
     expect(types).toEqual({ small: 'integer', large: 'integer', fraction: 'real', beyond: 'real' });
   });
 
+  it('divides by a whole number as by an integer, and stores it in text without a fraction', async () => {
+    expect(
+      await dataSource.query('SELECT 7 / ? AS a, 7.0 / ? AS b, CAST(? AS text) AS c', [2, 2, 2]),
+    ).toEqual([{ a: 3, b: 3.5, c: '2' }]);
+  });
+
+  it('has last_insert_rowid() within a transaction, and returns the id from an INSERT', async () => {
+    await dataSource.query('CREATE TABLE item (id integer PRIMARY KEY)');
+    expect(await dataSource.query('INSERT INTO item VALUES (7)')).toBe(7);
+    await dataSource.transaction(async (manager) => {
+      await manager.query('INSERT INTO item DEFAULT VALUES');
+      expect(await manager.query('SELECT last_insert_rowid() AS id')).toEqual([{ id: 8 }]);
+    });
+  });
+
   it.each([
     'VACUUM',
     "ATTACH 'other.sqlite' AS other",

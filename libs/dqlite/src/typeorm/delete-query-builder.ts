@@ -1,0 +1,19 @@
+/** The DELETE builder of the data source. */
+import { DeleteQueryBuilder, type ObjectLiteral } from 'typeorm';
+import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { storedCondition } from './dialects/conditions.js';
+
+/** Compares columns with values in their stored form. */
+export class KnowingDeleteQueryBuilder<
+  Entity extends ObjectLiteral,
+> extends DeleteQueryBuilder<Entity> {
+  protected override getWherePredicateCondition(
+    path: string,
+    value: unknown,
+  ): WhereClauseCondition {
+    const stored = storedCondition(this.expressionMap, path, value, (it) =>
+      this.createParameter(it),
+    );
+    return super.getWherePredicateCondition(path, stored);
+  }
+}

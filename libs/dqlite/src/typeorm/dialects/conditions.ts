@@ -1,0 +1,86 @@
+/** Makes the conditions of find options work on PostgreSQL and MySQL column types. */
+import { FindOperator, In, InstanceChecker, Raw } from 'typeorm';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
+import { DqliteError } from '../../errors/index.js';
+import { type Codec, codecOf, isArrayColumn } from './values.js';
+
+/** The operators whose operands are values of the column. */
+const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
+
+/** For each array operator, its test on two queries that yield the elements of the column and of the operand. */
+const ARRAY_TESTS: Readonly<Record<string, (column: string, operand: string) => string>> = {
+  arrayContains: (column, operand) => `NOT EXISTS (${operand} EXCEPT ${column})`,
+  arrayContainedBy: (column, operand) => `NOT EXISTS (${column} EXCEPT ${operand})`,
+  arrayOverlap: (column, operand) => `EXISTS (${column} INTERSECT ${operand})`,
+};
+
+/**
+ * The condition with its operands in their stored form, and with PostgreSQL's operators replaced. TypeORM calls the query
+ * builder again for each operator within `Not()`, `And()` and `Or()`.
+ *
+ * @param path the property, preceded by its alias in a SELECT
+ * @param bind creates a parameter and returns its placeholder
+ * @throws DqliteError `MISUSE` for an operator that has no equivalent
+ */
+export function storedCondition(
+  expressionMap: QueryExpressionMap,
+  path: string,
+  condition: unknown,
+  bind: (value: unknown) => string,
+): unknown {
+  const column = findColumn(expressionMap, path);
+  const codec = column && codecOf(column);
+  if (!InstanceChecker.isFindOperator(condition)) return encode(condition, column, codec);
+  if (condition.child !== undefined) return condition;
+  const { type, useParameter, multipleParameters } = condition;
+  const operand: unknown = condition.value;
+  if (type === 'any' && Array.isArray(operand)) {
+    return storedCondition(expressionMap, path, In(operand), bind);
+  }
+  if (type === 'jsonContains') {
+    throw unsupported('JsonContains()', path, 'use Raw() with json_extract()');
+  }
+  const test = ARRAY_TESTS[type];
+  if (test !== undefined) {
+    if (column === undefined || !isArrayColumn(column)) {
+      throw unsupported('An array operator', path, "it needs a column with 'array: true'");
+    }
+    const sql = test(elementsOf(path), elementsOf(bind(encode(operand, column, codec))));
+    return Raw(() => `(CASE WHEN ${path} IS NOT NULL THEN ${sql} END)`);
+  }
+  if (codec === undefined || !COMPARISON.test(type)) return condition;
+  const stored =
+    multipleParameters && Array.isArray(operand)
+      ? operand.map((value) => encode(value, column, codec))
+      : encode(operand, column, codec);
+  return new FindOperator(type, stored, useParameter, multipleParameters);
+}
+
+function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Codec): unknown {
+  if (codec === undefined || value === null || value === undefined) return value;
+  // An unknown member matches no row, as in MySQL. It may also be the old value that a migration replaces.
+  return column?.enum && !column.isArray ? value : codec.encode(value);
+}
+
+/** The inner SELECT keeps a column named `value` or `key` from being read as a column of `json_each`. */
+function elementsOf(array: string): string {
+  return `SELECT "each"."value" FROM (SELECT ${array} AS "json") "array", json_each("array"."json") "each"`;
+}
+
+function findColumn(map: QueryExpressionMap, path: string): ColumnMetadata | undefined {
+  for (const alias of map.aliases) {
+    const prefix = map.aliasNamePrefixingEnabled ? `${alias.name}.` : '';
+    if (!alias.hasMetadata || !path.startsWith(prefix)) continue;
+    const column = alias.metadata.findColumnWithPropertyPath(path.slice(prefix.length));
+    if (column !== undefined) return column;
+  }
+  return undefined;
+}
+
+function unsupported(operator: string, path: string, advice: string): DqliteError {
+  return new DqliteError('MISUSE', {
+    what: `${operator} on ${path}`,
+    reason: `SQLite cannot evaluate it; ${advice}`,
+  });
+}

@@ -1,0 +1,136 @@
+/** Translates the `default` and `onUpdate` options of PostgreSQL and MySQL columns into SQLite expressions. */
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { unquoteString } from '../../client/sql-lists.js';
+import { isPunctuation, tokens } from '../../client/sql-tokens.js';
+import { toLiteral } from '../../engine/literals.js';
+import { NOW, toDate } from '../column-types.js';
+import { formatUtc, InvalidValue } from '../parameters.js';
+import { parseBoolean } from './arrays.js';
+import { columnError, mappedType } from './types.js';
+import { codecOf, isArrayColumn } from './values.js';
+
+/** A version 4 UUID. */
+const RANDOM_UUID =
+  "lower(hex(randomblob(4)) || '-' || hex(randomblob(2)) || '-4' || substr(hex(randomblob(2)), 2) || '-' || " +
+  "substr('89ab', 1 + (random() & 3), 1) || substr(hex(randomblob(2)), 2) || '-' || hex(randomblob(6)))";
+
+const UUID_CALL = /^(?:public\.)?(?:gen_random_uuid|uuid_generate_v4|uuidv4|uuid)\(\)$/i;
+
+const CLOCK = String.raw`(?:(?:now|(?:transaction|statement|clock)_timestamp)\(\d?\)|(?:current_timestamp|localtimestamp|utc_timestamp)(?:\(\d?\))?|'now(?:\(\))?'|\('now'\))`;
+const CURRENT_TIME = new RegExp(
+  String.raw`^(?:${CLOCK}(?: at time zone 'utc')?|timezone\('utc', ?${CLOCK}\))` +
+    String.raw`(?: ?(?<sign>[+-]) ?(?:interval )?'?(?<amount>\d+)'? (?<unit>second|minute|hour|day|month|year)s?'?)?$`,
+  'i',
+);
+
+/** MySQL entities often append the clause to the default. */
+const ON_UPDATE = /\s+on update\s+([\w()]+)$/i;
+
+const STRING = String.raw`'(?:[^']|'')*'`;
+const WHOLE_STRING = new RegExp(`^${STRING}$`);
+const STRING_OR_CAST = new RegExp(
+  String.raw`(${STRING})|::\s*(?:(?:"[^"]+"|\w+)\.)?(?:"[^"]+"|\w+)(?: varying| precision)?(?:\([\d, ]+\))?(?: with(?:out)? time zone)?(?:\[\])*`,
+  'gi',
+);
+
+/**
+ * The default of a column as an SQLite expression.
+ *
+ * @param sql what TypeORM's SQLite driver makes of the default
+ * @throws DqliteError `MISUSE` if the default cannot be translated, or the column cannot hold it
+ */
+export function translateDefault(column: ColumnMetadata, sql: string): string {
+  const given = column.default;
+  if (typeof given === 'function') return translateExpression(column, sql);
+  if (given instanceof Date && (column.type === Date || column.type === 'datetime')) {
+    return toLiteral(formatUtc(given));
+  }
+  if (typeof given === 'string' && holdsTime(column)) {
+    const now = currentTime(column, given) ?? currentTime(column, sql);
+    if (now !== undefined) return now;
+  }
+  return toStoredLiteral(column, given) ?? sql;
+}
+
+/** Whether every UPDATE of a row sets the column to the current time, as MySQL's `ON UPDATE` does. */
+export function isSetOnUpdate(column: ColumnMetadata): boolean {
+  // TypeORM sets its update date itself, except in an upsert on SQLite. Timestamp types follow PostgreSQL there.
+  if (column.isUpdateDate) return mappedType(column.type) === 'datetime';
+  if (!holdsTime(column)) return false;
+  const clause =
+    column.onUpdate ??
+    (typeof column.default === 'function' ? ON_UPDATE.exec(column.default())?.[1] : undefined);
+  return clause !== undefined && CURRENT_TIME.test(clause);
+}
+
+function translateExpression(column: ColumnMetadata, sql: string): string {
+  // SQLite has this one too, without milliseconds. It keeps that meaning on SQLite's own types.
+  const isSqlite = /^[\s(]*current_timestamp[\s)]*$/i.test(sql);
+  if (isSqlite && mappedType(column.type) === undefined) return sql;
+  const uncast = sql.replace(ON_UPDATE, '').replace(STRING_OR_CAST, '$1');
+  const expression = uncast.trim().replace(/^\((.*)\)$/s, '$1');
+  if (UUID_CALL.test(expression)) return RANDOM_UUID;
+  const isText = WHOLE_STRING.test(expression);
+  const now = isText && !holdsTime(column) ? undefined : currentTime(column, expression);
+  if (now !== undefined) return now;
+  if (isText) return toStoredLiteral(column, unquoteString(expression)) ?? uncast;
+  const elements = arrayElements(expression);
+  if (elements !== undefined) return toStoredLiteral(column, elements) ?? uncast;
+  // In any other expression, dropping a cast could change the value.
+  if (/^(?:null|true|false|-?[\d.]+)$/i.test(expression)) return uncast;
+  if (uncast === sql && !/^nextval\(/i.test(expression)) return sql;
+  throw columnError(
+    column,
+    `its default ${sql} cannot be translated; write it as an SQLite expression, or set the value in the application`,
+  );
+}
+
+function currentTime({ type }: ColumnMetadata, expression: string): string | undefined {
+  const match = CURRENT_TIME.exec(expression);
+  if (match === null) return undefined;
+  const { sign, amount, unit } = match.groups ?? {};
+  const time = unit === undefined ? "'now'" : `'now', '${sign}${amount} ${unit.toLowerCase()}s'`;
+  if (type === 'date') return `date(${time})`;
+  return (mappedType(type) ?? type) === 'time' ? `time(${time})` : NOW.replace("'now'", time);
+}
+
+function holdsTime({ type, isArray }: ColumnMetadata): boolean {
+  return !isArray && (type === Date || /^(?:date|time)/.test(String(type)));
+}
+
+/** @returns undefined if the column stores the value as SQLite's driver writes it */
+function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undefined {
+  const { type, isArray } = column;
+  if (!isArray && (type === Boolean || type === 'boolean' || type === 'bool')) {
+    const flag = typeof value === 'string' && !/^\d$/.test(value) ? parseBoolean(value) : undefined;
+    return flag === undefined ? undefined : toLiteral(flag);
+  }
+  if (isArray && !isArrayColumn(column)) {
+    const isEmpty = value === '{}' || (Array.isArray(value) && value.length === 0);
+    return isEmpty && (type === 'json' || type === 'jsonb') ? "'[]'" : undefined;
+  }
+  // The schema must not depend on the time zone of the machine that generates it.
+  const stored = codecOf(column)?.encode(holdsTime(column) ? toUtcDate(value) : value);
+  if (stored instanceof InvalidValue) {
+    throw columnError(column, `its default is invalid: ${stored.reason}`);
+  }
+  if (stored instanceof Date) {
+    if (Number.isNaN(stored.getTime())) throw columnError(column, 'its default is not a date');
+    return toLiteral(formatUtc(stored));
+  }
+  return typeof stored === 'string' || Buffer.isBuffer(stored) ? toLiteral(stored) : undefined;
+}
+
+function toUtcDate(value: unknown): unknown {
+  return toDate(typeof value === 'string' ? value.replace(/^\d+-\d+-\d+$/, '$& 00:00') : value);
+}
+
+/** The elements of `ARRAY['a', 1]` as text; undefined for any other expression. */
+function arrayElements(expression: string): string[] | undefined {
+  const list = /^array\s*\[(.*)\]$/is.exec(expression)?.[1];
+  if (list === undefined) return undefined;
+  const elements = [...tokens(list)].filter((token) => !isPunctuation(token, ','));
+  const isConstant = elements.every(({ kind }) => kind === 'string' || kind === 'number');
+  if (!isConstant) return undefined;
+  return elements.map(({ kind, text }) => (kind === 'string' ? unquoteString(text) : text));
+}

@@ -1,0 +1,18 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { SqliteEngine } from '../engine/sqlite/sqlite-engine.js';
+import { DqliteDataSource } from './data-source.js';
+
+it('warns once of each option of better-sqlite3 that is set', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const engine = (): SqliteEngine => new SqliteEngine({ file: ':memory:' });
+  const options = { engine, prepareDatabase: (): void => {}, key: 'secret', readonly: false };
+
+  void new DqliteDataSource(options);
+  void new DqliteDataSource(options);
+
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining("'prepareDatabase' has no effect"),
+    expect.stringContaining("'key' has no effect: the database is not encrypted"),
+  ]);
+});

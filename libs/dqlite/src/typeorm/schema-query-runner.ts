@@ -1,0 +1,59 @@
+/** The part of the query runner that reads and writes table definitions. */
+import type { Table, TableColumn } from 'typeorm';
+import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
+import type { Token } from '../client/sql-tokens.js';
+import type { SqlRow } from '../engine/engine.js';
+import { DqliteError } from '../errors/index.js';
+import { ENUM_TYPE, sqliteCollation } from './dialects/types.js';
+import type { PooledDriver } from './pooled-driver.js';
+import { checkedStrings, declaredCollation, tableDefinitions } from './table-definition.js';
+
+export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
+  declare driver: PooledDriver;
+
+  /** Adds what TypeORM does not read from the stored definitions, so that a table rebuild keeps it. */
+  protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
+    const tables = await super.loadTables(tableNames);
+    if (tables.length === 0) return tables;
+    const stored: SqlRow[] = await this.query(
+      "SELECT name, sql FROM sqlite_master WHERE type = 'table'",
+    );
+    for (const { name, columns } of tables) {
+      const entity = this.dataSource.entityMetadatas.find(({ tableName }) => tableName === name);
+      const definitions = tableDefinitions(
+        String(stored.find((it) => it['name'] === name)?.['sql']),
+      );
+      for (const column of columns) {
+        const lowerName = column.name.toLowerCase();
+        const definition = definitions.find(([first]) => first?.text.toLowerCase() === lowerName);
+        if (definition !== undefined) completeColumn(column, definition);
+        this.driver.describeColumn(column, entity?.findColumnWithDatabaseName(column.name));
+      }
+    }
+    return tables;
+  }
+
+  /** @throws DqliteError `MISUSE` for an auto-increment column that is not the primary key */
+  protected override buildCreateColumnSql(column: TableColumn, skipPrimary?: boolean): string {
+    if (column.isGenerated && column.generationStrategy === 'increment' && !column.isPrimary) {
+      throw new DqliteError('MISUSE', {
+        what: `The column ${column.name}`,
+        reason:
+          'SQLite increments only the primary key; make the column the primary key, or set its value in the application',
+      });
+    }
+    const declared = Object.assign(column.clone(), { collation: sqliteCollation(column) });
+    // TypeORM writes the members between quotes as they are.
+    if (column.type === ENUM_TYPE && column.enum !== undefined) {
+      declared.enum = column.enum.map((member) => member.replaceAll("'", "''"));
+    }
+    return super.buildCreateColumnSql(declared, skipPrimary);
+  }
+}
+
+function completeColumn(column: TableColumn, definition: readonly Token[]): void {
+  const collation = declaredCollation(definition);
+  if (collation !== undefined) column.collation = collation;
+  const members = column.type === ENUM_TYPE ? checkedStrings(definition) : undefined;
+  if (members !== undefined) column.enum = members;
+}
