@@ -20,7 +20,8 @@ import { PooledDriver } from './pooled-driver.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryingCalls, type RetryCallOptions } from './retrying-calls.js';
-import { outsideOfTransactions, SurroundingEntityManager } from './surrounding-transaction.js';
+import { SurroundingEntityManager } from './surrounding-transaction.js';
+import { outsideOfTransactions, surroundingLevel } from './transaction-scope.js';
 
 /** TypeORM's common options, and the engine instead of a type and connection settings. */
 export interface DqliteDataSourceOptions extends Omit<
@@ -123,6 +124,7 @@ export class DqliteDataSource extends DataSource {
 
   /**
    * A transaction that is run again when it certainly had no effect: its leader was lost, or another writer came first.
+   * Inside another transaction it runs once, because only the outermost transaction can recover from these failures.
    *
    * @param fn may be called several times, so it should do nothing but what it does through its manager
    * @param options as for {@link withOptions}, for all attempts together; with `idempotent`, also a transaction whose
@@ -134,7 +136,10 @@ export class DqliteDataSource extends DataSource {
     fn: (manager: EntityManager) => Promise<T>,
     options: RetryCallOptions = {},
   ): Promise<T> {
-    return this.retrying(() => this.transaction(fn), options);
+    const attempt = (): Promise<T> => this.transaction(fn);
+    return surroundingLevel(this.driver)
+      ? withSqlOptions(options, attempt)
+      : this.retrying(attempt, options);
   }
 
   /**

@@ -1,59 +1,47 @@
 /** A query runner that takes part in the transaction of another one, and ends with it. */
-import { TransactionNotStartedError } from 'typeorm';
 import { DqliteError } from '../errors/index.js';
-import type { SqlResult } from '../engine/engine.js';
 import type { PooledDriver } from './pooled-driver.js';
-import { PooledQueryRunner, type SharedTransaction } from './pooled-query-runner.js';
+import { PooledQueryRunner } from './pooled-query-runner.js';
+import type { TransactionLevel } from './transaction-level.js';
+import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
 
-/** Its own transactions are savepoints. What it is asked for when the transaction is over is refused. */
+/** Its own transactions are savepoints. It rejects statements once the transaction has ended. */
 export class JoinedQueryRunner extends PooledQueryRunner {
-  private readonly shared: SharedTransaction;
   private readonly leave: () => void;
+  private runningTransactions = 0;
+  private isReleaseDeferred = false;
 
-  /** @param host whose transaction it is */
-  constructor(
-    driver: PooledDriver,
-    private readonly host: PooledQueryRunner,
-    shared: SharedTransaction,
-  ) {
+  constructor(driver: PooledDriver, joined: TransactionLevel) {
     super(driver, 'master');
-    this.shared = shared;
-    this.own = shared.connection;
-    this.guests = shared.guests;
-    this.leave = shared.guests.enter();
+    this.base = joined;
+    this.own = joined.connection;
+    this.leave = joined.participate();
     this.isTransactionActive = true;
-    this.transactionDepth = shared.depth;
+    this.transactionDepth = joined.depth;
   }
 
-  /** The connection stays with its owner. */
+  override async transaction<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
+    this.runningTransactions += 1;
+    try {
+      return await super.transaction(work, call);
+    } finally {
+      this.runningTransactions -= 1;
+      if (this.isReleaseDeferred) await this.release();
+    }
+  }
+
+  /** Rolls back a savepoint that it has left open. The connection stays with its owner. */
   override async release(): Promise<void> {
+    // A subscriber's transaction can outlive the `save()` that created this runner.
+    this.isReleaseDeferred = this.runningTransactions > 0;
+    if (this.isReleaseDeferred) return;
+    const leftOpen = this.base?.effective.findDescendant(({ runner }) => runner === this);
+    // If this fails, the parent fails with the same error.
+    if (leftOpen) await this.rollBack(leftOpen).catch(() => undefined);
     if (this.isReleased) return;
     this.leave();
     this.own = undefined;
     await super.release();
-  }
-
-  /** What goes on after this runner is still within the transaction around it. */
-  override share(): SharedTransaction | undefined {
-    return this.isReleased ? this.host.share() : super.share();
-  }
-
-  override async commitTransaction(): Promise<void> {
-    this.requireOwnTransaction();
-    await super.commitTransaction();
-  }
-
-  override async rollbackTransaction(): Promise<void> {
-    this.requireOwnTransaction();
-    await super.rollbackTransaction();
-  }
-
-  protected override run(...statement: Parameters<PooledQueryRunner['run']>): Promise<SqlResult> {
-    return this.guests.run(() => super.run(...statement));
-  }
-
-  protected override get isOver(): boolean {
-    return super.isOver || this.shared.isOver();
   }
 
   protected override beginNow(): Promise<void> {
@@ -66,10 +54,6 @@ export class JoinedQueryRunner extends PooledQueryRunner {
 
   protected override rollbackNow(): Promise<void> {
     return refuse('ROLLBACK');
-  }
-
-  private requireOwnTransaction(): void {
-    if (this.transactionDepth === this.shared.depth) throw new TransactionNotStartedError();
   }
 }
 

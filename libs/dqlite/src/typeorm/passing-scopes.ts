@@ -20,17 +20,33 @@ export class PassingScopes<T> {
     return this.innermost()?.value;
   }
 
+  /** The value of the innermost scope around the caller that matches, even if that scope has ended. */
+  find(matches: (value: T, isOver: boolean) => boolean): T | undefined {
+    for (let scope = this.storage.getStore(); scope !== undefined; scope = scope.outer) {
+      if (matches(scope.value, scope.isOver)) return scope.value;
+    }
+    return undefined;
+  }
+
+  /** Keeps ended scopes visible to {@link find}. @returns a function to call once when that is no longer needed */
+  keepEnabled(): () => void {
+    this.open += 1;
+    return () => {
+      this.open -= 1;
+      if (this.open === 0) this.storage.disable();
+    };
+  }
+
   /**
    * Calls `fn` in a scope with `value`. The scope ends when the promise that `fn` returns has settled. For another
    * result nobody can tell: then it stays open for whatever `fn` has begun.
    */
   run<R>(value: T, fn: () => R): R {
     const scope: Scope<T> = { value, outer: this.innermost(), isOver: false };
-    this.open += 1;
+    const release = this.keepEnabled();
     const end = () => {
       scope.isOver = true;
-      this.open -= 1;
-      if (this.open === 0) this.storage.disable();
+      release();
     };
     let result: R;
     try {

@@ -37,7 +37,7 @@ import type { SqlEngine } from '../engine/engine.js';
 import { JoinedQueryRunner } from './joined-query-runner.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions } from './query-options.js';
-import { surroundingRunner } from './surrounding-transaction.js';
+import { surroundingLevel } from './transaction-scope.js';
 import { shownText } from './shown-texts.js';
 import { isSameSql } from './table-definition.js';
 
@@ -107,12 +107,8 @@ export class PooledDriver extends AbstractSqliteDriver {
    * one that only reads: its transactions are deferred and refuse to write.
    */
   createQueryRunner(mode: ReplicationMode): PooledQueryRunner {
-    const around = surroundingRunner();
-    if (around instanceof PooledQueryRunner && around.driver === this) {
-      const shared = around.share();
-      if (shared) return new JoinedQueryRunner(this, around, shared);
-    }
-    return new PooledQueryRunner(this, mode);
+    const level = surroundingLevel(this);
+    return level ? new JoinedQueryRunner(this, level) : new PooledQueryRunner(this, mode);
   }
 
   override normalizeType(column: Parameters<AbstractSqliteDriver['normalizeType']>[0]): string {

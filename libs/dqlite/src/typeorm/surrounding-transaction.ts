@@ -1,10 +1,5 @@
-/**
- * The transaction that a piece of code runs in, carried by the asynchronous context. What such code asks a repository of
- * its own for takes part in the transaction, as on TypeORM's drivers with a single connection: beside it, a write would
- * wait for the transaction, and the transaction for the write.
- */
+/** The entity manager, whose transactions surround the code that runs in them (see `transaction-scope.ts`). */
 import {
-  type DataSource,
   type DeepPartial,
   EntityManager,
   type EntityTarget,
@@ -14,26 +9,15 @@ import {
   type SelectQueryBuilder,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
-import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { QueryRunnerProviderAlreadyReleasedError } from 'typeorm/error/QueryRunnerProviderAlreadyReleasedError.js';
 import { DqliteError } from '../errors/index.js';
-import { notPersisting, whilePersisting } from './converted.js';
+import { whilePersisting } from './converted.js';
 import { knowing } from './select-query-builder.js';
 import { sparingTransaction } from './one-statement.js';
-import { PassingScopes } from './passing-scopes.js';
-
-type Work<T> = (manager: EntityManager) => Promise<T>;
-
-const runners = new PassingScopes<QueryRunner | undefined>();
-
-/** Whose transaction surrounds the caller; it may be over by now. */
-export function surroundingRunner(): QueryRunner | undefined {
-  return runners.get();
-}
-
-/** Calls `make` as if no transaction surrounded it. */
-export function outsideOfTransactions<T>(make: () => T): T {
-  return runners.outside(make);
-}
+import {
+  TransactionalQueryRunner,
+  type TransactionWork as Work,
+} from './transactional-query-runner.js';
 
 /** Runs the function of each transaction within it, but for those that only read: others may write beside them. */
 export class SurroundingEntityManager extends EntityManager {
@@ -85,43 +69,40 @@ export class SurroundingEntityManager extends EntityManager {
         reason: 'it needs the function that is to run in it',
       });
     }
-    const within: Work<T> = (manager) =>
-      manager.queryRunner?.getReplicationMode() === 'slave'
-        ? work(manager)
-        : runners.run(manager.queryRunner, () => work(manager));
-    return typeof first === 'function'
-      ? super.transaction(within)
-      : super.transaction(first, within);
+    if (this.queryRunner?.isReleased) throw new QueryRunnerProviderAlreadyReleasedError();
+    const isolation = typeof first === 'function' ? undefined : first;
+    const runner = this.queryRunner ?? this.dataSource.createQueryRunner();
+    const isDedicated = runner !== this.queryRunner;
+    try {
+      if (runner instanceof TransactionalQueryRunner) {
+        return await runner.transaction(work, { isolation, isDedicated });
+      }
+      // The application has substituted a runner of its own, as tests do.
+      const plain = new EntityManager(this.dataSource, runner);
+      return await (isolation ? plain.transaction(isolation, work) : plain.transaction(work));
+    } finally {
+      if (isDedicated) await runner.release();
+    }
   }
 }
 
 // In place, since an override would repeat the many signatures that TypeORM gives each of them.
-for (const name of ['save', 'softRemove', 'recover'] as const) {
+for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
   const method = SurroundingEntityManager.prototype[name];
   Object.defineProperty(SurroundingEntityManager.prototype, name, {
     configurable: true,
     writable: true,
     value(this: SurroundingEntityManager, ...given: readonly unknown[]): unknown {
-      return whilePersisting(this.dataSource, () => Reflect.apply(method, this, given));
+      const persist = (): Promise<unknown> => Reflect.apply(method, this, given);
+      return participating(this.queryRunner, () =>
+        name === 'remove' ? persist() : whilePersisting(this.dataSource, persist),
+      );
     },
   });
 }
 
-/** Tells subscribers and listeners within the transaction of `runner`, which is often one that `save()` has begun. */
-export function surroundingBroadcaster(runner: QueryRunner): Broadcaster {
-  return new Proxy(new Broadcaster(runner), {
-    get(broadcaster, name): unknown {
-      const member: unknown = Reflect.get(broadcaster, name);
-      if (typeof member !== 'function') return member;
-      return (...args: unknown[]): unknown => {
-        const tell = (): unknown => Reflect.apply(member, broadcaster, args);
-        if (!hasListeners(runner.dataSource)) return tell();
-        return notPersisting(() => runners.run(runner, tell));
-      };
-    },
-  });
-}
-
-function hasListeners({ subscribers, entityMetadatas }: DataSource): boolean {
-  return subscribers.length > 0 || entityMetadatas.some(({ listeners }) => listeners.length > 0);
+/** Makes the end of the runner's transaction wait for an operation of several statements, even if it is not awaited. */
+function participating<T>(runner: QueryRunner | undefined, work: () => Promise<T>): Promise<T> {
+  const level = runner instanceof TransactionalQueryRunner ? runner.currentLevel() : undefined;
+  return level ? work().finally(level.participate()) : work();
 }

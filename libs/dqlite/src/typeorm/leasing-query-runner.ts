@@ -1,0 +1,81 @@
+/** The part of a query runner that takes a connection from the engine and gives it back. */
+import { QueryRunnerAlreadyReleasedError, type ReplicationMode } from 'typeorm';
+import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
+import { ImpatientConnection } from './impatient-connection.js';
+import type { PooledDriver } from './pooled-driver.js';
+import { currentOptions } from './query-options.js';
+import { SchemaQueryRunner } from './schema-query-runner.js';
+
+/** Rebuilding a large table takes longer than a query may; used when nobody set a deadline, milliseconds. */
+const MIGRATION_DEADLINE_MS = 600_000;
+
+export abstract class LeasingQueryRunner extends SchemaQueryRunner {
+  declare driver: PooledDriver;
+  /** The connection of this runner's transaction, or of a user who asked for one. */
+  protected own: SqlConnection | undefined;
+  /** Whether that connection outlives the transaction: somebody asked for it, or changed its settings. */
+  protected keepsOwn = false;
+  protected migrating = false;
+  private acquiring: Promise<SqlConnection> | undefined;
+
+  constructor(driver: PooledDriver, mode: ReplicationMode) {
+    super();
+    this.driver = driver;
+    this.dataSource = driver.dataSource;
+    this.mode = mode;
+  }
+
+  /** Takes a connection for this runner alone, until it is released. */
+  override async connect(): Promise<SqlConnection> {
+    this.refuseReleased();
+    this.keepsOwn = true;
+    return this.ownConnection(false);
+  }
+
+  /** Gives the connection back; an open transaction is rolled back. Idempotent. */
+  override async release(): Promise<void> {
+    if (this.isReleased) return;
+    this.isReleased = true;
+    this.isTransactionActive = false;
+    await super.release();
+    const own = this.own ?? (await this.acquiring?.catch(() => undefined));
+    this.own = undefined;
+    await own?.release();
+  }
+
+  /** After a transaction: whoever waits for the connection, or for the right to write, gets it. */
+  protected async letGo(): Promise<void> {
+    if (this.keepsOwn) return;
+    const { own } = this;
+    this.own = undefined;
+    await own?.release();
+  }
+
+  /** This runner's own connection, acquired once. */
+  protected async ownConnection(write: boolean): Promise<SqlConnection> {
+    if (this.own) return this.own;
+    this.acquiring ??= this.acquire(write);
+    try {
+      this.own = await this.acquiring;
+      return this.own;
+    } finally {
+      this.acquiring = undefined;
+    }
+  }
+
+  protected limits(): SqlCallOptions {
+    const limits = currentOptions();
+    return this.migrating && limits.deadlineMs === undefined
+      ? { ...limits, deadlineMs: MIGRATION_DEADLINE_MS }
+      : limits;
+  }
+
+  protected refuseReleased(): void {
+    if (this.isReleased) throw new QueryRunnerAlreadyReleasedError();
+  }
+
+  private async acquire(write: boolean): Promise<SqlConnection> {
+    const connection = await this.driver.engine.acquire({ ...this.limits(), write });
+    return this.mode === 'slave' ? connection : new ImpatientConnection(connection);
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * A transaction, or one of the savepoints that are nested in it.
+ *
+ * Savepoints form a stack, and rolling one back undoes everything that the connection ran after it. So a nested level has
+ * the connection to itself while it is open: the statements of its parent, its siblings and the parent's end wait for it.
+ */
+import { setImmediate as turn } from 'node:timers/promises';
+import type { Deadline } from '../client/deadline.js';
+import { FifoLock } from '../client/fifo-lock.js';
+import type { SqlConnection, SqlRow } from '../engine/engine.js';
+import { DqliteError } from '../errors/index.js';
+import { BufferedRows } from './buffered-rows.js';
+
+/** Subjects of the message when a wait times out. */
+const WAITING_FOR_CHILD =
+  'Waiting for a nested transaction, which must not itself wait for its parent or a sibling,';
+const WAITING_FOR_WORK = 'Work that a transaction started and did not await';
+
+/** The query runner that opened a level, and how. */
+export interface LevelOwner {
+  readonly runner: object;
+  /** Whether it was opened by `startTransaction()`, so that no function marks the code that runs inside it. */
+  readonly isExplicit: boolean;
+  /** Whether the runner's statements belong to it in any asynchronous context. */
+  readonly capturesRunner: boolean;
+}
+
+/** Creates the deadline of a wait. Most calls do not wait, and never call it. */
+export type WaitLimit = () => Deadline;
+
+/** A `failed` level accepts nothing but its rollback. */
+type State = 'open' | 'committing' | 'committed' | 'failed' | 'rolled-back';
+
+export class TransactionLevel {
+  /** 1 for the outermost level. */
+  readonly depth: number;
+  private state: State = 'open';
+  private failure: unknown;
+  private child: TransactionLevel | undefined;
+  /** A child holds it while it is open, and so does the commit. A statement only passes through it. */
+  private readonly lock = new FifoLock(WAITING_FOR_CHILD);
+  /** Operations that may send further statements, such as a `save()`. */
+  private participants = 0;
+  /** Requests in progress on the connection; shared by all levels. Each has its own deadline. */
+  private readonly running: Set<Promise<unknown>>;
+  /** Open streams of the connection; shared by all levels. */
+  private readonly streams: Set<BufferedRows>;
+
+  constructor(
+    readonly connection: SqlConnection,
+    readonly owner: LevelOwner,
+    readonly parent?: TransactionLevel,
+  ) {
+    this.depth = (parent?.depth ?? 0) + 1;
+    this.running = parent?.running ?? new Set();
+    this.streams = parent?.streams ?? new Set();
+  }
+
+  get isOpen(): boolean {
+    return this.state === 'open';
+  }
+
+  get isCommitted(): boolean {
+    return this.state === 'committed';
+  }
+
+  get hasEnded(): boolean {
+    return this.state === 'committed' || this.state === 'rolled-back';
+  }
+
+  /** This level or, once it has committed, the ancestor that took over its work. */
+  get effective(): TransactionLevel {
+    return this.isCommitted && this.parent ? this.parent.effective : this;
+  }
+
+  /** The level that new work from inside this one joins; undefined if that work is independent. */
+  get joinable(): TransactionLevel | undefined {
+    if (this.hasEnded) return this.parent?.joinable;
+    return this.state === 'committing' && !this.parent ? undefined : this;
+  }
+
+  /** Whether the end of this level has anything to wait for. */
+  get isBusy(): boolean {
+    return this.participants > 0 || this.lock.taken > 0;
+  }
+
+  isWithin(other: TransactionLevel | undefined): boolean {
+    return this === other || this.parent?.isWithin(other) === true;
+  }
+
+  /** Follows the open children for as long as they match. */
+  descend(matches: (owner: LevelOwner) => boolean): TransactionLevel {
+    return this.child && matches(this.child.owner) ? this.child.descend(matches) : this;
+  }
+
+  /** The outermost open descendant that matches. */
+  findDescendant(matches: (owner: LevelOwner) => boolean): TransactionLevel | undefined {
+    return this.descend((owner) => !matches(owner)).child;
+  }
+
+  /** Registers an operation that the end of this level waits for. @returns a function to call once when it is done */
+  participate(): () => void {
+    this.participants += 1;
+    return () => {
+      this.participants -= 1;
+    };
+  }
+
+  /** Runs a statement as soon as no child is open. */
+  async run<T>(limit: WaitLimit, statement: () => Promise<T>): Promise<T> {
+    const level = this.lock.tryAcquire() ? this : await this.acquire(limit());
+    try {
+      level.requireOpen();
+      return level.track(statement());
+    } finally {
+      level.lock.release();
+    }
+  }
+
+  /** Starts a stream like any statement. It does not block a later child, which buffers the remaining rows instead. */
+  async *stream(limit: WaitLimit, source: AsyncIterable<SqlRow>): AsyncGenerator<SqlRow, void> {
+    const rows = new BufferedRows(source);
+    try {
+      let next = await this.run(limit, () => {
+        this.streams.add(rows);
+        return rows.next();
+      });
+      for (; next.done !== true; next = await rows.next()) yield next.value;
+    } finally {
+      this.streams.delete(rows);
+      await rows.close();
+    }
+  }
+
+  /** Opens a child once the connection is free. The caller sends its SAVEPOINT, and must end it. */
+  async nest(limit: WaitLimit, owner: LevelOwner): Promise<TransactionLevel> {
+    const level = this.lock.tryAcquire() ? this : await this.acquire(limit());
+    try {
+      await Promise.allSettled(this.running);
+      // The embedded engine reads rows on demand, so a stream would see what the child writes.
+      for (const rows of this.streams) await rows.bufferAll(limit());
+      level.requireOpen();
+    } catch (error) {
+      level.lock.release();
+      throw error;
+    }
+    level.child = new TransactionLevel(this.connection, owner, level);
+    return level.child;
+  }
+
+  /**
+   * Waits for all children, and for participants until they are done or pause: a query runner may never be released.
+   *
+   * @throws DqliteError `TIMEOUT` or `ABORTED`; the level has then failed
+   */
+  async settle(limit: WaitLimit): Promise<void> {
+    if (!this.isBusy || !this.isOpen) return;
+    const deadline = limit();
+    try {
+      do {
+        if (!this.lock.tryAcquire()) await this.lock.acquire(deadline);
+        this.lock.release();
+        deadline.check(WAITING_FOR_WORK);
+        await Promise.allSettled(this.running);
+        // A participant that continues has started its next statement by then.
+        await turn();
+      } while (this.isOpen && (this.lock.taken > 0 || this.running.size > 0));
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    }
+  }
+
+  /** @param send commits or releases the savepoint; if it fails, the level stays open */
+  async commit(limit: WaitLimit, send: () => Promise<unknown>): Promise<void> {
+    if (this.isBusy) await this.settle(limit);
+    if (!this.lock.tryAcquire()) await this.lock.acquire(limit());
+    try {
+      this.requireOpen();
+      this.state = 'committing';
+      await this.afterRunning(send);
+    } catch (error) {
+      if (this.state === 'committing') this.state = 'open';
+      this.lock.release();
+      throw error;
+    }
+    this.close('committed');
+    this.leaveParent();
+  }
+
+  /** Waits like a commit, but rolls back even if the wait times out. */
+  async rollBack(limit: WaitLimit, send: () => Promise<unknown>): Promise<void> {
+    if (this.state === 'committing') throw transactionEnded();
+    if (this.isBusy) await this.settle(limit).catch(() => undefined);
+    if (this.hasEnded) throw transactionEnded();
+    this.close('rolled-back');
+    // An ancestor has failed or rolled back, which undoes this level too.
+    if (this.parent && this.parent.child !== this) return;
+    try {
+      await this.afterRunning(send);
+    } catch (error) {
+      // The writes may still be there, so the parent must not commit.
+      this.parent?.fail(error);
+      throw error;
+    } finally {
+      this.leaveParent();
+    }
+  }
+
+  /** Rejects everything but the rollback with `error`, and fails all descendants. */
+  fail(error: unknown): void {
+    if (this.state === 'failed' || this.hasEnded) return;
+    this.failure = error;
+    this.close('failed');
+  }
+
+  /** Ends the outermost level, because its connection is being released. */
+  discard(): void {
+    if (!this.hasEnded) this.close('rolled-back');
+  }
+
+  /** @returns the level whose lock the caller now holds: an ancestor, if this one committed in the meantime */
+  private async acquire(deadline: Deadline): Promise<TransactionLevel> {
+    try {
+      await this.lock.acquire(deadline);
+      return this;
+    } catch (error) {
+      if (this.isCommitted && this.parent) return this.parent.acquire(deadline);
+      throw error;
+    }
+  }
+
+  private requireOpen(): void {
+    if (!this.isOpen) throw this.rejection();
+  }
+
+  private rejection(): DqliteError {
+    const { failure } = this;
+    return failure instanceof DqliteError ? failure : transactionEnded(failure);
+  }
+
+  private close(state: State): void {
+    this.state = state;
+    this.lock.close(this.rejection());
+    this.child?.fail(transactionEnded(this.failure));
+    this.child = undefined;
+  }
+
+  private leaveParent(): void {
+    if (this.parent?.child !== this) return;
+    this.parent.child = undefined;
+    this.parent.lock.release();
+  }
+
+  /** A statement can take several requests, none of which may arrive after the end of its level. */
+  private afterRunning(send: () => Promise<unknown>): Promise<unknown> {
+    return this.track(
+      this.running.size === 0 ? send() : Promise.allSettled(this.running).then(send),
+    );
+  }
+
+  private track<T>(request: Promise<T>): Promise<T> {
+    const forget = (): void => void this.running.delete(request);
+    this.running.add(request);
+    request.then(forget, forget);
+    return request;
+  }
+}
+
+export function transactionEnded(cause?: unknown): DqliteError {
+  return new DqliteError('TRANSACTION_ENDED', { address: 'the database' }, { cause });
+}

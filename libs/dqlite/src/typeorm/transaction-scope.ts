@@ -1,0 +1,54 @@
+/**
+ * The transaction that a piece of code runs in, carried by the asynchronous context. A repository that such code uses
+ * takes part in the transaction, as on TypeORM's drivers with a single connection. Otherwise its write would wait for the
+ * transaction, and the transaction for the write.
+ */
+import type { DataSource, Driver } from 'typeorm';
+import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { notPersisting } from './converted.js';
+import { PassingScopes } from './passing-scopes.js';
+import type { TransactionLevel } from './transaction-level.js';
+import type { TransactionalQueryRunner } from './transactional-query-runner.js';
+
+/** The function of a transaction, or a call of a subscriber. */
+export interface TransactionScope {
+  readonly runner: TransactionalQueryRunner;
+  /** Undefined if the runner is not in a transaction. */
+  level: TransactionLevel | undefined;
+}
+
+export const transactionScopes = new PassingScopes<TransactionScope>();
+
+/** The transaction that a new query runner of `driver` joins. Read transactions are never joined. */
+export function surroundingLevel(driver: Driver): TransactionLevel | undefined {
+  const scope = transactionScopes.find(
+    ({ runner }, isOver) =>
+      !isOver && runner.driver === driver && runner.getReplicationMode() !== 'slave',
+  );
+  return scope?.runner.levelToJoin(scope.level);
+}
+
+/** Calls `make` as if no transaction surrounded it. */
+export function outsideOfTransactions<T>(make: () => T): T {
+  return transactionScopes.outside(make);
+}
+
+/** Calls subscribers and listeners inside the transaction of `runner`, which is often one that `save()` has begun. */
+export function surroundingBroadcaster(runner: TransactionalQueryRunner): Broadcaster {
+  return new Proxy(new Broadcaster(runner), {
+    get(broadcaster, name): unknown {
+      const member: unknown = Reflect.get(broadcaster, name);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]): unknown => {
+        const tell = (): unknown => Reflect.apply(member, broadcaster, args);
+        if (!hasListeners(runner.dataSource)) return tell();
+        const scope = { runner, level: runner.currentLevel() };
+        return notPersisting(() => transactionScopes.run(scope, tell));
+      };
+    },
+  });
+}
+
+function hasListeners({ subscribers, entityMetadatas }: DataSource): boolean {
+  return subscribers.length > 0 || entityMetadatas.some(({ listeners }) => listeners.length > 0);
+}

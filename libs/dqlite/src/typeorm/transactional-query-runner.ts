@@ -1,0 +1,377 @@
+/** The part of a query runner that begins and ends transactions, and knows to which of them a statement belongs. */
+import {
+  type EntityManager,
+  QueryFailedError,
+  QueryResult,
+  type ReplicationMode,
+  TransactionNotStartedError,
+} from 'typeorm';
+import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
+import { validateIsolationLevel } from 'typeorm/driver/validate-isolation-level.js';
+import type { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { Deadline } from '../client/deadline.js';
+import { FifoLock } from '../client/fifo-lock.js';
+import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
+import { isDqliteError } from '../errors/index.js';
+import { LeasingQueryRunner } from './leasing-query-runner.js';
+import { failed, observed } from './observed.js';
+import type { PooledDriver } from './pooled-driver.js';
+import {
+  type LevelOwner,
+  transactionEnded,
+  TransactionLevel,
+  type WaitLimit,
+} from './transaction-level.js';
+import {
+  surroundingBroadcaster,
+  type TransactionScope,
+  transactionScopes,
+} from './transaction-scope.js';
+
+/** Rollbacks ignore the caller's signal and deadline: cancelled work must be rolled back too. */
+const NO_LIMITS: SqlCallOptions = {};
+const SQLITE_AUTH = 23;
+
+export type TransactionWork<T> = (manager: EntityManager) => Promise<T>;
+
+export interface TransactionCall {
+  readonly isolation: IsolationLevel | undefined;
+  /** Whether the runner was created for this call alone. */
+  readonly isDedicated: boolean;
+}
+
+type TransactionEvent = Extract<
+  Parameters<Broadcaster['broadcast']>[0],
+  `${'Before' | 'After'}Transaction${string}`
+>;
+
+export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
+  /** The outermost level that this runner works in: the one that it began, or the one that it joined. */
+  protected base: TransactionLevel | undefined;
+  protected readonly waitLimit: WaitLimit = () =>
+    new Deadline(this.limits(), this.driver.engine.deadlineMs);
+  /** Serializes the outermost `transaction()` calls on a runner that the application shares between them. */
+  private outermostCalls: FifoLock | undefined;
+  private releaseScopes: (() => void) | undefined;
+
+  constructor(driver: PooledDriver, mode: ReplicationMode) {
+    super(driver, mode);
+    this.broadcaster = surroundingBroadcaster(this);
+  }
+
+  /**
+   * The level to which a statement from the caller belongs. The asynchronous context decides, so a nested function may use
+   * its parent's manager. Code that outlives a rolled-back function still gets that level, which rejects its statements.
+   */
+  currentLevel(): TransactionLevel | undefined {
+    const scoped = this.currentScope()?.level?.effective;
+    const level = scoped === undefined || scoped.isCommitted ? this.base?.effective : scoped;
+    return level && this.innermostOwn(level);
+  }
+
+  /** The level that another runner joins from inside a scope of this one. */
+  levelToJoin(scoped: TransactionLevel | undefined): TransactionLevel | undefined {
+    const level = scoped?.joinable ?? this.base?.joinable;
+    return level && this.innermostOwn(level);
+  }
+
+  /** Runs `work` in a transaction, which is nested if the caller is already in one. */
+  async transaction<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
+    const isInScope = this.currentScope() !== undefined;
+    const isSibling = !isInScope && (this.outermostCalls?.taken ?? 0) > 0;
+    const parent = isSibling ? undefined : this.currentLevel();
+    if (parent) return this.runNested(parent, work, call);
+    const needsNoTurn = call.isDedicated || isInScope || this.mode === 'slave';
+    if (needsNoTurn) return this.runOutermost(work, call);
+    const lock = (this.outermostCalls ??= new FifoLock(
+      'Waiting for another transaction of the same query runner',
+    ));
+    if (!lock.tryAcquire()) await lock.acquire(this.waitLimit());
+    try {
+      return await this.runOutermost(work, call);
+    } finally {
+      lock.release();
+    }
+  }
+
+  /** Immediate, unless the runner only reads; within a transaction, a savepoint. */
+  override async startTransaction(isolationLevel?: IsolationLevel): Promise<void> {
+    this.refuseReleased();
+    const isolation = this.checkedIsolation(isolationLevel);
+    const parent = this.currentLevel();
+    if (parent) {
+      const owner = { runner: this, isExplicit: true, capturesRunner: true };
+      await this.broadcast('AfterTransactionStart', await this.openSavepoint(parent, owner));
+      return;
+    }
+    // As in TypeORM, whose subscribers see it from the beginning.
+    this.isTransactionActive = true;
+    try {
+      await this.broadcast('BeforeTransactionStart', undefined);
+      await this.query(this.mode === 'slave' ? 'BEGIN DEFERRED TRANSACTION' : 'BEGIN TRANSACTION');
+      if (isolation === 'READ UNCOMMITTED') await this.noteReadUncommitted();
+    } catch (error) {
+      this.isTransactionActive = this.base !== undefined;
+      throw error;
+    }
+    await this.broadcast('AfterTransactionStart', this.base);
+  }
+
+  override async commitTransaction(): Promise<void> {
+    await this.commit(this.ownLevel());
+  }
+
+  override async rollbackTransaction(): Promise<void> {
+    const level = this.ownLevel();
+    // A function that rolls back its own transaction continues outside of it.
+    const scope = this.currentScope();
+    if (scope?.level === level) scope.level = level.parent;
+    await this.rollBack(level);
+  }
+
+  override async release(): Promise<void> {
+    if (this.base?.owner.runner === this) this.base.discard();
+    const released = super.release();
+    this.releaseScopes?.();
+    this.releaseScopes = undefined;
+    await released;
+  }
+
+  /** As in TypeORM: commits what this runner has begun, and releases it. */
+  override async [Symbol.asyncDispose](): Promise<void> {
+    try {
+      while (this.isOwnExplicit(this.currentLevel())) await this.commitTransaction();
+    } finally {
+      await this.release();
+    }
+  }
+
+  /** Executes BEGIN. */
+  protected async beginNow(mode: TransactionMode): Promise<void> {
+    if (this.currentLevel()?.isOpen === false) throw transactionEnded();
+    const own = await this.ownConnection(mode === 'immediate');
+    try {
+      await own.begin(mode, this.limits());
+    } catch (error) {
+      if (this.base === undefined) await this.letGo();
+      throw error;
+    }
+    this.base = new TransactionLevel(own, { runner: this, isExplicit: true, capturesRunner: true });
+    this.isTransactionActive = true;
+    this.transactionDepth = 1;
+  }
+
+  /** Executes COMMIT, which includes the savepoints that this runner has left open. */
+  protected async commitNow(base: TransactionLevel): Promise<void> {
+    for (let level = this.innermostOwn(base); level.parent; level = level.parent) {
+      await level.commit(this.waitLimit, () => Promise.resolve());
+    }
+    await base.commit(this.waitLimit, async () => {
+      await base.connection.commit(this.limits());
+      await this.leaveTransaction();
+    });
+  }
+
+  /** Executes ROLLBACK. */
+  protected async rollbackNow(base: TransactionLevel): Promise<void> {
+    this.failIfUnbalanced(base);
+    await base.rollBack(this.waitLimit, async () => {
+      try {
+        await base.connection.rollback(NO_LIMITS);
+      } finally {
+        await this.leaveTransaction();
+      }
+    });
+  }
+
+  protected async rollBack(level: TransactionLevel): Promise<void> {
+    if (level.hasEnded) throw new TransactionNotStartedError();
+    const sql = `ROLLBACK TO SAVEPOINT ${savepointOf(level)}`;
+    const undo = (): Promise<void> =>
+      level.rollBack(this.waitLimit, () => level.connection.run(sql, [], NO_LIMITS));
+    try {
+      await this.broadcast('BeforeTransactionRollback', level);
+      await (level.parent ? this.endSavepoint(level, sql, undo) : this.query('ROLLBACK'));
+    } finally {
+      // A subscriber has thrown. The savepoint must end anyway, because its parent waits for it.
+      if (level.parent && !level.hasEnded) await undo();
+    }
+    await this.broadcast('AfterTransactionRollback', level.parent);
+  }
+
+  private async commit(level: TransactionLevel): Promise<void> {
+    if (level.hasEnded) throw new TransactionNotStartedError();
+    await this.broadcast('BeforeTransactionCommit', level);
+    if (level.parent) {
+      const sql = `RELEASE SAVEPOINT ${savepointOf(level)}`;
+      await this.endSavepoint(level, sql, () =>
+        level.commit(this.waitLimit, () => level.connection.run(sql, [], this.limits())),
+      );
+    } else {
+      await this.query('COMMIT');
+    }
+    await this.broadcast('AfterTransactionCommit', level.parent);
+  }
+
+  /** Uses the public methods, as TypeORM does, because libraries wrap them. */
+  private async runOutermost<T>(work: TransactionWork<T>, call: TransactionCall): Promise<T> {
+    try {
+      await this.startTransaction(call.isolation);
+      // A read transaction needs no scope, which would slow down every promise of the process.
+      const level = this.mode === 'slave' ? undefined : this.base;
+      const result = await (level ? this.runWork(level, work) : work(this.manager));
+      await this.commitTransaction();
+      return result;
+    } catch (error) {
+      await this.rollbackTransaction().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  private async runNested<T>(
+    parent: TransactionLevel,
+    work: TransactionWork<T>,
+    { isolation, isDedicated }: TransactionCall,
+  ): Promise<T> {
+    this.checkedIsolation(isolation);
+    const owner = { runner: this, isExplicit: false, capturesRunner: isDedicated };
+    const level = await this.openSavepoint(parent, owner);
+    const done = parent.participate();
+    try {
+      await this.broadcast('AfterTransactionStart', level);
+      const result = await this.runWork(level, work);
+      await this.commit(level);
+      return result;
+    } catch (error) {
+      await this.rollBack(level).catch(() => undefined);
+      throw error;
+    } finally {
+      done();
+    }
+  }
+
+  /** Calls the function of a transaction, and waits for what it has started. */
+  private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
+    // Code that outlives the function must still be recognized, for as long as it can use this runner.
+    if (!this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
+    let result: T;
+    try {
+      result = await this.within(level, () => work(this.manager));
+    } catch (error) {
+      this.failIfUnbalanced(level);
+      throw error;
+    }
+    if (level.isBusy) await this.reporting('COMMIT', level.settle(this.waitLimit));
+    return result;
+  }
+
+  private async openSavepoint(
+    parent: TransactionLevel,
+    owner: LevelOwner,
+  ): Promise<TransactionLevel> {
+    const level = await this.reporting('SAVEPOINT', parent.nest(this.waitLimit, owner));
+    try {
+      await this.broadcast('BeforeTransactionStart', level);
+      await this.within(level, () => this.query(`SAVEPOINT ${savepointOf(level)}`));
+    } catch (error) {
+      level.fail(error);
+      await level.rollBack(this.waitLimit, () => Promise.resolve());
+      throw error;
+    }
+    this.transactionDepth = level.depth;
+    return level;
+  }
+
+  private async endSavepoint(
+    level: TransactionLevel,
+    sql: string,
+    end: () => Promise<void>,
+  ): Promise<void> {
+    await this.within(level, () =>
+      observed(this, sql, [], async () => {
+        await end();
+        this.transactionDepth = Math.min(this.transactionDepth, level.depth - 1);
+        return new QueryResult();
+      }),
+    );
+  }
+
+  /** A rollback does not wait for a savepoint that this runner has left open, because only this runner could end it. */
+  private failIfUnbalanced(level: TransactionLevel): void {
+    if (this.innermostOwn(level) !== level) level.fail(transactionEnded());
+  }
+
+  private async leaveTransaction(): Promise<void> {
+    this.isTransactionActive = false;
+    this.transactionDepth = 0;
+    try {
+      await this.letGo();
+    } finally {
+      this.base = undefined;
+    }
+  }
+
+  /** The innermost scope around the caller that concerns this runner's connection. */
+  private currentScope(): TransactionScope | undefined {
+    const base = this.base?.effective;
+    return transactionScopes.find(
+      ({ runner, level }) => runner === this || (base !== undefined && !!level?.isWithin(base)),
+    );
+  }
+
+  private innermostOwn(level: TransactionLevel): TransactionLevel {
+    return level.descend(({ runner, capturesRunner }) => runner === this && capturesRunner);
+  }
+
+  /** The level that `commitTransaction()` and `rollbackTransaction()` end. */
+  private ownLevel(): TransactionLevel {
+    const level = this.isTransactionActive ? this.currentLevel() : undefined;
+    if (level?.owner.runner !== this) throw new TransactionNotStartedError();
+    return level;
+  }
+
+  private isOwnExplicit(level: TransactionLevel | undefined): boolean {
+    return level?.owner.runner === this && level.owner.isExplicit && !level.hasEnded;
+  }
+
+  private within<T>(level: TransactionLevel | undefined, fn: () => Promise<T>): Promise<T> {
+    return transactionScopes.run({ runner: this, level }, async () => fn());
+  }
+
+  /** Calls the subscribers, whose statements belong to `level`. */
+  private async broadcast(
+    event: TransactionEvent,
+    level: TransactionLevel | undefined,
+  ): Promise<void> {
+    if (this.dataSource.subscribers.length === 0) return;
+    await this.within(level, () => this.broadcaster.broadcast(event));
+  }
+
+  /** Reports a failed wait as a failure of the statement that was waiting. */
+  private reporting<T>(sql: string, wait: Promise<T>): Promise<T> {
+    return wait.catch((error: unknown) => {
+      throw failed(this, sql, [], error);
+    });
+  }
+
+  private checkedIsolation(given: IsolationLevel | undefined): IsolationLevel | undefined {
+    const isolation = given ?? this.dataSource.options.isolationLevel;
+    validateIsolationLevel(this.driver.supportedIsolationLevels, isolation);
+    return isolation;
+  }
+
+  /** The pragma has no effect on connections that share no cache, but it can be read. Unpatched libdqlite 1.18.7 denies it. */
+  private async noteReadUncommitted(): Promise<void> {
+    try {
+      await this.query('PRAGMA read_uncommitted = true');
+    } catch (error) {
+      const cause = error instanceof QueryFailedError ? error.driverError : undefined;
+      if (!isDqliteError(cause, 'SQL') || cause.sqliteCode !== SQLITE_AUTH) throw error;
+    }
+  }
+}
+
+/** TypeORM's name for it. */
+function savepointOf({ depth }: TransactionLevel): string {
+  return `typeorm_${depth - 1}`;
+}
