@@ -167,7 +167,7 @@ describe('a connection', () => {
 
     await expect(
       connection.exec('DELETE FROM t', [], { signal: cancel.signal }),
-    ).rejects.toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
+    ).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN', cause: { code: 'ABORTED' } });
     expect(connection.closed).toBe(true);
   });
 

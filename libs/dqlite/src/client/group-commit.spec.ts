@@ -242,8 +242,14 @@ describe('when an answer is late', () => {
     const release = await held;
     cancel.abort();
 
-    await expect(leading).rejects.toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
-    await expect(leaving).rejects.toMatchObject({ code: 'ABORTED', outcome: 'unknown' });
+    await expect(leading).rejects.toMatchObject({
+      code: 'OUTCOME_UNKNOWN',
+      cause: { code: 'ABORTED' },
+    });
+    await expect(leaving).rejects.toMatchObject({
+      code: 'OUTCOME_UNKNOWN',
+      cause: { code: 'ABORTED' },
+    });
     release();
     expect(fates(await staying)).toEqual(Array(5).fill('ok'));
     await first;
@@ -320,6 +326,19 @@ describe('when the answer to COMMIT is lost', () => {
       expect(fates(await insertAll(keysOf('b', 6)))).toEqual(Array(6).fill('ok'));
     },
   );
+
+  it('the outcome of an idempotent write stays unknown when its retry fails', async () => {
+    const held = link.hold();
+    const results = Promise.allSettled(
+      keysOf('a', 4).map((key) => client.exec(INSERT, [key, 'v'], { idempotent: true })),
+    );
+    await held;
+    await cluster.client().exec('DELETE FROM core_commits');
+    link.disconnect();
+
+    // Each retry violates the constraint, because the first attempt was committed.
+    expect(fates(await results)).toEqual(['ok', ...Array(3).fill('OUTCOME_UNKNOWN')]);
+  });
 
   it.each(['request', 'answer'] as const)(
     'with the %s, each write is done once and says so',

@@ -7,9 +7,9 @@ import { Deadline } from './deadline.js';
 import type { Receiver } from './exchanges.js';
 import type { FifoLock, Waiter } from './fifo-lock.js';
 import type { Landing, WriteResult } from './flight.js';
-import { isRetryable } from './retry.js';
+import { finalError, isRetryable } from './retry.js';
 import type { Step } from './sequence.js';
-import { endedError } from './server-failure.js';
+import { outcomeUnknown } from './server-failure.js';
 import { SlowStatements } from './slow-statements.js';
 import type { SqlSession } from './sql-session.js';
 import type { Statement } from './statement.js';
@@ -65,6 +65,8 @@ interface Traveller {
   goesAlone: boolean;
   /** Why it cannot be run again: the queue is closed. */
   refusal: DqliteError | undefined;
+  /** The error of an earlier attempt whose outcome is unknown. */
+  unknown: unknown;
 }
 
 /** Writes on their way, in one transaction. */
@@ -95,7 +97,7 @@ class Flight {
   leave(one: Traveller): DqliteError {
     one.flight = undefined;
     if (this.travellers.every(({ flight }) => flight !== this)) this.#over.abort();
-    return endedError(one.write.deadline.error(WHAT), this.address, 'durable');
+    return outcomeUnknown(one.write.deadline.error(WHAT), this.address);
   }
 }
 
@@ -131,11 +133,12 @@ export class GroupCommit {
     return new Promise((done, failed) => {
       const one: Traveller = {
         write,
-        user: { done, failed },
+        user: { done, failed: (error) => failed(finalError(error, one.unknown)) },
         place: undefined,
         flight: undefined,
         goesAlone: false,
         refusal: undefined,
+        unknown: undefined,
       };
       one.place = this.#host.writers.request(
         write.deadline,
@@ -325,6 +328,7 @@ export class GroupCommit {
     }
     const { error, next } = end;
     if (next === 'alone') one.goesAlone = true;
+    if (next === 'unknown') one.unknown = error;
     const isUnknown = next === 'unknown' && one.write.options?.idempotent !== true;
     if (!isUnknown && one.refusal === undefined) return;
     this.#leaveQueue(one);
@@ -350,9 +354,8 @@ export class GroupCommit {
   }
 
   #leave(one: Traveller, flight: Flight): void {
-    const unknown = flight.leave(one);
-    if (isDqliteError(unknown, 'OUTCOME_UNKNOWN')) this.#host.countUnknown();
-    one.user.failed(unknown);
+    this.#host.countUnknown();
+    one.user.failed(flight.leave(one));
   }
 }
 

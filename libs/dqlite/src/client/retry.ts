@@ -29,6 +29,14 @@ export function isRetryable(error: unknown, idempotent = false): error is Dqlite
 }
 
 /**
+ * The error to report for an idempotent call that has failed for good. A later attempt that had no effect says nothing
+ * about an earlier one whose outcome is unknown. The application's own errors are passed on.
+ */
+export function finalError(last: unknown, earlierUnknown: unknown): unknown {
+  return isDqliteError(last) ? (earlierUnknown ?? last) : last;
+}
+
+/**
  * Calls `attempt` until it succeeds, fails for good, or the deadline is over. Every attempt must be complete in
  * itself: a statement of its own, or a transaction from its beginning.
  */
@@ -36,22 +44,37 @@ export async function retrying<T>(
   options: RetryOptions,
   attempt: (tries: number) => Promise<T>,
 ): Promise<T> {
+  let unknown: DqliteError | undefined;
   for (let tries = 1; ; tries++) {
     try {
       return await attempt(tries);
     } catch (error) {
-      if (!isRetryable(error, options.idempotent)) throw error;
-      if (options.mayRetry?.(error) === false) throw error;
-      const pause = pauseAfter(error, tries);
-      if (options.deadline.signal?.aborted === true) throw options.deadline.error(options.what);
-      if (options.deadline.remainingMs <= pause) throw lastError(error, options);
-      options.onRetry?.(error);
-      await options.deadline.pause(pause, options.what).catch((over: unknown) => {
-        // On a busy machine a pause outlasts the time that was left, and says less than the error before it.
-        throw options.deadline.signal?.aborted === true ? over : lastError(error, options);
-      });
+      if (isDqliteError(error, 'OUTCOME_UNKNOWN')) unknown = error;
+      try {
+        await pauseBeforeRetry(error, tries, options);
+      } catch (last) {
+        throw finalError(last, unknown);
+      }
     }
   }
+}
+
+/** @throws if there must be no further attempt after `error` */
+async function pauseBeforeRetry(
+  error: unknown,
+  tries: number,
+  options: RetryOptions,
+): Promise<void> {
+  if (!isRetryable(error, options.idempotent)) throw error;
+  if (options.mayRetry?.(error) === false) throw error;
+  const pause = pauseAfter(error, tries);
+  if (options.deadline.signal?.aborted === true) throw options.deadline.error(options.what);
+  if (options.deadline.remainingMs <= pause) throw lastError(error, options);
+  options.onRetry?.(error);
+  await options.deadline.pause(pause, options.what).catch((over: unknown) => {
+    // On a busy machine a pause outlasts the time that was left, and says less than the error before it.
+    throw options.deadline.signal?.aborted === true ? over : lastError(error, options);
+  });
 }
 
 /** Nobody should have to know BUSY: what they see is that their time was not enough. */

@@ -107,8 +107,8 @@ describe('endedError', () => {
       cause: timeout,
     });
     expect(endedError(aborted, at, 'durable')).toMatchObject({
-      code: 'ABORTED',
-      outcome: 'unknown',
+      code: 'OUTCOME_UNKNOWN',
+      cause: aborted,
     });
   });
 

@@ -140,10 +140,8 @@ export function lostError(
   effect: Effect,
   sent: boolean,
 ): DqliteError {
+  if (sent && effect === 'durable') return outcomeUnknown(cause, address);
   const reason = cause.message;
-  if (sent && effect === 'durable') {
-    return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, { cause });
-  }
   if (isDqliteError(cause, 'CLOSED', 'SNAPSHOT_TOO_OLD')) return cause;
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';
   return new DqliteError('CONNECTION_LOST', { address, reason }, { cause, retry });
@@ -154,14 +152,12 @@ export function lostError(
  * answer that is not the protocol.
  */
 export function endedError(cause: DqliteError, address: string, effect: Effect): DqliteError {
-  const isDurable = effect === 'durable';
-  if (cause.code === 'ABORTED') {
-    const what = 'A request to the database';
-    const outcome = isDurable ? 'unknown' : 'not-executed';
-    return new DqliteError('ABORTED', { what }, { cause: cause.cause, outcome });
-  }
-  if (isDurable) {
-    return new DqliteError('OUTCOME_UNKNOWN', { address, reason: cause.message }, { cause });
-  }
-  return cause;
+  if (effect === 'durable') return outcomeUnknown(cause, address);
+  if (cause.code !== 'ABORTED') return cause;
+  return new DqliteError('ABORTED', { what: 'A request to the database' }, { cause: cause.cause });
+}
+
+/** The error of a write that may have been committed, whatever `cause` kept its answer from arriving. */
+export function outcomeUnknown(cause: Error, address: string): DqliteError {
+  return new DqliteError('OUTCOME_UNKNOWN', { address, reason: cause.message }, { cause });
 }

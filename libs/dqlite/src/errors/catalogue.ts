@@ -109,7 +109,7 @@ export const DQLITE_ERRORS = {
   PROTOCOL: entry(
     'The node at {address} sent something that is not the dqlite protocol ({reason}); the connection was closed',
     'none',
-    'unknown',
+    'not-executed',
   ),
   TIMEOUT: entry('{what} did not finish within {ms} ms', 'none', 'not-executed'),
   ABORTED: entry('{what} was cancelled', 'none', 'not-executed'),

@@ -130,7 +130,7 @@ export class DqliteDataSource extends DataSource {
    * @param options as for {@link withOptions}, for all attempts together; with `idempotent`, also a transaction whose
    * outcome is unknown is run again. Default deadline: the engine's
    * @returns what the attempt that was committed returned
-   * @throws what the last attempt threw
+   * @throws what the last attempt threw, or an earlier one whose outcome is unknown
    */
   retryableTransaction<T>(
     fn: (manager: EntityManager) => Promise<T>,

@@ -44,6 +44,12 @@ describe('work on the database', () => {
     expect(await retryingCalls(work, { idempotent: true }, DEADLINE_MS)).toBe(2);
   });
 
+  it('keeps an unknown outcome when a later attempt fails without an effect', async () => {
+    const first = failed(unknown);
+    const work = failingWith(first, failed(new DqliteError('ABORTED', { what: 'A request' })));
+    await expect(retryingCalls(work, { idempotent: true }, DEADLINE_MS)).rejects.toBe(first);
+  });
+
   it('has one deadline for all attempts, and ends with the last error when it is over', async () => {
     const left: (number | undefined)[] = [];
     const lost = failed(new DqliteError('LEADERSHIP_LOST', { address: 'a:1' }));

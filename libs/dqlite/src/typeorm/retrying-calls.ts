@@ -15,7 +15,7 @@ export interface RetryCallOptions extends SqlCallOptions {
  * Calls `work` until it succeeds, fails for a reason that stays, or its time is over.
  *
  * @param defaultMs deadline for all attempts together, milliseconds, when the options name none
- * @throws what the last attempt threw, unchanged; DqliteError `TIMEOUT` where the database was busy to the end, `ABORTED`
+ * @throws what the last attempt threw, unchanged, or an earlier one whose outcome is unknown; DqliteError `TIMEOUT` where the database was busy to the end, `ABORTED`
  */
 export async function retryingCalls<T>(
   work: () => Promise<T>,
@@ -23,20 +23,20 @@ export async function retryingCalls<T>(
   defaultMs: number,
 ): Promise<T> {
   const deadline = new Deadline(options, defaultMs);
-  let thrown: unknown;
-  let reason: unknown;
+  /** What `work` threw, by the error of the database in it. */
+  const thrown = new Map<unknown, unknown>();
   try {
     return await retrying({ deadline, what: 'A transaction', idempotent }, async () => {
       try {
         return await withSqlOptions({ ...options, deadlineMs: deadline.remainingMs }, work);
       } catch (error) {
-        thrown = error;
-        reason = databaseErrorOf(error) ?? error;
+        const reason = databaseErrorOf(error) ?? error;
+        thrown.set(reason, error);
         throw reason;
       }
     });
   } catch (error) {
-    throw error === reason ? thrown : error;
+    throw thrown.get(error) ?? error;
   }
 }
 

@@ -19,7 +19,7 @@ import type {
   SqlRunOptions,
   TransactionMode,
 } from '../engine.js';
-import { isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
+import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
 import type { SqliteHandle } from './sqlite-handle.js';
 
 /** What the engine gives along with a handle. */
@@ -202,8 +202,11 @@ export class SqliteConnection implements SqlConnection {
     }
     if (taints) this.tainted = true;
     if (this.state === 'open') return this.noticingEnd(() => run(options));
-    if (this.lease.holdsTicket || !writes) return run(options);
-    return this.holding(this.lease.ticket, options, run);
+    if (!writes) return run(options);
+    const commit = (left: SqlCallOptions): Promise<SqlResult> => run(left).catch(failCommit);
+    return this.lease.holdsTicket
+      ? commit(options)
+      : this.holding(this.lease.ticket, options, commit);
   }
 
   /** Outside a transaction, the savepoint is the transaction. */
@@ -257,7 +260,7 @@ export class SqliteConnection implements SqlConnection {
     if (this.state === 'idle') {
       throw new DqliteError('MISUSE', { what: 'COMMIT', reason: 'no transaction is open' });
     }
-    await this.noticingEnd(() => this.lease.handle.run('COMMIT', [], options));
+    await this.noticingEnd(() => this.lease.handle.run('COMMIT', [], options)).catch(failCommit);
     this.state = 'idle';
     this.leaveTicket();
   }

@@ -3,8 +3,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { DqliteError } from '../../errors/index.js';
 import { loadSqlite3 } from './binding.js';
 import { SqliteEngine } from './sqlite-engine.js';
+import { failCommit, fromSqlite3Error } from './sqlite-errors.js';
 
 describe('SqliteEngine', () => {
   let directory: string;
@@ -12,6 +14,38 @@ describe('SqliteEngine', () => {
     directory = await mkdtemp(join(tmpdir(), 'microcluster-engine-'));
   });
   afterEach(() => rm(directory, { recursive: true, force: true }));
+
+  it.each(['an abort', 'closing the engine'])(
+    'never reports a committed write as not executed after %s',
+    async (how) => {
+      const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
+      await engine.open();
+      await engine.run('CREATE TABLE t (id INTEGER PRIMARY KEY)');
+      // An id beyond 2^53 takes a second statement, after the commit.
+      for (let id = 2n ** 60n, turns = 0; turns < 6; turns += 1, id += 1n) {
+        const cancel = new AbortController();
+        const outcome = engine
+          .run('INSERT INTO t VALUES (?)', [id], { signal: cancel.signal })
+          .then(
+            () => 'committed',
+            (error: DqliteError) => (error.code === 'OUTCOME_UNKNOWN' ? 'unknown' : 'nothing'),
+          );
+        for (let turn = 0; turn < turns; turn += 1) await new Promise(setImmediate);
+        await (how === 'an abort' ? cancel.abort() : engine.close());
+        const reported = await outcome;
+        await engine.open();
+        const { rows } = await engine.run('SELECT 1 FROM t WHERE id = ?', [id]);
+        expect([rows.length === 1 ? 'committed' : 'nothing', 'unknown']).toContain(reported);
+      }
+      await engine.close();
+    },
+  );
+
+  it('reports an I/O error of a commit as an unknown outcome', () => {
+    const failure = Object.assign(new Error('SQLITE_IOERR: disk I/O error'), { errno: 10 });
+    const cause = fromSqlite3Error(failure, 'a.sqlite');
+    expect(() => failCommit(cause)).toThrow(expect.objectContaining({ code: 'OUTCOME_UNKNOWN' }));
+  });
 
   it('answers NOT_OPEN before it is opened and after it is closed', async () => {
     const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });

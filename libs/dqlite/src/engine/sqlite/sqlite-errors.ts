@@ -1,9 +1,11 @@
 /** Errors of sqlite3 as errors of this library, the same as dqlite gives for the same mistake. */
+import { outcomeUnknown } from '../../client/server-failure.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Error } from './binding.js';
 
 const BUSY = 5;
 const INTERRUPT = 9;
+const INPUT_OUTPUT = 10;
 const CONSTRAINT = 19;
 const BUSY_SNAPSHOT = 517;
 /** SQLite has no codes for these two. */
@@ -31,6 +33,12 @@ export function isWithinTransaction(error: unknown): boolean {
 /** Whether a ROLLBACK failed because no transaction is open. */
 export function isOutsideTransaction(error: unknown): boolean {
   return isDqliteError(error, 'SQL') && error.serverMessage === NOTHING_TO_ROLL_BACK;
+}
+
+/** Throws the error of a statement that commits. After an I/O error, recovery may still find the commit in the log. */
+export function failCommit(error: unknown): never {
+  const isDiskError = isDqliteError(error, 'SQL') && error.sqliteCode === INPUT_OUTPUT;
+  throw isDiskError ? outcomeUnknown(error, 'the embedded database') : error;
 }
 
 /**

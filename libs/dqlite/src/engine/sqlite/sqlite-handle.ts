@@ -1,6 +1,7 @@
 /** One open sqlite3 database handle: single statements, one at a time, each with a limit that interrupts it. */
 import { isUtf8 } from 'node:buffer';
 import { Deadline } from '../../client/deadline.js';
+import { outcomeUnknown } from '../../client/server-failure.js';
 import { classify } from '../../client/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
@@ -127,15 +128,19 @@ export class SqliteHandle {
         }),
     );
     const inserted = /^\s*(?:insert|replace|with)\b/i.test(statement.sql);
-    let lastInsertId: number | bigint = inserted ? lastID : 0;
-    if (!Number.isSafeInteger(lastInsertId)) {
-      const [row] = await this.rows(
-        plain('SELECT CAST(last_insert_rowid() AS TEXT) AS id'),
-        options,
-      );
-      lastInsertId = BigInt(String(row?.['id']));
-    }
+    const id = inserted ? lastID : 0;
+    const lastInsertId = Number.isSafeInteger(id) ? id : await this.exactLastInsertId();
     return { columns: [], rows: [], rowsAffected: changes, lastInsertId };
+  }
+
+  /** Ignores the caller's limits, and never claims that nothing happened: the write may be committed already. */
+  private async exactLastInsertId(): Promise<bigint> {
+    try {
+      const [row] = await this.rows(plain('SELECT CAST(last_insert_rowid() AS TEXT) AS id'), {});
+      return BigInt(String(row?.['id']));
+    } catch (error) {
+      throw error instanceof Error ? outcomeUnknown(error, this.file) : error;
+    }
   }
 
   private async exactRows(
