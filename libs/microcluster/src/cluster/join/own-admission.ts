@@ -201,7 +201,8 @@ function requireFingerprint(token: JoinToken, certificate: string): void {
 }
 
 function isWorthRetrying(error: unknown): boolean {
-  return isClientError(error) && (error.status === 503 || error.status === 504);
+  if (!isClientError(error)) return false;
+  return error.status === 503 || error.status === 504 || error.reason === 'OUTCOME_UNKNOWN';
 }
 
 /** Also where the member that we asked did not hear the leader's answer. */
