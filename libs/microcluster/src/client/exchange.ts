@@ -120,7 +120,13 @@ async function open(
       path: pathOf(exchange),
       signal,
     });
-  const describe = (error: unknown) => describeFailure(error, endpoint, exchange, deadline.signal);
+  const describe = (error: unknown): unknown => {
+    const failure = describeFailure(error, endpoint, exchange, deadline.signal);
+    const isUnanswered = isClientError(failure) && failure.code !== 'REPLIED';
+    return isUnanswered && line.hasConnected && !mayBeRepeated(exchange)
+      ? MicroclusterClientError.outcomeUnknown(failure)
+      : failure;
+  };
   let line = kept?.take() ?? (await connect());
   try {
     const { statusCode, statusText, headers, body } = await ask().catch(async (error: unknown) => {

@@ -20,6 +20,8 @@ type LineRequest = Dispatcher.RequestOptions & { readonly signal: AbortSignal };
 export class Line {
   /** Whether the latest request has opened the connection that it went over. */
   isFresh = false;
+  /** Whether a connection was ever established. Until then, the other side has received nothing. */
+  hasConnected = false;
 
   private constructor(
     private readonly client: Client,
@@ -32,7 +34,10 @@ export class Line {
     const client = new Client('http://daemon', {
       connect: (_options, callback) => {
         line.isFresh = true;
-        void handOver(endpoint, limit.signal, callback);
+        void handOver(endpoint, limit.signal, (...outcome) => {
+          line.hasConnected ||= outcome[0] === null;
+          callback(...outcome);
+        });
       },
       pipelining: options.staysOpen ? 1 : 0,
       keepAliveTimeout: IDLE_MS,

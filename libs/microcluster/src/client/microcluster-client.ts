@@ -493,11 +493,13 @@ async function textOf({ status, statusText, headers, body }: RawReply): Promise<
   for await (const chunk of body) chunks.push(Buffer.from(chunk));
   const retryAfter = headers['retry-after'];
   const reason = headers['x-microcluster-reason'];
+  const code = headers['x-microcluster-error'];
   return {
     status,
     statusText,
     text: Buffer.concat(chunks).toString('utf8'),
     retryAfter: typeof retryAfter === 'string' ? retryAfter : undefined,
     reason: typeof reason === 'string' ? reason : undefined,
+    code: typeof code === 'string' ? code : undefined,
   };
 }

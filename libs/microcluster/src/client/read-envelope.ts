@@ -13,6 +13,8 @@ export interface ReplyText {
   readonly retryAfter?: string | undefined;
   /** Value of the header `X-Microcluster-Reason`. */
   readonly reason?: string | undefined;
+  /** Value of the header `X-Microcluster-Error`. */
+  readonly code?: string | undefined;
 }
 
 /**
@@ -25,6 +27,7 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
   const { status, statusText, text } = reply;
   const retryAfterMs = retryDelay(reply.retryAfter);
   const body = parseOrUndefined(text);
+  const reason = isOutcomeUnknown(reply, body) ? 'OUTCOME_UNKNOWN' : reply.reason;
   if (!isEnvelope(body)) {
     if (status !== 200) {
       throw MicroclusterClientError.replied(
@@ -32,7 +35,7 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
         `Failed to fetch "${url}": "${`${status} ${statusText}`.trim()}"`,
         undefined,
         retryAfterMs,
-        reply.reason,
+        reason,
       );
     }
     throw MicroclusterClientError.local(
@@ -42,15 +45,15 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
   }
   if (body.type === 'error') {
     const message = typeof body.error === 'string' && body.error !== '' ? body.error : statusText;
-    throw MicroclusterClientError.replied(
-      status,
-      message,
-      body.metadata,
-      retryAfterMs,
-      reply.reason,
-    );
+    throw MicroclusterClientError.replied(status, message, body.metadata, retryAfterMs, reason);
   }
   return body.metadata;
+}
+
+/** A route without the envelope has the code in its body. */
+function isOutcomeUnknown({ code }: ReplyText, body: unknown): boolean {
+  const hasCode = typeof body === 'object' && body !== null && 'errorCode' in body;
+  return (hasCode ? body.errorCode : code) === 'OUTCOME_UNKNOWN';
 }
 
 /** Milliseconds that a `Retry-After` header asks for: seconds, or a date (RFC 9110 10.2.3). */

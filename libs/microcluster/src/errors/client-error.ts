@@ -40,14 +40,17 @@ export class MicroclusterClientError extends Error {
     /** Why it failed. */
     readonly code: ClientErrorCode,
     message: string,
-    /** HTTP status: the peer's if it answered, else the one that a gateway would give. */
+    /** HTTP status: the peer's if it answered, 500 for an unknown outcome, else the one that a gateway would give. */
     readonly status: number,
     options?: ErrorOptions,
     /** What the peer added for programs; Go peers add nothing. */
     readonly details?: unknown,
     /** The peer's wish to be asked again after this long, milliseconds: it is busy, and did nothing. */
     readonly retryAfterMs?: number,
-    /** What the peer has named as its reason, one of `ERROR_REASONS`; Go peers name none. */
+    /**
+     * One of `ERROR_REASONS`: what the peer has named, or `OUTCOME_UNKNOWN` if a request that changes something was sent
+     * and not answered. Go peers name none.
+     */
     readonly reason?: string,
   ) {
     super(message, options);
@@ -80,6 +83,19 @@ export class MicroclusterClientError extends Error {
   ): MicroclusterClientError {
     const options = cause === undefined ? undefined : { cause };
     return new MicroclusterClientError(code, message, STATUS[code], options);
+  }
+
+  /** `cause` ended a request that changes something, after the peer may have received it. */
+  static outcomeUnknown(cause: MicroclusterClientError): MicroclusterClientError {
+    return new MicroclusterClientError(
+      cause.code,
+      `${cause.message}. The request may or may not have taken effect (OUTCOME_UNKNOWN)`,
+      500,
+      { cause },
+      undefined,
+      undefined,
+      'OUTCOME_UNKNOWN',
+    );
   }
 }
 

@@ -26,6 +26,8 @@ const DEFECT_TEXT = 'Internal server error; the log of this member has the detai
 /** The brand of errors of `@microcluster/dqlite`; by brand, so that any copy of that package will do. */
 const DQLITE_BRAND = Symbol.for('@microcluster/dqlite/error');
 
+const UNKNOWN = 'OUTCOME_UNKNOWN';
+
 /** Errors that only a programmer can act on. */
 const PROGRAMMING_ERRORS = new Set(['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']);
 
@@ -34,9 +36,12 @@ const PROGRAMMING_ERRORS = new Set(['TypeError', 'ReferenceError', 'RangeError',
  *
  * The first error in the chain of causes that has a status decides the status; the text is the outermost
  * one's, which includes what it wraps. An error without any status is a defect: 500, with its text unless
- * it is a programming error; never with a stack.
+ * it is a programming error; never with a stack. An unknown outcome overrides the status and code of whatever wraps it.
  */
 export function describeError(error: unknown): ErrorReport {
+  if (hasUnknownOutcome(error)) {
+    return { status: 500, text: textOf(error), code: UNKNOWN, reason: UNKNOWN, isDefect: false };
+  }
   const known = firstKnown(error);
   if (known === undefined) {
     const speaks = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
@@ -60,6 +65,18 @@ export function statusOf(error: unknown): number {
 /** The text that a client reads about `error`; never a stack. */
 export function messageOf(error: unknown): string {
   return describeError(error).text;
+}
+
+/**
+ * The outermost error of the database or of a call to another member decides. Its causes do not, because the database
+ * client keeps an unknown outcome as the cause after it has found out that nothing was committed.
+ */
+function hasUnknownOutcome(error: unknown): boolean {
+  for (const cause of causesOf(error)) {
+    if (isDatabaseError(cause)) return stringProperty(cause, 'outcome') === 'unknown';
+    if (isClientError(cause)) return cause.reason === UNKNOWN;
+  }
+  return false;
 }
 
 /** Also that of a member which was asked in turn. */
@@ -157,7 +174,6 @@ function dqliteStatus(error: Error, code: string): number {
     case 'CONNECTION_LOST':
     case 'NOT_OPEN':
     case 'CLOSED':
-    case 'NODE_CRASHED':
     case 'BUSY':
     case 'BUSY_SNAPSHOT':
     case 'READ_NOT_RETRIED':

@@ -12,6 +12,7 @@ export const ERROR_REASONS = {
   TOKEN_FOR_ANOTHER_NAME: 'The join token was issued for another name: join by that name',
   ADDRESS_TAKEN: 'Another member has this address: choose another one, or remove that member first',
   CLOCKS_DIFFER: 'The clock of the joining machine is wrong, or that of the cluster: set it',
+  OUTCOME_UNKNOWN: 'The request may or may not have taken effect: check before you retry it',
 } as const;
 
 /** One of {@link ERROR_REASONS}. */
