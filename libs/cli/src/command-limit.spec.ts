@@ -45,6 +45,12 @@ describe('a time limit that is given', () => {
     expect(result).toEqual({ code: 1, out: '', err: `Error: ${what} within 200 ms; ${HINT}\n` });
   });
 
+  it('says that the outcome of a write is unknown', async () => {
+    const { stateDir } = await fakeDaemon(frozen);
+    const { code, err } = await microctl(stateDir, ['sql', 'DELETE FROM t', '-t', '500ms']);
+    expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('(OUTCOME_UNKNOWN)') });
+  });
+
   it.each([
     ['the examination of the doctor', ['doctor']],
     ['the plan of a removal', ['cluster', 'remove', 'c2', '--dry-run']],

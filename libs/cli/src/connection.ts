@@ -12,6 +12,8 @@ import { CommandLimitError } from './command-limit.js';
 import { UnfinishedError } from './errors.js';
 import type { Settings } from './settings.js';
 
+const UNKNOWN = 'The request may or may not have taken effect (OUTCOME_UNKNOWN)';
+
 export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
 export interface RequestOptions {
@@ -65,7 +67,10 @@ export async function withDaemon<T>(
           if (signal.reason instanceof CommandLimitError) {
             const asked = address ?? `the control socket ${app.socketPath}`;
             const what = `${asked} did not answer ${method} ${path}`;
-            throw new CommandLimitError(what, timeoutMs, { cause: error });
+            const isUnknown = isClientError(error) && error.reason === 'OUTCOME_UNKNOWN';
+            throw new CommandLimitError(isUnknown ? `${UNKNOWN}: ${what}` : what, timeoutMs, {
+              cause: error,
+            });
           }
           if (isSent && signal.aborted && method !== 'GET') throw new UnfinishedError(error);
           if (!isClientError(error)) throw error;
@@ -86,6 +91,10 @@ export async function withDaemon<T>(
 function withHint(error: MicroclusterClientError): Error {
   if (error.code === 'TIMEOUT') {
     return new Error(`${error.message}; give it longer with --timeout`, { cause: error });
+  }
+  if (error.code === 'REPLIED' && error.reason === 'OUTCOME_UNKNOWN') {
+    const isNamed = error.message.includes(error.reason);
+    return isNamed ? error : new Error(`${error.message} (${error.reason})`, { cause: error });
   }
   if (error.retryAfterMs !== undefined) {
     const seconds = Math.ceil(error.retryAfterMs / 1_000);
