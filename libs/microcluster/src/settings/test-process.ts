@@ -1,5 +1,16 @@
-/** Whether this process belongs to a test runner, where some things are allowed that would harm a cluster. */
+/** Whether this process runs tests, which may do things that would harm a real cluster. */
+
+/** On `globalThis`, so that two copies of the package agree. */
+const IS_DAEMON = Symbol.for('@microcluster/nest/daemon-process');
+
+/** Declares that this process is a real daemon. From then on, no environment variable makes it a test process. */
+export function markDaemonProcess(): void {
+  Reflect.set(globalThis, IS_DAEMON, true);
+}
+
+/** Call it at the moment of use: an object may be created before the process is marked as a daemon. */
 export function isTestProcess(): boolean {
+  if (IS_DAEMON in globalThis) return false;
   const { VITEST, JEST_WORKER_ID, NODE_TEST_CONTEXT, NODE_ENV } = process.env;
   return (
     VITEST !== undefined ||

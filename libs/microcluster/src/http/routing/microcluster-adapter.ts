@@ -71,7 +71,8 @@ export type MicroclusterAdapterOptions = Omit<
   readonly frameworkErrors?: NonNullable<FastifyServerOptions['frameworkErrors']>;
   /**
    * Let connections to the application's own server (`app.getHttpServer()`, which supertest listens on)
-   * count as the control socket, from loopback alone. Default: only in a process of a test runner.
+   * count as the control socket, from loopback alone. Default: only in a process of a test runner, and never with
+   * `runDaemon`.
    */
   readonly trustOwnServer?: boolean;
 };
@@ -102,12 +103,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
   readonly application: ApplicationServer;
 
   constructor(options: MicroclusterAdapterOptions = {}) {
-    const {
-      trustOwnServer = isTestProcess(),
-      http = {},
-      frameworkErrors,
-      ...fastifyOptions
-    } = options;
+    const { trustOwnServer, http = {}, frameworkErrors, ...fastifyOptions } = options;
     const parts: { routing?: Routing; server?: HttpServer; dispatch?: Routing } = {};
     const serverOptions: FastifyServerOptions = {
       ...fastifyOptions,
@@ -156,7 +152,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
       isOpenTo: (server) => this.gate.isOpenTo(server),
       publicServer: () => this.placements.servers.publicServers[0],
       routing: parts.routing,
-      trustOwnServer,
+      trustsOwnServer: () => trustOwnServer ?? isTestProcess(),
     });
     this.upgradeRequests = new UpgradeDispatch({
       ...shared,

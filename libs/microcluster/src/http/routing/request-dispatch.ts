@@ -52,7 +52,7 @@ export interface DispatchParts {
   /** Fastify's server, which only a test listens on. */
   readonly ownServer: HttpServer;
   /** Whether connections to that server count as the control socket, from loopback. */
-  readonly trustOwnServer: boolean;
+  readonly trustsOwnServer: () => boolean;
   readonly view: () => DaemonView;
   /** The same, as the routes and gateways of the application see it. */
   readonly viewOfRoutes: () => DaemonView;
@@ -72,7 +72,7 @@ export class RequestDispatch implements OrdinaryRequests {
 
   /** Whether a test may listen on the application's own server, as tests of any Nest application do. */
   get mayListen(): boolean {
-    return this.parts.trustOwnServer && this.parts.publicServer() !== undefined;
+    return this.parts.publicServer() !== undefined && this.parts.trustsOwnServer();
   }
 
   get isWaiting(): boolean {
@@ -276,9 +276,9 @@ export class RequestDispatch implements OrdinaryRequests {
 
   /** Connections to Fastify's own server, which only a test listens on. */
   private ownListener(request: IncomingMessage): ListenerIdentity | undefined {
-    const { ownServer, trustOwnServer } = this.parts;
+    const { ownServer, trustsOwnServer } = this.parts;
     const isOwn = Reflect.get(request.socket, 'server') === ownServer;
-    if (!trustOwnServer || !isOwn || !isLoopback(request.socket)) return undefined;
+    if (!isOwn || !trustsOwnServer() || !isLoopback(request.socket)) return undefined;
     const listener = this.listenerOfTests(request);
     markRequest(request, listener);
     return listener;
