@@ -15,6 +15,7 @@ import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { Health } from '../../operations/health/health.js';
 import { switchIn, visible } from '../../protocol/operator-input/typed-word.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { DaemonLogger, type DaemonLoggerOptions } from './daemon-logger.js';
 import { ServiceManager } from './service-manager.js';
@@ -71,6 +72,7 @@ export interface RunDaemonOptions {
  * ready, what it does and when it stops, and gets signs of life where it wants them.
  */
 export async function runDaemon(module: Type, options: RunDaemonOptions = {}): Promise<void> {
+  markDaemonProcess();
   const { tryUpdates = fromEnvironment(process.env['MICROCLUSTER_TRY_UPDATES']) } = options;
   if (tryUpdates !== false) {
     const backup = tryUpdates === true ? undefined : tryUpdates;
