@@ -59,21 +59,21 @@ export async function retrying<T>(
   }
 }
 
-/** @throws if there must be no further attempt after `error` */
+/** @throws if there must be no further attempt after `failure` */
 async function pauseBeforeRetry(
-  error: unknown,
+  failure: unknown,
   tries: number,
   options: RetryOptions,
 ): Promise<void> {
-  if (!isRetryable(error, options.idempotent)) throw error;
-  if (options.mayRetry?.(error) === false) throw error;
-  const pause = pauseAfter(error, tries);
+  if (!isRetryable(failure, options.idempotent)) throw failure;
+  if (options.mayRetry?.(failure) === false) throw failure;
+  const pause = pauseAfter(failure, tries);
   if (options.deadline.signal?.aborted === true) throw options.deadline.error(options.what);
-  if (options.deadline.remainingMs <= pause) throw lastError(error, options);
-  options.onRetry?.(error);
+  if (options.deadline.remainingMs <= pause) throw lastError(failure, options);
+  options.onRetry?.(failure);
   await options.deadline.pause(pause, options.what).catch((over: unknown) => {
     // On a busy machine a pause outlasts the time that was left, and says less than the error before it.
-    throw options.deadline.signal?.aborted === true ? over : lastError(error, options);
+    throw options.deadline.signal?.aborted === true ? over : lastError(failure, options);
   });
 }
 

@@ -2,14 +2,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DqliteEngine } from '../engine/dqlite/dqlite-engine.js';
 import { DqliteDataSource } from '../typeorm/data-source.js';
-import type { DqliteClient, StatementOptions } from './index.js';
+import type { DqliteClient } from './index.js';
 import { lossyLink, type LossyLink } from './lossy-link.fixture.js';
 import { startCluster, type TestCluster } from './node.fixture.js';
 
 const INSERT = 'INSERT INTO t (k) VALUES (?)';
 const READ = { sql: 'SELECT 1', parameters: [] };
 
-type Options = Pick<StatementOptions, 'idempotent'> & { readonly signal: AbortSignal };
+type Options = { readonly idempotent: boolean; readonly signal: AbortSignal };
 type Write = (client: DqliteClient, key: string, options: Options) => Promise<unknown>;
 
 const WRITES: Readonly<Record<string, Write>> = {

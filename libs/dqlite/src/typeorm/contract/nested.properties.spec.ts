@@ -8,8 +8,8 @@ import type { DqliteDataSource } from '../data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Item } from './entities.fixture.js';
 
-/** The manager that a step uses: that of its transaction, of the outermost one, or of the data source. */
-type Via = 'own' | 'outermost' | 'global';
+/** The manager that a step uses: that of its transaction, of the parent, of the outermost one, or of the data source. */
+type Via = 'own' | 'parent' | 'outermost' | 'global';
 
 type Step =
   | { readonly kind: 'insert' | 'save' | 'read' | 'stream'; readonly via: Via }
@@ -24,7 +24,7 @@ interface Plan {
 }
 
 function plans(depth: number): fc.Arbitrary<Plan> {
-  const via = fc.constantFrom<Via>('own', 'outermost', 'global');
+  const via = fc.constantFrom<Via>('own', 'parent', 'outermost', 'global');
   const kind = fc.constantFrom('insert', 'save', 'read', 'stream');
   const steps: fc.Arbitrary<Step>[] = [fc.record({ kind, via }), fc.constant({ kind: 'pause' })];
   if (depth > 0) {
@@ -45,7 +45,7 @@ class Run {
   readonly violations: string[] = [];
   /** Each row, with the transactions around it from the outermost one inwards. */
   private readonly rows = new Map<string, readonly Plan[]>();
-  private outermost: EntityManager | undefined;
+  private readonly managers = new Map<Plan | undefined, EntityManager>();
 
   constructor(private readonly db: DqliteDataSource) {}
 
@@ -58,8 +58,8 @@ class Run {
     const planned = new Error('planned');
     const path = [...around, { ...plan }];
     const work = async (own: EntityManager): Promise<void> => {
-      this.outermost ??= own;
-      await Promise.all(plan.branches.map((steps) => this.runSteps(steps, own, path)));
+      this.managers.set(path.at(-1), own);
+      await Promise.all(plan.branches.map((steps) => this.runSteps(steps, path)));
       if (plan.fails) throw planned;
     };
     const done = this.begin(plan, manager, around.at(-1), work).catch((error: unknown) => {
@@ -91,11 +91,7 @@ class Run {
     }
   }
 
-  private async runSteps(
-    steps: readonly Step[],
-    own: EntityManager,
-    path: readonly Plan[],
-  ): Promise<void> {
+  private async runSteps(steps: readonly Step[], path: readonly Plan[]): Promise<void> {
     for (const step of steps) {
       if (step.kind === 'pause') {
         await turn();
@@ -103,7 +99,13 @@ class Run {
       }
       // A transaction without a function is reached only through its query runner.
       const via = path.at(-1)?.api === 'startTransaction' ? 'own' : step.via;
-      const manager = { own, outermost: this.outermost ?? own, global: this.db.manager }[via];
+      const transaction = {
+        own: path.at(-1),
+        parent: path.at(-2),
+        outermost: path[0],
+        global: undefined,
+      }[via];
+      const manager = this.managers.get(transaction) ?? this.db.manager;
       if (step.kind === 'child') {
         const child = this.transact(step.plan, manager, path);
         if (step.isAwaited) await child;

@@ -280,32 +280,30 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
       expect(await names()).toEqual(['child 1', 'child 2', 'parent']);
     });
 
-    it.each(['commitTransaction', 'rollbackTransaction'] as const)(
-      'undoes a child that waits for %s() of its parent',
-      async (end) => {
-        const resume = gate();
-        const started = gate();
-        const runner = db.createQueryRunner();
-        await runner.startTransaction();
-        const child = outcomeOf(
-          runner.manager.transaction(async (manager) => {
-            await add(manager, 'child 1');
-            started.open();
-            await resume.opened;
-            await add(db.manager, 'child 2');
-          }),
-        );
-        await started.opened;
-        if (end === 'commitTransaction') {
-          await expect(briefly(() => runner.commitTransaction())).rejects.toMatchObject(DEADLOCK);
-        }
-        await briefly(() => runner.rollbackTransaction());
-        await runner.release();
-        resume.open();
-        expect(await child).toMatchObject(ENDED);
-        expect(await names()).toEqual([]);
-      },
-    );
+    it.each([
+      ['commitTransaction', expect.objectContaining({ code: 'TIMEOUT' })],
+      ['rollbackTransaction', 'resolved'],
+    ] as const)('undoes a child that waits for %s() of its parent', async (end, expected) => {
+      const resume = gate();
+      const started = gate();
+      const runner = db.createQueryRunner();
+      await runner.startTransaction();
+      const child = outcomeOf(
+        runner.manager.transaction(async (manager) => {
+          await add(manager, 'child 1');
+          started.open();
+          await resume.opened;
+          await add(db.manager, 'child 2');
+        }),
+      );
+      await started.opened;
+      expect(await outcomeOf(briefly(() => runner[end]()))).toEqual(expected);
+      if (runner.isTransactionActive) await runner.rollbackTransaction();
+      await runner.release();
+      resume.open();
+      expect(await child).toMatchObject(ENDED);
+      expect(await names()).toEqual([]);
+    });
 
     it('keeps the outermost transaction when a child gives up on a grandchild', async () => {
       const resume = gate();
