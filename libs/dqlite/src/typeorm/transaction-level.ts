@@ -108,7 +108,7 @@ export class TransactionLevel {
 
   /** Runs a statement as soon as no child is open. */
   async run<T>(limit: WaitLimit, statement: () => Promise<T>): Promise<T> {
-    const level = this.lock.tryAcquire() ? this : await this.acquire(limit());
+    const level = this.tryLock() ? this : await this.lockEffective(limit());
     try {
       level.requireOpen();
       return level.track(statement());
@@ -134,7 +134,7 @@ export class TransactionLevel {
 
   /** Opens a child once the connection is free. The caller sends its SAVEPOINT, and must end it. */
   async nest(limit: WaitLimit, owner: LevelOwner): Promise<TransactionLevel> {
-    const level = this.lock.tryAcquire() ? this : await this.acquire(limit());
+    const level = this.tryLock() ? this : await this.lockEffective(limit());
     try {
       await Promise.allSettled(this.running);
       // The embedded engine reads rows on demand, so a stream would see what the child writes.
@@ -158,7 +158,7 @@ export class TransactionLevel {
     const deadline = limit();
     try {
       do {
-        if (!this.lock.tryAcquire()) await this.lock.acquire(deadline);
+        if (!this.tryLock()) await this.waitForLock(deadline);
         this.lock.release();
         deadline.check(WAITING_FOR_WORK);
         await Promise.allSettled(this.running);
@@ -174,7 +174,7 @@ export class TransactionLevel {
   /** @param send commits or releases the savepoint; if it fails, the level stays open */
   async commit(limit: WaitLimit, send: () => Promise<unknown>): Promise<void> {
     if (this.isBusy) await this.settle(limit);
-    if (!this.lock.tryAcquire()) await this.lock.acquire(limit());
+    if (!this.tryLock()) await this.waitForLock(limit());
     try {
       this.requireOpen();
       this.state = 'committing';
@@ -219,13 +219,23 @@ export class TransactionLevel {
     if (!this.hasEnded) this.close('rolled-back');
   }
 
+  private tryLock(): boolean {
+    return this.isOpen && this.lock.tryAcquire();
+  }
+
+  /** A commit in progress is waited for, because the level stays open if it fails. */
+  private async waitForLock(deadline: Deadline): Promise<void> {
+    if (this.state !== 'committing') this.requireOpen();
+    await this.lock.acquire(deadline);
+  }
+
   /** @returns the level whose lock the caller now holds: an ancestor, if this one committed in the meantime */
-  private async acquire(deadline: Deadline): Promise<TransactionLevel> {
+  private async lockEffective(deadline: Deadline): Promise<TransactionLevel> {
     try {
-      await this.lock.acquire(deadline);
+      await this.waitForLock(deadline);
       return this;
     } catch (error) {
-      if (this.isCommitted && this.parent) return this.parent.acquire(deadline);
+      if (this.isCommitted && this.parent) return this.parent.lockEffective(deadline);
       throw error;
     }
   }
@@ -241,7 +251,8 @@ export class TransactionLevel {
 
   private close(state: State): void {
     this.state = state;
-    this.lock.close(this.rejection());
+    // Creating an error costs more than the rest of an empty transaction.
+    if (this.lock.waiting > 0) this.lock.close(this.rejection());
     this.child?.fail(transactionEnded(this.failure));
     this.child = undefined;
   }
