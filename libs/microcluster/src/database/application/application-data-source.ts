@@ -7,16 +7,14 @@ import {
 } from '@microcluster/dqlite';
 import { DataSource } from 'typeorm';
 import { isTestProcess } from '../../settings/test-process.js';
+import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { DatabaseDoor } from './database-door.js';
 
 /** The options of a data source, but for its engine. */
 export type DataSourceSettings = Omit<DqliteDataSourceOptions, 'engine'>;
 
-/** Views and tables of the application; the others belong to the cluster, or to SQLite. */
-const OF_APPLICATION = `SELECT type, name FROM sqlite_master
-  WHERE type IN ('view', 'table') AND name <> 'schemas'
-  AND substr(name, 1, 5) <> 'core_' AND substr(name, 1, 7) <> 'sqlite_'
-  ORDER BY type DESC`;
+const VIEWS_AND_TABLES = `SELECT type, name FROM sqlite_master
+  WHERE type IN ('view', 'table') ORDER BY type DESC`;
 
 /** As any other data source, initialised while the database is open with the schema of this release. */
 export class ApplicationDataSource extends DqliteDataSource {
@@ -64,9 +62,14 @@ export class ApplicationDataSource extends DqliteDataSource {
     const runner = this.createQueryRunner();
     try {
       await runner.beforeMigration();
-      const found = await this.query<{ type: string; name: string }[]>(OF_APPLICATION, [], runner);
+      const found = await this.query<{ type: string; name: string }[]>(
+        VIEWS_AND_TABLES,
+        [],
+        runner,
+      );
       for (const { type, name } of found) {
-        await runner.query(`DROP ${type} ${this.driver.escape(name)}`);
+        if (!TABLE_REGISTRY.isApplicationTable(name)) continue;
+        await runner.query(`DROP ${type} IF EXISTS ${this.driver.escape(name)}`);
       }
       await runner.afterMigration();
     } finally {

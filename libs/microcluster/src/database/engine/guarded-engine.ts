@@ -15,7 +15,7 @@ import {
   type SqlRunOptions,
   type TransactionMode,
 } from '@microcluster/dqlite';
-import { CLUSTER_TABLES } from '../schema/cluster-tables.js';
+import { TABLE_REGISTRY } from '../schema/table-registry.js';
 
 /** What is asked before each write. */
 export interface WriteGate {
@@ -115,5 +115,5 @@ const INSERTING = /\b(?:INSERT|REPLACE)\b(?:\s+OR\s+\w+)?\s+INTO\s+["'`[]?(\w+)/
 function addsRows(sql: string): boolean {
   if (classify(sql).kind !== 'write') return false;
   const table = INSERTING.exec(sql)?.[1];
-  return table !== undefined && !CLUSTER_TABLES.includes(table.toLowerCase());
+  return table !== undefined && !TABLE_REGISTRY.isFrameworkTable(table);
 }

@@ -3,8 +3,9 @@ import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.f
 import { ExposedKeysTable } from '../tables/exposed-keys-table.js';
 import { RemovalsTable } from '../tables/removals-table.js';
 import { TokensTable } from '../tables/tokens-table.js';
-import { CLUSTER_TABLES, clusterTablesIn, refuseLostTables } from './cluster-tables.js';
+import { clusterTablesIn, refuseLostTables } from './cluster-tables.js';
 import { applySchemaUpdates } from './schema-updates.js';
+import { TABLE_REGISTRY } from './table-registry.js';
 
 let session: FixtureSession;
 beforeEach(async () => {
@@ -23,7 +24,17 @@ it('knows every table that the framework makes, also those that come with their 
   const rows = await session.query(
     `SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'`,
   );
-  expect(CLUSTER_TABLES).toEqual(expect.arrayContaining(rows.map((row) => row['name'])));
+  const names = rows.map((row) => String(row['name']));
+  expect(names.filter((name) => !TABLE_REGISTRY.isFrameworkTable(name))).toEqual([]);
+});
+
+it.each([
+  ['Core_Token_Records', 'microcluster', 'keep'],
+  ['sqlite_sequence', 'sqlite', 'keep'],
+  ['core_settings', 'application', 'replace'],
+  ['internal_token_records_archive', 'application', 'replace'],
+])('gives %s the owner %s and the restore policy %s', (name, owner, restore) => {
+  expect(TABLE_REGISTRY.policyOf(name)).toMatchObject({ owner, restore });
 });
 
 it.each([

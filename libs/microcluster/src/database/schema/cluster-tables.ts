@@ -1,28 +1,10 @@
-/** Which tables are the cluster's own, and which parts of an application's schema reach for them. */
+/** Finds SQL that uses, drops or alters the framework's tables. */
 import { splitStatements, type SqlToken } from '@microcluster/dqlite';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { SchemaObject } from './contents.js';
+import { TABLE_REGISTRY } from './table-registry.js';
 
 const MEMBERS = 'core_cluster_members';
-
-/** Every table that the framework makes, under all the names that it ever had. */
-export const CLUSTER_TABLES: readonly string[] = [
-  MEMBERS,
-  'core_token_records',
-  'core_token_reservations',
-  'core_any_name_tokens',
-  'core_member_removals',
-  'core_exposed_keys',
-  'core_commits',
-  'core_patches',
-  'core_schema_updates',
-  'internal_cluster_members',
-  'internal_token_records',
-  'schemas',
-];
-
-/** SQLite's tables hold the schema and the counters of all others. */
-const SQLITES = /^sqlite_/;
 
 /**
  * The tables of the cluster that `object` works on or watches, as its statement names them; lower case.
@@ -36,7 +18,7 @@ export function clusterTablesIn({ type, sql }: Pick<SchemaObject, 'type' | 'sql'
   const isPlainTable = type === 'table' && tokens[3]?.text === '(';
   const found = tokens.flatMap((token, at) => {
     const name = nameOf(token);
-    if (name === undefined || !(SQLITES.test(name) || CLUSTER_TABLES.includes(name))) return [];
+    if (name === undefined || TABLE_REGISTRY.policyOf(name).restore !== 'keep') return [];
     const isParent = tokens[at - 1]?.text === 'REFERENCES';
     return isPlainTable && (!isParent || name === MEMBERS) ? [] : [name];
   });
@@ -59,7 +41,7 @@ export function refuseLostTables(text: string): void {
     // `main.schemas` is `schemas`.
     const token = rest[1]?.text === '.' ? rest[2] : rest[0];
     const name = token && nameOf(token);
-    if (name === undefined || !CLUSTER_TABLES.includes(name)) continue;
+    if (name === undefined || !TABLE_REGISTRY.isFrameworkTable(name)) continue;
     throw new InvalidValueError(
       `${verb?.text} TABLE ${name} would break the cluster, whose own table that is, and no member would start again; nothing was changed`,
     );

@@ -25,6 +25,11 @@ export function quoteName(name: string): string {
   return isPlain ? name : quoteAlways(name);
 }
 
+/** A name in the form in which SQLite compares names: only ASCII letters are case-insensitive. */
+export function foldName(name: string): string {
+  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
+
 /** A name in double quotes. */
 export function quoteAlways(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;

@@ -258,6 +258,23 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     ]);
   });
 
+  it.each([
+    ['', backUp],
+    [' from a file of the first version', backUpAsText],
+  ])('restores an application table whose name starts with core_%s', async (_which, make) => {
+    const { engine } = database;
+    await engine.run('CREATE TABLE core_settings (name TEXT)');
+    try {
+      await engine.run(`INSERT INTO core_settings VALUES ('saved')`);
+      await make(database);
+      await engine.run(`UPDATE core_settings SET name = 'changed'`);
+      await restore(database);
+      expect(await namesIn(database, 'core_settings')).toEqual(['saved']);
+    } finally {
+      await engine.run('DROP TABLE core_settings');
+    }
+  });
+
   it('keeps the members and tokens of the cluster that it is restored into', async () => {
     await backUp(database);
     await addMember(database, 'new');

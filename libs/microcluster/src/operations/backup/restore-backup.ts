@@ -3,6 +3,7 @@ import type { SqlEngine } from '@microcluster/dqlite';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
+import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { areDifferent, firstUpdate } from '../../database/schema/update-order.js';
 import {
   dropContents,
@@ -23,9 +24,6 @@ import { verifyBackup } from './verify-backup.js';
 
 /** Rebuilding a large table may take this long, milliseconds. */
 const STATEMENT_LIMIT = 60 * 60_000;
-
-/** What is the cluster's own, and neither dropped nor restored: members, tokens, schema versions. */
-const OWN_TABLE = /^(core_|internal_(cluster_members|token_records)|schemas$|sqlite_)/i;
 
 /** What a restore has done. */
 export interface RestoreOutcome extends WrittenContents {
@@ -66,9 +64,9 @@ export async function restoreBackup(
     }
     const records = backupContents(file, source, sql.name, signal);
     const known = await schemaObjects(connection, options);
-    await dropContents(connection, isApplications, options);
+    await dropContents(connection, isReplaced, options);
     const harmless = withoutReach(records, known, source);
-    const written = await writeContents(connection, harmless, isApplications, options);
+    const written = await writeContents(connection, harmless, isReplaced, options);
     await connection.run(
       `DELETE FROM schemas WHERE type = 1 AND version > ${header.schema.external}`,
       [],
@@ -101,7 +99,7 @@ async function* withoutReach(
   source: string,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   for await (const record of records) {
-    if (record.kind === 'object' && isApplications(record.table)) {
+    if (record.kind === 'object' && isReplaced(record.table)) {
       const { type, name, sql } = record;
       const reached = clusterTablesIn(record);
       const isKnown = known.some(
@@ -116,8 +114,8 @@ async function* withoutReach(
   }
 }
 
-function isApplications(table: string): boolean {
-  return !OWN_TABLE.test(table);
+function isReplaced(table: string): boolean {
+  return TABLE_REGISTRY.policyOf(table).restore === 'replace';
 }
 
 function refuseNewer({ schema }: BackupHeader, versions: SchemaVersions, source: string): void {
@@ -136,7 +134,7 @@ async function requireIntegrity(connection: AnyConnection, options: CallLimits):
   }
   // Rows that were orphans in the backup stay so; the cluster's own tables are other ones than then.
   const { rows: orphans } = await connection.run('PRAGMA foreign_key_check', [], options);
-  const lost = orphans.filter((row) => OWN_TABLE.test(String(row[2])));
+  const lost = orphans.filter((row) => !isReplaced(String(row[2])));
   if (lost.length > 0) {
     const tables = [...new Set(lost.map((row) => `${String(row[0])} -> ${String(row[2])}`))];
     const reason = `The backup has rows that belong to members which this cluster does not have (${tables.join(', ')}), so nothing was changed`;

@@ -6,9 +6,9 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { reserveOf } from '../../database/engine/decide-space.js';
-import { CLUSTER_TABLES } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
+import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { firstUpdate } from '../../database/schema/update-order.js';
 import { writeContents } from '../../database/schema/write-contents.js';
 import {
@@ -31,9 +31,6 @@ const STATEMENT_LIMIT = 60 * 60_000;
 const MIB = 1024 * 1024;
 /** Of smaller pieces there would be more, and each goes through two event loops. */
 const SENT_BYTES = MIB;
-
-/** What a trial of schema updates on a backup needs of the cluster's own rows; all others have secrets. */
-const NEEDED = new Set(['schemas', 'core_cluster_members', 'internal_cluster_members']);
 
 export interface BackupSource {
   readonly sql: SqlEngine;
@@ -134,9 +131,8 @@ async function* withoutSecrets(
   records: AsyncIterable<ContentsRecord>,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   for await (const record of records) {
-    const table = record.table.toLowerCase();
-    const isSecret = CLUSTER_TABLES.includes(table) && !NEEDED.has(table);
-    if (record.kind === 'object' || !isSecret) yield record;
+    if (record.kind === 'object' || TABLE_REGISTRY.policyOf(record.table).backup === 'rows')
+      yield record;
   }
 }
 

@@ -1,0 +1,68 @@
+/** The one record of who owns each table, and of what backup and restore do with it. */
+import { foldName } from '../sql/sql-literals.js';
+
+/** The owner of a table, and how it is backed up and restored. */
+export interface TablePolicy {
+  /** `application`, `sqlite`, or the name of the package that registered the table. */
+  readonly owner: string;
+  /** Whether a backup contains the table's rows, or only its definition. */
+  readonly backup: 'rows' | 'definition';
+  /** Whether a restore replaces the table with the one in the backup, or keeps the cluster's. */
+  readonly restore: 'replace' | 'keep';
+}
+
+/** A table that does not belong to the application. */
+export interface RegisteredTable extends TablePolicy {
+  readonly name: string;
+}
+
+const APPLICATION: TablePolicy = { owner: 'application', backup: 'rows', restore: 'replace' };
+const SQLITE: TablePolicy = { owner: 'sqlite', backup: 'definition', restore: 'keep' };
+const FRAMEWORK = 'microcluster';
+
+/** Looks tables up by name. A table that is not registered belongs to the application, whatever its prefix. */
+export class TableRegistry {
+  private readonly policies: ReadonlyMap<string, TablePolicy>;
+
+  constructor(tables: readonly RegisteredTable[]) {
+    this.policies = new Map(tables.map(({ name, ...policy }) => [foldName(name), policy]));
+  }
+
+  /** @param table for an index or a trigger, the table that it is defined on; for a view, its own name */
+  policyOf(table: string): TablePolicy {
+    const name = foldName(table);
+    return this.policies.get(name) ?? (name.startsWith('sqlite_') ? SQLITE : APPLICATION);
+  }
+
+  isApplicationTable(table: string): boolean {
+    return this.policyOf(table).owner === APPLICATION.owner;
+  }
+
+  isFrameworkTable(table: string): boolean {
+    return this.policyOf(table).owner === FRAMEWORK;
+  }
+}
+
+function frameworkTable(name: string, backup: TablePolicy['backup']): RegisteredTable {
+  return { name, owner: FRAMEWORK, backup, restore: 'keep' };
+}
+
+/**
+ * Every table that the framework creates, under every name that it has had. Backups contain only the rows that a
+ * migration dry run needs, because the other tables can hold secrets.
+ */
+export const TABLE_REGISTRY = new TableRegistry([
+  frameworkTable('schemas', 'rows'),
+  frameworkTable('core_cluster_members', 'rows'),
+  frameworkTable('core_token_records', 'definition'),
+  frameworkTable('core_token_reservations', 'definition'),
+  frameworkTable('core_any_name_tokens', 'definition'),
+  frameworkTable('core_member_removals', 'definition'),
+  frameworkTable('core_exposed_keys', 'definition'),
+  frameworkTable('core_commits', 'definition'),
+  frameworkTable('core_patches', 'definition'),
+  frameworkTable('core_schema_updates', 'definition'),
+  frameworkTable('internal_cluster_members', 'rows'),
+  frameworkTable('internal_cluster_members_new', 'rows'),
+  frameworkTable('internal_token_records', 'definition'),
+]);
