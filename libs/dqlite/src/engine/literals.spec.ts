@@ -10,6 +10,7 @@ const value = fc.oneof(
   fc.maxSafeInteger(),
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   fc.double({ noNaN: true }),
+  fc.tuple(fc.nat(), fc.nat(9)).map(([digits, places]) => digits / 10 ** places),
   fc.string({ unit: 'binary' }).map((text) => text.replaceAll('\0', '')),
   fc.uint8Array().map((bytes) => Buffer.from(bytes)),
 );

@@ -91,8 +91,11 @@ function numberLiteral(value: number): string {
   if (Number.isSafeInteger(value)) return value < 0 ? `(${value})` : `${value + 0}`;
   if (!Number.isFinite(value)) return value > 0 ? '9e999' : '(-9e999)';
   const text = `${value}`;
-  // A decimal fraction of up to 15 digits is read exactly by every SQLite; older ones may be a unit off beyond.
-  if (/^\d+\.\d+$/.test(text) && text.length <= 16) return text;
+  // SQLite 3.40 misreads some short decimals by one bit. A quotient of two exact numbers is rounded correctly.
+  const [, whole, fraction] = /^(\d+)\.(\d+)$/.exec(text) ?? [];
+  if (fraction !== undefined && text.length <= 16) {
+    return `(${whole}${fraction} / ${10 ** fraction.length}.0)`;
+  }
   return exactProduct(value);
 }
 
