@@ -4,8 +4,8 @@ import { Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { refuseLostTables } from '../database/schema/cluster-tables.js';
+import { dumpDatabase } from '../database/schema/sql-dump.js';
 import { runSqlBatch } from '../database/sql/sql-batch.js';
-import { dumpDatabase } from '../database/sql/sql-dump.js';
 import { UNIX_LISTENER } from '../http/access/listener-names.js';
 import {
   CoreRoute,

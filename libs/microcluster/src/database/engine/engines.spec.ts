@@ -8,7 +8,7 @@ import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { applyGlobalPatch } from '../schema/global-patch.js';
 import { applySchemaUpdates } from '../schema/schema-updates.js';
 import { runSqlBatch } from '../sql/sql-batch.js';
-import { dumpDatabase } from '../sql/sql-dump.js';
+import { dumpDatabase } from '../schema/sql-dump.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import { MembersTable } from '../tables/members-table.js';

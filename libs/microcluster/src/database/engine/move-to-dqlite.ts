@@ -7,6 +7,7 @@ import { isPresent, readIfPresent } from '../../state/file-presence.js';
 import { syncDirectory, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { readContents } from '../schema/read-contents.js';
 import { writeContents } from '../schema/write-contents.js';
+import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
 import { recordEngine } from './recorded-engine.js';
 import { openSolitaryNode } from './solitary-node.js';
 import { EMBEDDED_FILE } from './sqlite-runtime.js';
@@ -17,9 +18,6 @@ const STAGING = 'moving-to-dqlite';
 const COMPLETE = 'complete';
 /** What the original is called afterwards. */
 export const ORIGINAL_FILE = 'embedded.db.before-dqlite';
-
-/** Copying a large table may take this long, milliseconds. */
-const STATEMENT_LIMIT = 60 * 60_000;
 
 /** What has to be known of the member. */
 export interface MoveOptions {
@@ -90,20 +88,14 @@ async function copyInto(staging: string, options: MoveOptions): Promise<void> {
 
 /** Copies everything in one transaction on each side, and compares the two before it commits. */
 async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal): Promise<void> {
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
+  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
   const from = await original.acquire({ signal });
   try {
     await from.begin('deferred', options);
-    const to = await target.acquire({ signal });
-    try {
-      await to.run('PRAGMA foreign_keys = OFF', [], options);
-      await to.begin('immediate', options);
+    await inBulkTransaction(target, signal, async (to) => {
       await writeContents(to, readContents(from, options), () => true, options);
       await requireEqual(from, to, signal);
-      await to.commit(options);
-    } finally {
-      await to.release();
-    }
+    });
   } finally {
     await from.release();
   }
@@ -115,7 +107,7 @@ async function requireEqual(
   to: SqlConnection,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
+  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
   const { rows } = await to.run('PRAGMA integrity_check', [], options);
   if (String(rows[0]?.[0]) !== 'ok') throw differs(`it is not intact: ${String(rows[0]?.[0])}`);
   const [expected, found] = [await countsOf(from, signal), await countsOf(to, signal)];
@@ -128,9 +120,10 @@ async function countsOf(
   connection: SqlConnection,
   signal: AbortSignal,
 ): Promise<Map<string, number>> {
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
+  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
   const counts = new Map<string, number>();
   for await (const record of readContents(connection, options)) {
+    if (record.kind === 'header') continue;
     const rows = 'rows' in record ? record.rows.length : 0;
     const name = record.kind === 'object' ? record.name : record.table;
     counts.set(name, (counts.get(name) ?? 0) + rows);

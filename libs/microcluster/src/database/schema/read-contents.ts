@@ -2,8 +2,24 @@
 import { StoredText } from '@microcluster/dqlite';
 import { z } from 'zod';
 import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
-import { storedRowsQuery, tableShape, tuplesQuery, type StoredValue } from '../sql/table-rows.js';
-import { SEQUENCES, type ContentsRecord, type SchemaObject } from './contents.js';
+import {
+  storedRowsQuery,
+  tuplesQuery,
+  type RowSelection,
+  type StoredValue,
+} from '../sql/table-rows.js';
+import { copiedColumns, tableShape } from '../sql/table-shape.js';
+import {
+  HEADER_FIELDS,
+  SEQUENCES,
+  type ContentsRecord,
+  type HeaderField,
+  type SchemaObject,
+  type TableCounter,
+  type TableRows,
+  type TableValues,
+} from './contents.js';
+import { isVirtualTable, withShadowTablesInOrder } from './virtual-tables.js';
 
 /** Rows travel in records of about this many bytes: few enough to hold, enough for few statements. */
 const RECORD_BYTES = 512 * 1024;
@@ -18,22 +34,51 @@ const objectRow = z.tuple([
 ]);
 
 /**
- * Yields each object of the schema in the order of its creation, each table followed by its rows, and at the
- * end the AUTOINCREMENT counters.
+ * Yields each object of the schema in the order of its creation, each table followed by its rows with their rowids,
+ * then the AUTOINCREMENT counters and the header fields. Every copy of a database is made from these records.
  *
  * @param connection its transaction, which the caller has begun, is what is read
  */
-export async function* readContents(
+export function readContents(
   connection: AnyConnection,
   options: CallLimits,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
+  return readRecords(connection, options, (selection) => readRows(connection, selection, options));
+}
+
+/** As {@link readContents}, with all rows as SQL literals. */
+export function readContentsAsLiterals(
+  connection: AnyConnection,
+  options: CallLimits,
+): AsyncGenerator<Exclude<ContentsRecord, TableValues>, void, undefined> {
+  return readRecords(connection, options, (selection) =>
+    readLiterals(connection, selection, options),
+  );
+}
+
+async function* readRecords<Rows>(
+  connection: AnyConnection,
+  options: CallLimits,
+  rowsOf: (selection: RowSelection) => AsyncIterable<Rows>,
+): AsyncGenerator<SchemaObject | Rows | TableCounter | HeaderField, void, undefined> {
   for (const object of await schemaObjects(connection, options)) {
     yield object;
-    // The rows of a virtual table are those of the tables that it is made of.
-    if (object.type !== 'table' || /^CREATE VIRTUAL TABLE\b/i.test(object.sql)) continue;
-    yield* rowsOf(connection, object.name, options);
+    // The rows of a virtual table are those of its shadow tables.
+    if (object.type !== 'table' || isVirtualTable(object)) continue;
+    yield* rowsOf(await selectWholeTable(connection, object.name, options));
   }
-  if (await hasSequences(connection, options)) yield* countersOf(connection, options);
+  yield* await readCounters(connection, options);
+  yield* await readHeaderFields(connection, options);
+}
+
+/** Selects everything that an exact copy of `table` needs. */
+export async function selectWholeTable(
+  connection: AnyConnection,
+  table: string,
+  options: CallLimits,
+): Promise<RowSelection> {
+  const shape = await tableShape(connection, table, options);
+  return { table, columns: copiedColumns(shape), rowid: shape.rowid };
 }
 
 /** The objects that have a statement, in the order of their creation. */
@@ -47,10 +92,11 @@ export async function schemaObjects(
     [],
     options,
   );
-  return rows.map((row) => {
+  const objects = rows.map((row): SchemaObject => {
     const [type, name, table, sql] = objectRow.parse(row);
     return { kind: 'object', type, name, table, sql };
   });
+  return withShadowTablesInOrder(objects);
 }
 
 /** Whether the database counts AUTOINCREMENT keys. */
@@ -66,26 +112,35 @@ export async function hasSequences(
   return Number(rows[0]?.[0]) > 0;
 }
 
-async function* rowsOf(
+/** Yields the selected columns of all rows: as values, or as literals if there are too many columns for that. */
+export async function* readRows(
   connection: AnyConnection,
-  table: string,
+  selection: RowSelection,
   options: CallLimits,
-): AsyncGenerator<ContentsRecord, void, undefined> {
-  const shape = await tableShape(connection, table, options);
-  const { columns } = shape;
-  if (columns.length === 0) return;
-  const query = storedRowsQuery(table, shape);
+): AsyncGenerator<TableValues | TableRows, void, undefined> {
+  const query = storedRowsQuery(selection);
   if (query === undefined) {
-    const tuples = connection.stream(tuplesQuery(table, shape), [], options);
-    const textOf = ({ tuple }: Row) => String(tuple);
-    for await (const rows of inRecords(tuples, textOf, ({ length }) => length)) {
-      yield { kind: 'rows', table, columns, rows };
-    }
+    yield* readLiterals(connection, selection, options);
     return;
   }
+  const { table, columns } = selection;
   const stored = connection.stream(query.sql, [], options);
-  for await (const rows of inRecords(stored, query.valuesOf, bytesOf)) {
+  for await (const rows of inRecords(stored, query.convert, bytesOf)) {
     yield { kind: 'values', table, columns, rows };
+  }
+}
+
+async function* readLiterals(
+  connection: AnyConnection,
+  selection: RowSelection,
+  options: CallLimits,
+): AsyncGenerator<TableRows, void, undefined> {
+  const { table, columns, rowid } = selection;
+  const hasImplicitRowid = rowid?.isImplicit === true;
+  const query = tuplesQuery(selection);
+  const tuples = connection.stream(query.sql, [], options);
+  for await (const rows of inRecords(tuples, query.convert, ({ length }) => length)) {
+    yield { kind: 'rows', table, columns, hasImplicitRowid, rows };
   }
 }
 
@@ -119,16 +174,32 @@ function bytesOf(row: readonly StoredValue[]): number {
   return size;
 }
 
-async function* countersOf(
+/** The AUTOINCREMENT counters. SQLite reads a counter as an integer, whichever class an UPDATE has stored it in. */
+export async function readCounters(
   connection: AnyConnection,
   options: CallLimits,
-): AsyncGenerator<ContentsRecord, void, undefined> {
+): Promise<TableCounter[]> {
+  if (!(await hasSequences(connection, options))) return [];
   const { rows } = await connection.run(
-    `SELECT name, CAST(seq AS TEXT) FROM ${SEQUENCES} WHERE typeof(seq) = 'integer' ORDER BY rowid`,
+    `SELECT name, CAST(CAST(seq AS INTEGER) AS TEXT) FROM ${SEQUENCES} WHERE seq IS NOT NULL ORDER BY rowid`,
     [],
     options,
   );
-  for (const [table, value] of rows) {
-    yield { kind: 'counter', table: String(table), value: String(value) };
+  return rows.map(([table, value]) => ({
+    kind: 'counter',
+    table: String(table),
+    value: String(value),
+  }));
+}
+
+export async function readHeaderFields(
+  connection: AnyConnection,
+  options: CallLimits,
+): Promise<HeaderField[]> {
+  const fields: HeaderField[] = [];
+  for (const name of HEADER_FIELDS) {
+    const { rows } = await connection.run(`PRAGMA ${name}`, [], options);
+    fields.push({ kind: 'header', name, value: Number(rows[0]?.[0]) });
   }
+  return fields;
 }

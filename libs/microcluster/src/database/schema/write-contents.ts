@@ -1,19 +1,21 @@
 /** Puts a database together from its records, within a transaction of the caller. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
-import { quoteName } from '../sql/sql-literals.js';
+import { foldName, quoteName } from '../sql/sql-literals.js';
 import { splitStatements } from '../sql/sql-splitter.js';
 import type { StoredValue } from '../sql/table-rows.js';
 import { readAhead } from './read-ahead.js';
 import {
   SEQUENCES,
   type ContentsRecord,
+  type HeaderField,
   type SchemaObject,
   type TableCounter,
   type TableRows,
   type TableValues,
 } from './contents.js';
 import { hasSequences, schemaObjects } from './read-contents.js';
+import { isVirtualTable } from './virtual-tables.js';
 
 /** Every dqlite server takes them. */
 const USUAL_PARAMETERS = 250;
@@ -37,24 +39,26 @@ export async function writeContents(
   isWanted: (table: string) => boolean,
   options: CallLimits,
 ): Promise<WrittenContents> {
-  const present = new Set(
-    (await schemaObjects(connection, options)).map(({ name }) => name.toLowerCase()),
-  );
+  let present = await tableNames(connection, options);
+  const tables: string[] = [];
+  const counters: TableCounter[] = [];
   const later: SchemaObject[] = [];
-  let [tables, rows] = [0, 0];
+  let rows = 0;
   for await (const record of readAhead(records)) {
-    if (!isWanted(record.table)) continue;
-    if (record.kind === 'values') rows += await insertValues(connection, record, options);
-    else if (record.kind === 'rows') rows += await insert(connection, record, options);
-    else if (record.kind === 'counter') await setCounter(connection, record, options);
+    if (record.kind === 'header') await setHeaderField(connection, record, options);
+    else if (!isWanted(record.table)) continue;
+    else if (record.kind === 'counter') counters.push(record);
+    else if (record.kind !== 'object') rows += await insertRows(connection, record, options);
     else if (record.type !== 'table') later.push(record);
     else {
       await createTable(connection, record, present, options);
-      tables += 1;
+      if (isVirtualTable(record)) present = await tableNames(connection, options);
+      tables.push(record.name);
     }
   }
+  await replaceCounters(connection, tables, counters, options);
   for (const object of later) await create(connection, object, options);
-  return { tables, rows };
+  return { tables: tables.length, rows };
 }
 
 /** Drops every table that is `isWanted`, with what belongs to it, and every view. */
@@ -64,31 +68,45 @@ export async function dropContents(
   options: CallLimits,
 ): Promise<void> {
   const objects = (await schemaObjects(connection, options)).filter(({ table }) => isWanted(table));
-  const isVirtual = ({ sql }: SchemaObject) => /^CREATE VIRTUAL TABLE\b/i.test(sql);
   // Views first, as they may name tables; virtual tables take the tables that they are made of with them.
   const order = [
     ...objects.filter(({ type }) => type === 'view'),
-    ...objects.filter(isVirtual),
-    ...objects.filter((object) => object.type === 'table' && !isVirtual(object)),
+    ...objects.filter(isVirtualTable),
+    ...objects.filter((object) => object.type === 'table' && !isVirtualTable(object)),
   ];
   for (const { type, name } of order) {
     await connection.run(`DROP ${type} IF EXISTS ${quoteName(name)}`, [], options);
   }
 }
 
-/** A table that a virtual one was made of is there already; its rows are not the ones that are wanted. */
+/** Inserts the rows of one record, and returns their number. */
+export function insertRows(
+  connection: AnyConnection,
+  record: TableValues | TableRows,
+  options: CallLimits,
+): Promise<number> {
+  return record.kind === 'values'
+    ? insertValues(connection, record, options)
+    : insertLiterals(connection, record, options);
+}
+
+async function tableNames(connection: AnyConnection, options: CallLimits): Promise<Set<string>> {
+  const objects = await schemaObjects(connection, options);
+  return new Set(objects.filter(({ type }) => type === 'table').map(({ name }) => foldName(name)));
+}
+
+/** A shadow table exists already, because its virtual table has created it. Its initial rows are deleted. */
 async function createTable(
   connection: AnyConnection,
   table: SchemaObject,
-  present: Set<string>,
+  present: ReadonlySet<string>,
   options: CallLimits,
 ): Promise<void> {
-  if (present.has(table.name.toLowerCase())) {
+  if (present.has(foldName(table.name))) {
     await connection.run(`DELETE FROM ${quoteName(table.name)}`, [], options);
-    return;
+  } else {
+    await create(connection, table, options);
   }
-  await create(connection, table, options);
-  for (const { name } of await schemaObjects(connection, options)) present.add(name.toLowerCase());
 }
 
 async function create(
@@ -141,7 +159,7 @@ async function insertValues(
   return rows.length;
 }
 
-async function insert(
+async function insertLiterals(
   connection: AnyConnection,
   { table, columns, rows }: TableRows,
   options: CallLimits,
@@ -156,16 +174,32 @@ async function insert(
   return rows.length;
 }
 
-async function setCounter(
+/**
+ * Sets `counters`, and deletes the other counters of `tables`: inserting rows creates one even where the original had none.
+ */
+export async function replaceCounters(
   connection: AnyConnection,
-  { table, value }: TableCounter,
+  tables: readonly string[],
+  counters: readonly TableCounter[],
   options: CallLimits,
 ): Promise<void> {
   if (!(await hasSequences(connection, options))) return;
-  await connection.run(`DELETE FROM ${SEQUENCES} WHERE name = ?`, [table], options);
-  await connection.run(
-    `INSERT INTO ${SEQUENCES} (name, seq) VALUES (?, CAST(? AS INTEGER))`,
-    [table, value],
-    options,
-  );
+  for (const table of new Set([...tables, ...counters.map((counter) => counter.table)])) {
+    await connection.run(`DELETE FROM ${SEQUENCES} WHERE name = ?`, [table], options);
+  }
+  for (const { table, value } of counters) {
+    await connection.run(
+      `INSERT INTO ${SEQUENCES} (name, seq) VALUES (?, CAST(? AS INTEGER))`,
+      [table, value],
+      options,
+    );
+  }
+}
+
+async function setHeaderField(
+  connection: AnyConnection,
+  { name, value }: HeaderField,
+  options: CallLimits,
+): Promise<void> {
+  await connection.run(`PRAGMA ${name} = ${value}`, [], options);
 }

@@ -1,4 +1,5 @@
 /** Values and names as SQL text that loads back to the same. */
+import { sqlTokens } from '@microcluster/dqlite';
 
 /** Names that must be quoted. */
 const SQL_KEYWORDS: ReadonlySet<string> = new Set(
@@ -64,6 +65,18 @@ export function cellLiteralSql(column: string): string {
         THEN quote(${cell} * ${SCALE}) || '/${SCALE}'
       ELSE quote(${cell}) END
     ELSE quote(${cell}) END`;
+}
+
+/** Replaces each text literal in `sql`, given with its quotes, by what `replace` returns for it. */
+export function mapTextLiterals(sql: string, replace: (literal: string) => string): string {
+  let result = '';
+  let copied = 0;
+  for (const { kind, text, start, end } of sqlTokens(sql)) {
+    if (kind !== 'string' || !text.startsWith("'")) continue;
+    result += sql.slice(copied, start) + replace(text);
+    copied = end;
+  }
+  return result + sql.slice(copied);
 }
 
 /**

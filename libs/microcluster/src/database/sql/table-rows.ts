@@ -1,19 +1,23 @@
-/** The rows of a table, one at a time: as values, or as SQL literals. */
+/** Queries that read the rows of a table exactly: as values, or as SQL literals. */
+import { isUtf8 } from 'node:buffer';
 import { StoredReal, StoredText } from '@microcluster/dqlite';
-import { z } from 'zod';
-import type { CallLimits, AnyConnection } from './any-connection.js';
-import { cellLiteralSql, quoteAlways, quoteName } from './sql-literals.js';
+import { cellLiteralSql, mapTextLiterals, quoteAlways, quoteName } from './sql-literals.js';
+import type { Rowid } from './table-shape.js';
 
-/** What is needed to read a table and to fill a copy of it. */
-export interface TableShape {
-  /** The columns that an INSERT takes; generated ones are computed again. */
+/** The columns to read from a table. */
+export interface RowSelection {
+  readonly table: string;
   readonly columns: readonly string[];
-  /** The clause that brings rows into their order; the empty text where there is none. */
-  readonly order: string;
+  readonly rowid: Rowid | undefined;
 }
 
-const columnRow = z.tuple([z.string(), z.coerce.number(), z.coerce.number()]);
-const cellsOfChunk = z.array(z.string());
+type Row = Readonly<Record<string, unknown>>;
+
+/** A query, and how to convert each row of its result. */
+export interface RowsQuery<Item> {
+  readonly sql: string;
+  readonly convert: (row: Row) => Item;
+}
 
 /** A value of its own class: a text is no blob, and 1.0 is not 1. */
 export type StoredValue = null | number | bigint | Buffer | StoredText | StoredReal;
@@ -25,70 +29,13 @@ const CLASSES = 26;
 const TEXT = 1;
 const REAL = 2;
 
-/** SQLite allows 127 arguments to a function; each chunk of a row's cells is one `json_array`. */
-const CHUNK = 100;
-
-/** Finds the columns of `table`, and how its rows are ordered. */
-export async function tableShape(
-  connection: AnyConnection,
-  table: string,
-  options: CallLimits,
-): Promise<TableShape> {
-  const { rows } = await connection.run(
-    'SELECT name, hidden, pk FROM pragma_table_xinfo(?)',
-    [table],
-    options,
-  );
-  const all = rows.map((row) => columnRow.parse(row));
-  const columns = all.filter(([, hidden]) => hidden === 0).map(([name]) => name);
-  const taken = new Set(all.map(([name]) => name.toLowerCase()));
-  const alias = ['rowid', '_rowid_', 'oid'].find((name) => !taken.has(name));
-  const hasRowid = alias !== undefined && !(await isWithoutRowid(connection, table, options));
-  return { columns, order: hasRowid ? ` ORDER BY ${alias}` : '' };
-}
-
-/** The rows of `table`, each as the literals of its columns in the order of {@link tableShape}. */
-export async function* literalRows(
-  connection: AnyConnection,
-  table: string,
-  options: CallLimits,
-  shape?: TableShape,
-): AsyncGenerator<readonly string[], void, undefined> {
-  const { columns, order } = shape ?? (await tableShape(connection, table, options));
-  const chunks: string[] = [];
-  for (let start = 0; start < columns.length; start += CHUNK) {
-    const cells = columns.slice(start, start + CHUNK).map(cellLiteralSql);
-    chunks.push(`json_array(${cells.join(', ')}) AS c${chunks.length}`);
-  }
-  const rows = connection.stream(
-    `SELECT ${chunks.join(', ')} FROM ${quoteName(table)}${order}`,
-    [],
-    options,
-  );
-  for await (const row of rows) {
-    yield chunks.flatMap((_chunk, index) => {
-      const chunk: unknown = row[`c${index}`];
-      return cellsOfChunk.parse(JSON.parse(String(chunk)));
-    });
-  }
-}
-
-/** Reads the rows of a table as they are stored. */
-export interface StoredRowsQuery {
-  readonly sql: string;
-  /** What a row of its result has in the table's columns. */
-  valuesOf(row: Readonly<Record<string, unknown>>): StoredValue[];
-}
-
 /**
  * Texts travel as their bytes: the wire would end them at a zero character, and nobody has to make strings of them.
  *
  * @returns undefined for a table with too many columns
  */
-export function storedRowsQuery(
-  table: string,
-  { columns, order }: TableShape,
-): StoredRowsQuery | undefined {
+export function storedRowsQuery(selection: RowSelection): RowsQuery<StoredValue[]> | undefined {
+  const { columns } = selection;
   if (columns.length > MOST_VALUES) return undefined;
   const cells = columns.map((column, at) => {
     const cell = quoteAlways(column);
@@ -104,8 +51,8 @@ export function storedRowsQuery(
   }
   const names = columns.map((_, at) => `c${at}`);
   return {
-    sql: `SELECT ${[...classes, ...cells].join(', ')} FROM ${quoteName(table)}${order}`,
-    valuesOf(row) {
+    sql: `SELECT ${[...classes, ...cells].join(', ')} ${fromClause(selection)}`,
+    convert(row) {
       let kinds = 0;
       return names.map((name, at) => {
         kinds = at % CLASSES === 0 ? Number(row[`k${at / CLASSES}`]) : Math.floor(kinds / 4);
@@ -122,10 +69,33 @@ function storedValue(value: unknown, kind: number): StoredValue {
   throw new TypeError(`A ${typeof value} came where a stored value was asked for`);
 }
 
-/** Yields the rows of `table` in a column `tuple`, as they stand in an INSERT into its columns: `(1,'a')`. */
-export function tuplesQuery(table: string, { columns, order }: TableShape): string {
-  const cells = joined(columns.map((column) => `(${cellLiteralSql(column)})`));
-  return `SELECT '(' || ${cells} || ')' AS tuple FROM ${quoteName(table)}${order}`;
+/** Reads each row as it stands in an INSERT into its columns: `(1,'a')`. */
+export function tuplesQuery(selection: RowSelection): RowsQuery<string> {
+  const cells = joined(selection.columns.map((column) => `(${cellLiteralSql(column)})`));
+  return {
+    sql: `SELECT CAST('(' || ${cells} || ')' AS BLOB) AS tuple ${fromClause(selection)}`,
+    convert({ tuple }) {
+      if (!Buffer.isBuffer(tuple)) throw new TypeError(`Expected a blob, got a ${typeof tuple}`);
+      // In Latin-1 each byte is one character, so the literals can be found without decoding them.
+      return isUtf8(tuple)
+        ? tuple.toString()
+        : mapTextLiterals(tuple.toString('latin1'), decodeLiteral);
+    },
+  };
+}
+
+/** SQLite stores any bytes as text. Those that are not UTF-8 survive only in hexadecimal. */
+function decodeLiteral(latin1: string): string {
+  const literal = Buffer.from(latin1, 'latin1');
+  if (isUtf8(literal)) return literal.toString();
+  const text = Buffer.from(latin1.slice(1, -1).replaceAll("''", "'"), 'latin1');
+  return `CAST(X'${text.toString('hex')}' AS TEXT)`;
+}
+
+/** In the table's own order, which a scan of a covering index would not return. */
+function fromClause({ table, rowid }: RowSelection): string {
+  const order = rowid === undefined ? 'NOT INDEXED' : `ORDER BY ${quoteName(rowid.name)}`;
+  return `FROM ${quoteName(table)} ${order}`;
 }
 
 /** As a balanced tree: SQLite limits the depth of an expression, and a chain copies its beginning again and again. */
@@ -133,19 +103,4 @@ function joined(expressions: readonly string[]): string {
   if (expressions.length < 2) return expressions[0] ?? "''";
   const middle = expressions.length >> 1;
   return `(${joined(expressions.slice(0, middle))} || ',' || ${joined(expressions.slice(middle))})`;
-}
-
-/** The primary key's index of such a table is the table itself, so the schema does not list it. */
-async function isWithoutRowid(
-  connection: AnyConnection,
-  table: string,
-  options: CallLimits,
-): Promise<boolean> {
-  const { rows } = await connection.run(
-    `SELECT count(*) FROM pragma_index_list(?) AS list LEFT JOIN sqlite_master AS master ON master.name = list.name
-       WHERE list.origin = 'pk' AND master.name IS NULL`,
-    [table],
-    options,
-  );
-  return Number(rows[0]?.[0]) > 0;
 }

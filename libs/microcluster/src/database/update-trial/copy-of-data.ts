@@ -5,9 +5,8 @@ import { openSolitaryNode, type SolitaryNode } from '../engine/solitary-node.js'
 import type { ContentsRecord } from '../schema/contents.js';
 import { removeSchemaGuard } from '../schema/schema-guard.js';
 import { writeContents } from '../schema/write-contents.js';
+import { inBulkTransaction } from '../sql/bulk-transaction.js';
 
-/** Writing a large table may take this long, milliseconds. */
-const STATEMENT_LIMIT = 60 * 60_000;
 /** What the node of the copy is called; nothing is opened there. */
 const ADDRESS = '127.0.0.1:1';
 
@@ -53,15 +52,8 @@ async function fill(
   records: AsyncIterable<ContentsRecord>,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
-  const connection = await sql.acquire({ signal });
-  try {
-    await connection.run('PRAGMA foreign_keys = OFF', [], options);
-    await connection.begin('immediate', options);
-    await writeContents(connection, records, () => true, options);
-    await removeSchemaGuard(connection, options);
-    await connection.commit(options);
-  } finally {
-    await connection.release();
-  }
+  await inBulkTransaction(sql, signal, async (connection, limits) => {
+    await writeContents(connection, records, () => true, limits);
+    await removeSchemaGuard(connection, limits);
+  });
 }

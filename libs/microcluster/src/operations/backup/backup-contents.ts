@@ -5,7 +5,7 @@ import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
 import { notIntact } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
-import { isSqliteBackup } from './sqlite-backup.js';
+import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
 import { readTextBackup } from './text-backup.js';
 
 /** Reading a large table may take this long, milliseconds. */
@@ -27,11 +27,16 @@ export async function* backupContents(
     yield* (await readTextBackup(createReadStream(file), source)).records;
     return;
   }
+  const { exact = false } = await readSqliteHeader(file);
   let close: () => Promise<void> = () => Promise.resolve();
   try {
     const opened = await openFileDatabase(engine, file, 'read');
     ({ close } = opened);
-    yield* readContents(opened.connection, { signal, deadlineMs: STATEMENT_LIMIT });
+    const options = { signal, deadlineMs: STATEMENT_LIMIT };
+    for await (const record of readContents(opened.connection, options)) {
+      // An older backup has zeros there, whatever the database had.
+      if (exact || record.kind !== 'header') yield record;
+    }
   } catch (cause) {
     throw isDqliteError(cause, 'SQL') ? notIntact(source, cause) : cause;
   } finally {

@@ -18,6 +18,8 @@ export const headerSchema = z.object({
   schema: z.object({ internal: z.int().min(0), external: z.int().min(0) }),
   /** The application's first schema update, where that is a migration: no other application has it. */
   firstUpdate: z.string().optional(),
+  /** Whether it has the rowids, `user_version` and `application_id` of the database. Older backups do not. */
+  exact: z.boolean().optional(),
 });
 export type BackupHeader = z.output<typeof headerSchema>;
 

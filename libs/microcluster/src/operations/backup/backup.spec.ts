@@ -275,6 +275,14 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     }
   });
 
+  it('leaves user_version alone if the release that made it did not record it', async () => {
+    await backUp(database);
+    await alterBackup(file, database.engine.name, async () => undefined, { exact: undefined });
+    await database.engine.run('PRAGMA user_version = 7');
+    await restore(database);
+    expect((await database.engine.run('PRAGMA user_version')).rows).toEqual([[7]]);
+  });
+
   it('keeps the members and tokens of the cluster that it is restored into', async () => {
     await backUp(database);
     await addMember(database, 'new');

@@ -15,15 +15,13 @@ import {
   type AnyConnection,
   type CallLimits,
 } from '../../database/sql/any-connection.js';
+import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { engineWithin } from '../../database/sql/engine-within.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
 import { verifyBackup } from './verify-backup.js';
-
-/** Rebuilding a large table may take this long, milliseconds. */
-const STATEMENT_LIMIT = 60 * 60_000;
 
 /** What a restore has done. */
 export interface RestoreOutcome extends WrittenContents {
@@ -50,13 +48,7 @@ export async function restoreBackup(
   // All of it, before the first statement: a transaction must not wait for a file that turns out to be damaged.
   const header = await verifyBackup(file, source, signal);
   refuseNewer(header, versions, source);
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
-  const connection = await sql.acquire({ signal });
-  let failure: Error | undefined;
-  try {
-    // Has no effect within a transaction.
-    await connection.run('PRAGMA foreign_keys = OFF', [], options);
-    await connection.begin('immediate', options);
+  return inBulkTransaction(sql, signal, async (connection, options) => {
     const present = await firstUpdate(executorOn(connection, options));
     if (areDifferent(header.firstUpdate, present)) {
       const reason = `${source} is of another application, whose first schema update is ${header.firstUpdate}, and here it is ${present}; nothing was changed. Look which cluster you meant`;
@@ -74,17 +66,8 @@ export async function restoreBackup(
     );
     await update(engineWithin(sql, connection));
     await requireIntegrity(connection, options);
-    await connection.commit(options);
-    await connection.run('PRAGMA foreign_keys = ON', [], options);
     return { ...written, header };
-  } catch (error) {
-    // Not lent again: foreign keys are still off on it.
-    failure = error instanceof Error ? error : new Error(String(error));
-    await connection.rollback().catch(() => undefined);
-    throw error;
-  } finally {
-    await connection.release(failure);
-  }
+  });
 }
 
 /**

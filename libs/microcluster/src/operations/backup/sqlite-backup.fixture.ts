@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises';
 import type { SqlEngine } from '@microcluster/dqlite';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
 import { writeStreamAtomic } from '../../state/write-file-atomic.js';
+import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup, verifySqliteBackup } from './sqlite-backup.js';
 
@@ -12,8 +13,9 @@ export async function alterBackup(
   file: string,
   engine: SqlEngine['name'],
   work: (connection: AnyConnection) => Promise<void>,
+  changes: Partial<Pick<BackupHeader, 'exact'>> = {},
 ): Promise<void> {
-  const header = await verifySqliteBackup(file, file);
+  const header = { ...(await verifySqliteBackup(file, file)), ...changes };
   await cutTail(file);
   const { connection, close } = await openFileDatabase(engine, file, 'write');
   try {

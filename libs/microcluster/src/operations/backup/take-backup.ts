@@ -106,6 +106,7 @@ async function copyInto(
         application,
         member,
         schema: { ...schema },
+        exact: true,
         ...(first !== undefined && { firstUpdate: first }),
       };
     } finally {
@@ -131,8 +132,8 @@ async function* withoutSecrets(
   records: AsyncIterable<ContentsRecord>,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   for await (const record of records) {
-    if (record.kind === 'object' || TABLE_REGISTRY.policyOf(record.table).backup === 'rows')
-      yield record;
+    const isData = record.kind !== 'object' && record.kind !== 'header';
+    if (!isData || TABLE_REGISTRY.policyOf(record.table).backup === 'rows') yield record;
   }
 }
 

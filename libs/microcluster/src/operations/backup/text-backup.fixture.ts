@@ -4,7 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import type { SqlEngine } from '@microcluster/dqlite';
 import { readContents } from '../../database/schema/read-contents.js';
-import { literalRows, tableShape } from '../../database/sql/table-rows.js';
+import { cellLiteralSql, quoteName } from '../../database/sql/sql-literals.js';
+import { tableShape } from '../../database/sql/table-shape.js';
 import type { BackupHeader } from './backup-format.js';
 import type { BackupLine } from './text-backup.js';
 
@@ -40,9 +41,9 @@ export async function writeTextBackup(
   await writeFile(file, textBackup(header, [...lines, ...more]));
 
   async function rowsOf(table: string): Promise<BackupLine> {
-    const { columns } = await tableShape(connection, table, {});
-    const rows: string[][] = [];
-    for await (const cells of literalRows(connection, table, {})) rows.push([...cells]);
-    return { kind: 'rows', table, columns: [...columns], rows };
+    const columns = (await tableShape(connection, table, {})).columns.map(({ name }) => name);
+    const cells = columns.map((column, at) => `${cellLiteralSql(column)} AS c${at}`);
+    const { rows } = await connection.run(`SELECT ${cells.join()} FROM ${quoteName(table)}`);
+    return { kind: 'rows', table, columns, rows: rows.map((row) => row.map(String)) };
   }
 }

@@ -7,9 +7,9 @@ import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SqliteEngine } from '@microcluster/dqlite';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
-import { applySchemaUpdates } from '../schema/schema-updates.js';
+import { applySchemaUpdates } from './schema-updates.js';
 import { dumpDatabase } from './sql-dump.js';
-import { openFixtureSession, type FixtureSession } from './sqlite-session.fixture.js';
+import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 
 let directory: string;
 let file: string;
@@ -282,7 +282,7 @@ it('is one snapshot', async () => {
       schemaOnly: false,
       signal: timeLimit(60_000),
     });
-    expect(text).toContain('INSERT INTO a VALUES(1);');
+    expect(text).toContain('INSERT INTO a(rowid,x) VALUES(1,1);');
     expect(text).not.toContain('INSERT INTO b');
   } finally {
     await connection.release();
