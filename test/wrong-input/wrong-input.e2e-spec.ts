@@ -20,6 +20,8 @@ const withBody = [
   ['POST', '/core/control/tokens'],
   ['POST', '/core/control/sql'],
   ['POST', '/core/control/restore'],
+  ['POST', '/core/control/imports/sql'],
+  ['POST', '/core/control/imports/database'],
   ['POST', '/core/internal/sql'],
   ['POST', '/core/internal/cluster'],
   ['POST', '/core/internal/truststore'],

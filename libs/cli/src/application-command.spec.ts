@@ -82,14 +82,14 @@ describe('an application that offers the command line', () => {
     expect(out).toMatch(/^Usage: notesctl greet .*only say whom.*\nPolitely\.\n$/s);
   });
 
-  it('keeps a command of its own where we have one of that name since then', async () => {
+  it.each(['describe', 'import'])('keeps its own command named %s', async (name) => {
     const terminal = recordingTerminal();
     const own: ApplicationCommand = {
-      usage: 'describe <note>',
+      usage: `${name} <note>`,
       description: 'Describe a note',
       run: async ({ args }) => terminal.out(`${args[0]}\n`),
     };
-    const argv = ['--state-dir', '/x', 'describe', 'first'];
+    const argv = ['--state-dir', '/x', name, 'first'];
     const code = await run(argv, {}, terminal, undefined, { commands: [own] });
     expect({ code, ...terminal.printed }).toEqual({ code: 0, out: 'first\n', err: '' });
   });

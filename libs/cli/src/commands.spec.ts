@@ -429,6 +429,17 @@ describe('sql', () => {
     expect(out).toBe('BEGIN;\nCOMMIT;\n');
   });
 
+  it('sends a large script in one request to a daemon that has no imports', async () => {
+    const script = `DELETE FROM x -- ${'é'.repeat(3 * 1024 * 1024)}`;
+    const replies = [{ status: 404, error: 'not found' }, { metadata: { Results: [exec] } }];
+    const { out, asked } = await microctl(replies, ['sql', '--transaction', '-'], script);
+    expect(out).toBe('Rows affected: 3\n');
+    expect(asked).toEqual([
+      ['GET', '/core/control/imports', undefined],
+      ['POST', '/core/internal/sql?transaction=1', { query: script }],
+    ]);
+  });
+
   it('warns of a dump with join tokens', async () => {
     const text = `BEGIN;\nINSERT INTO core_token_records VALUES(1,'c2','secret',NULL);\nCOMMIT;\n`;
     const { out, err } = await microctl([{ metadata: { text } }], ['sql', '.dump']);

@@ -7,7 +7,7 @@ import { groupOf, leaf } from './command-line.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
 import { defineCare, defineDescribe, defineEvents } from './definitions/daemon.js';
-import { defineData } from './definitions/data.js';
+import { defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineTokens } from './definitions/tokens.js';
 import { adviseOn, UnfinishedError } from './errors.js';
@@ -95,14 +95,17 @@ function defineCommands(
   terminal: Terminal,
   added: readonly ApplicationCommand[] = [],
 ): void {
+  // An application keeps a command that it had before we had one of that name.
+  const isAdded = (name: string): boolean =>
+    added.some(({ usage }) => usage.split(' ')[0] === name);
   defineInit(program, definitions);
   defineCluster(program, definitions);
-  // Applications could have a command of this name before we had one.
-  if (!added.some(({ usage }) => /^describe\b/.test(usage))) defineDescribe(program, definitions);
+  if (!isAdded('describe')) defineDescribe(program, definitions);
   defineEvents(program, definitions);
   defineTokens(program, definitions);
   defineCertificates(program, definitions);
   defineData(program, definitions);
+  if (!isAdded('import')) defineImport(program, definitions);
   defineCare(program, definitions);
   defineCompletion(program, terminal);
   for (const command of added) defineAdded(program, definitions, command);

@@ -16,8 +16,8 @@ export interface Progress {
 }
 
 /**
- * Runs `work`, showing `label` with the seconds that have passed on standard error. Prints nothing where nobody
- * sits at a terminal.
+ * Runs `work`, showing `label` with the seconds that have passed on standard error. Prints nothing if that is
+ * not a terminal.
  *
  * @param options.watch asked about once a second for what is going on
  */
@@ -28,7 +28,7 @@ export async function withProgress<T>(
   options: { readonly watch?: () => Promise<string> } = {},
 ): Promise<T> {
   const { terminal } = settings;
-  if (!terminal.isInteractive) return work({ detail: () => undefined });
+  if (!(terminal.showsProgress ?? terminal.isInteractive)) return work({ detail: () => undefined });
   let detail = '';
   const over = new AbortController();
   const shown = Promise.all([

@@ -47,6 +47,9 @@ export function recordingTerminal(
       signal.throwIfAborted();
       return options.input ?? '';
     },
+    async *streamInput(signal) {
+      yield Buffer.from(await this.readInput(signal));
+    },
     async ask(question, signal, { isSecret = false } = {}) {
       questions.push(question);
       if (isSecret) secrets.push(question);

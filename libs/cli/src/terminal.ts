@@ -11,6 +11,10 @@ export interface Terminal {
   err(text: string): void;
   /** Everything on standard input, as text. */
   readInput(signal: AbortSignal): Promise<string>;
+  /** Standard input as it arrives. Without this method, commands use {@link readInput}. */
+  streamInput?(signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Whether standard error is a terminal, even if standard input is redirected. Default: {@link isInteractive}. */
+  readonly showsProgress?: boolean;
   /** Whether a person sits there: standard input and standard error are a terminal. Otherwise nothing prompts. */
   readonly isInteractive: boolean;
   /**
@@ -44,6 +48,8 @@ export const terminal: Terminal = {
     const { decodeWithoutLoss } = await import('@microcluster/nest/operator-input');
     return decodeWithoutLoss(Buffer.concat(chunks), 'The standard input');
   },
+  streamInput: (signal) => addAbortSignal(signal, process.stdin),
+  showsProgress: process.stderr.isTTY === true,
   isInteractive: process.stdin.isTTY === true && process.stderr.isTTY === true,
   async ask(question, signal, options) {
     if (options?.isSecret === true) {

@@ -12,6 +12,8 @@ import type { MemberEngine } from './operations/doctor/check-database-processes.
 import type { CollectOptions } from './operations/doctor/collect.js';
 import type { Finding, Fix } from './operations/doctor/finding.js';
 import type { RemovalPlan } from './operations/doctor/removal-plan.js';
+import type { ImportDatabaseOptions, ImportSqlOptions } from './operations/import/import-client.js';
+import type { ImportedDatabase, ImportedSql } from './operations/import/import-protocol.js';
 import type { LoadOptions } from './operations/recovery/load.js';
 import type { LoadOutcome } from './operations/recovery/load-archive.js';
 import type { MemberLogPosition } from './operations/recovery/log-position.js';
@@ -322,6 +324,33 @@ export class Microcluster {
     return this.#ask(async (client) => {
       const { restoreFrom } = await import('./operations/backup/backup-client.js');
       return restoreFrom(client, file, options);
+    });
+  }
+
+  /**
+   * Copies the tables of a SQLite database file into the cluster, in one transaction. No limit by default.
+   *
+   * @throws MicroclusterClientError with the daemon's reason; 404 if the daemon does not support imports
+   */
+  importDatabase(file: string, options: ImportDatabaseOptions = {}): Promise<ImportedDatabase> {
+    return this.#ask(async (client) => {
+      const { sendDatabase } = await import('./operations/import/import-client.js');
+      return sendDatabase(client, file, options);
+    });
+  }
+
+  /**
+   * Runs a SQL script of any size, and discards its results. No limit by default.
+   *
+   * @throws MicroclusterClientError as {@link importDatabase}; after a 404, `script` has not been read
+   */
+  importSql(
+    script: AsyncIterable<Uint8Array>,
+    options: ImportSqlOptions = {},
+  ): Promise<ImportedSql> {
+    return this.#ask(async (client) => {
+      const { sendSql } = await import('./operations/import/import-client.js');
+      return sendSql(client, script, options);
     });
   }
 

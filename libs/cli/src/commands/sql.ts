@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { parseAnswer, withDaemon } from '../connection.js';
 import { sqlTable } from '../output/table.js';
 import type { Settings } from '../settings.js';
+import { readSqlInput } from './sql-input.js';
 
 const dump = z.object({ text: z.string() });
 const result = z.object({
@@ -24,7 +25,8 @@ const WHOLE_CLUSTER =
   'This is the dump of a whole cluster, whose members and join tokens would get into this one; keep only the statements for your own tables, or restore a file of "microctl backup"';
 
 /**
- * Runs `query`; `.dump` and `.schema` print the database, `-` reads the query from standard input.
+ * Runs `query`; `.dump` and `.schema` print the database, `-` reads the query from standard input. Input that
+ * is too large for one request is streamed.
  *
  * @param options.transaction keep all of the statements or none
  */
@@ -33,8 +35,25 @@ export async function sql(
   query: string,
   options: { readonly transaction?: boolean } = {},
 ): Promise<void> {
+  const transaction = options.transaction === true;
+  const input = query === '-' ? await readSqlInput(settings) : query;
+  if (typeof input === 'string') return runInOneRequest(settings, input, transaction);
+  const { importScript, ImportUnsupportedError } = await import('./import.js');
+  try {
+    await importScript(settings, input, transaction);
+  } catch (error) {
+    if (!(error instanceof ImportUnsupportedError)) throw error;
+    // That daemon decides itself whether the request is too large.
+    await runInOneRequest(settings, await input.text(), transaction);
+  }
+}
+
+async function runInOneRequest(
+  settings: Settings,
+  text: string,
+  transaction: boolean,
+): Promise<void> {
   const { out, err } = settings.terminal;
-  const text = query === '-' ? await settings.terminal.readInput(settings.signal) : query;
   if (DUMPED_MEMBERS.test(text)) throw new Error(WHOLE_CLUSTER);
   const statements = /^\s*\./.test(text) ? dotCommand(text) : text;
   await withDaemon(settings, async (daemon) => {
@@ -48,7 +67,7 @@ export async function sql(
     }
     const answer = await daemon.request('POST', PATH, {
       body: { query: statements },
-      query: options.transaction === true ? { transaction: '1' } : {},
+      query: transaction ? { transaction: '1' } : {},
     });
     const results = parseAnswer(batch, 'the query', answer).Results ?? [];
     results.forEach((one, index) => {

@@ -8,7 +8,8 @@ export function defineData(program: Command, { perform }: Definitions): void {
     .option('--transaction', 'keep all of the statements or none')
     .addHelpText(
       'after',
-      '\nThe query may be ".dump" or ".schema" (print the database as SQL), or "-" (read standard input).',
+      '\nThe query may be ".dump" or ".schema" (print the database as SQL), or "-" (read standard input).\n' +
+        'Input above 4 MiB is streamed, has no default time limit, and prints only a summary.',
     )
     .action((query: string, options: { readonly transaction?: boolean }, command: Command) =>
       perform(command, async (of) => {
@@ -36,5 +37,30 @@ export function defineData(program: Command, { perform }: Definitions): void {
         const { restore } = await import('../commands/backup.js');
         return restore(of, file, options.yes === true);
       }),
+    );
+}
+
+export function defineImport(program: Command, { perform }: Definitions): void {
+  leaf(program, 'import <file>', 'Copy a SQLite database into the cluster', '0')
+    .option('--replace', 'delete the rows that the imported tables have')
+    .option(
+      '--exclude <table>',
+      'leave out a table or view; repeatable',
+      (name, names: string[] = []) => [...names, name],
+    )
+    .addHelpText(
+      'after',
+      '\nImports all rows or none. Columns are matched by name, and missing tables are created.',
+    )
+    .action(
+      (
+        file: string,
+        options: { readonly replace?: boolean; readonly exclude?: string[] },
+        command: Command,
+      ) =>
+        perform(command, async (of) => {
+          const { importDatabase } = await import('../commands/import.js');
+          return importDatabase(of, file, options);
+        }),
     );
 }

@@ -10,6 +10,7 @@ import { EventsEndpoints } from './events.endpoints.js';
 import { HealthEndpoints } from './health.endpoints.js';
 import { HeartbeatEndpoints } from './heartbeat.endpoints.js';
 import { HooksEndpoints } from './hooks.endpoints.js';
+import { ImportEndpoints } from './import.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
@@ -33,4 +34,5 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   HealthEndpoints,
   CertificatesEndpoints,
   BackupEndpoints,
+  ImportEndpoints,
 ];

@@ -70,3 +70,10 @@ export type { DqliteMember } from '../operations/recovery/member-records.js';
 export type { RecoveryOptions, RecoveryOutcome } from '../operations/recovery/recover.js';
 export type { BackupHeader } from '../operations/backup/backup-format.js';
 export type { RestoredBackup } from '../operations/backup/backup-client.js';
+export type {
+  ImportDatabaseOptions,
+  ImportOptions,
+  ImportProgress,
+  ImportSqlOptions,
+} from '../operations/import/import-client.js';
+export type { ImportedDatabase, ImportedSql } from '../operations/import/import-protocol.js';

@@ -1,5 +1,5 @@
 /** Finds SQL that uses, drops or alters the framework's tables. */
-import { splitStatements, type SqlToken } from '@microcluster/dqlite';
+import { splitStatements, type SqlToken, type StatementText } from '@microcluster/dqlite';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { SchemaObject } from './contents.js';
 import { TABLE_REGISTRY } from './table-registry.js';
@@ -33,19 +33,22 @@ export function clusterTablesIn({ type, sql }: Pick<SchemaObject, 'type' | 'sql'
  * @throws InvalidValueError naming the first statement that drops or alters one
  */
 export function refuseLostTables(text: string): void {
-  for (const { tokens } of splitStatements(text)) {
-    const [verb, kind, ...rest] = tokens.filter(
-      ({ text: word }) => word !== 'IF' && word !== 'EXISTS',
-    );
-    if (kind?.text !== 'TABLE' || !['DROP', 'ALTER'].includes(verb?.text ?? '')) continue;
-    // `main.schemas` is `schemas`.
-    const token = rest[1]?.text === '.' ? rest[2] : rest[0];
-    const name = token && nameOf(token);
-    if (name === undefined || !TABLE_REGISTRY.isFrameworkTable(name)) continue;
-    throw new InvalidValueError(
-      `${verb?.text} TABLE ${name} would break the cluster, whose own table that is, and no member would start again; nothing was changed`,
-    );
-  }
+  for (const statement of splitStatements(text)) refuseLostTable(statement);
+}
+
+/** As {@link refuseLostTables}, for one statement. */
+export function refuseLostTable({ tokens }: StatementText): void {
+  const [verb, kind, ...rest] = tokens.filter(
+    ({ text: word }) => word !== 'IF' && word !== 'EXISTS',
+  );
+  if (kind?.text !== 'TABLE' || !['DROP', 'ALTER'].includes(verb?.text ?? '')) return;
+  // `main.schemas` is `schemas`.
+  const token = rest[1]?.text === '.' ? rest[2] : rest[0];
+  const name = token && nameOf(token);
+  if (name === undefined || !TABLE_REGISTRY.isFrameworkTable(name)) return;
+  throw new InvalidValueError(
+    `${verb?.text} TABLE ${name} would break the cluster, whose own table that is, and no member would start again; nothing was changed`,
+  );
 }
 
 /** What the token may name; SQLite takes a string for a name where only a name can be. */

@@ -3,7 +3,12 @@ import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { SqlBatch, SqlResult } from '../../protocol/schemas.js';
 import { formatTime } from '../../protocol/time.js';
-import { withConnection, type AnyConnection, type ConnectionSource } from './any-connection.js';
+import {
+  withConnection,
+  type AnyConnection,
+  type CallLimits,
+  type ConnectionSource,
+} from './any-connection.js';
 import { writtenStatements, type SqlStatement } from './sql-splitter.js';
 
 /** How a batch is run. */
@@ -33,59 +38,78 @@ export async function runSqlBatch(
   const statements = writtenStatements(query);
   if (statements.length === 0) return { Results: null };
   return withConnection(engine, options.signal, async (connection) => {
-    const batch = new BatchRun(connection, options.signal, options.transaction === true);
-    return { Results: await batch.run(statements) };
+    const batch = new BatchRun(
+      connection,
+      { signal: options.signal },
+      options.transaction === true,
+    );
+    const results: SqlResult[] = [];
+    await batch.start();
+    for (const [at, statement] of statements.entries()) {
+      results.push(await batch.run(statement, `statement ${at + 1} of ${statements.length}`));
+    }
+    await batch.finish();
+    return { Results: results };
   });
 }
 
-class BatchRun {
+/** Runs statements one at a time, by the rules of {@link runSqlBatch}. After a failure, release the connection. */
+export class BatchRun {
+  /** Whether a statement has been committed, so that a failure no longer undoes everything. */
+  hasCommitted = false;
   private inTransaction = false;
 
+  /** @param single whether all statements are one transaction */
   constructor(
     private readonly connection: AnyConnection,
-    private readonly signal: AbortSignal,
+    private readonly limits: CallLimits,
     private readonly single: boolean,
   ) {}
 
-  async run(statements: readonly SqlStatement[]): Promise<SqlResult[]> {
-    const results: SqlResult[] = [];
-    if (this.single) await this.connection.begin('immediate', { signal: this.signal });
-    for (const statement of statements) {
-      try {
-        results.push(await this.step(statement));
-      } catch (cause) {
-        throw failed(statement, cause, `statement ${results.length + 1} of ${statements.length}`);
-      }
+  async start(): Promise<void> {
+    if (this.single) await this.connection.begin('immediate', this.limits);
+  }
+
+  /** @param position where the statement is, for its error */
+  async run(statement: SqlStatement, position: string): Promise<SqlResult> {
+    try {
+      return await this.step(statement);
+    } catch (cause) {
+      throw failed(statement, cause, position);
     }
-    if (this.single) await this.connection.commit({ signal: this.signal });
+  }
+
+  async finish(): Promise<void> {
+    if (this.single) await this.connection.commit(this.limits);
     else if (this.inTransaction) {
       throw badRequest(
         'The query leaves its transaction open, so it was rolled back; end it with COMMIT',
       );
     }
-    return results;
   }
 
   private async step(statement: SqlStatement): Promise<SqlResult> {
-    const { signal, connection } = this;
+    const { limits, connection } = this;
     switch (controlOf(statement)) {
       case 'begin':
         if (this.single || this.inTransaction) {
           throw badRequest('cannot start a transaction within a transaction');
         }
-        await connection.begin(statement.opening[1] === 'DEFERRED' ? 'deferred' : 'immediate', {
-          signal,
-        });
+        await connection.begin(
+          statement.opening[1] === 'DEFERRED' ? 'deferred' : 'immediate',
+          limits,
+        );
         this.inTransaction = true;
         return NOTHING;
       case 'commit':
         this.requireTransaction('commit');
-        await connection.commit({ signal });
+        await connection.commit(limits);
+        this.hasCommitted = true;
         this.inTransaction = false;
         return NOTHING;
       case 'rollback':
         this.requireTransaction('rollback');
-        await connection.rollback({ signal });
+        await connection.rollback(limits);
         this.inTransaction = false;
         return NOTHING;
       case 'savepoint':
@@ -95,7 +119,8 @@ class BatchRun {
         break;
       case undefined:
     }
-    const { columns, rows, rowsAffected } = await connection.run(statement.sql, [], { signal });
+    const { columns, rows, rowsAffected } = await connection.run(statement.sql, [], limits);
+    this.hasCommitted ||= !this.single && !this.inTransaction && !statement.returnsRows;
     if (!statement.returnsRows) return { ...NOTHING, rows_affected: rowsAffected };
     const cells = rows.map((row) => row.map(jsonCell));
     return {

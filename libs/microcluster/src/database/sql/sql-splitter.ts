@@ -1,5 +1,10 @@
 /** The statements of a text of SQL, and what running each takes (protocol.md, "SQL"). */
-import { splitStatements as split, sqlTokens, type SqlToken } from '@microcluster/dqlite';
+import {
+  splitStatements as split,
+  sqlTokens,
+  type SqlToken,
+  type StatementText,
+} from '@microcluster/dqlite';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 
 /** One statement of a batch. */
@@ -17,20 +22,26 @@ export interface SqlStatement {
  * contain nothing but white space and comments are dropped.
  */
 export function splitStatements(text: string): SqlStatement[] {
-  return split(text).map(({ sql, tokens }) => ({
-    sql,
-    opening: openingOf(tokens),
-    returnsRows: returnsRows(tokens),
-  }));
+  return split(text).map(describeStatement);
+}
+
+export function describeStatement({ sql, tokens }: StatementText): SqlStatement {
+  return { sql, opening: openingOf(tokens), returnsRows: returnsRows(tokens) };
 }
 
 /**
  * As {@link splitStatements}, for a text that somebody has written.
  *
- * @throws InvalidValueError when lines of it end as on old Macs: to SQLite, all that follows a comment belongs to it
+ * @throws InvalidValueError as {@link refuseHiddenLines}
  */
 export function writtenStatements(text: string): SqlStatement[] {
-  if (!hidesLines(text)) return splitStatements(text);
+  refuseHiddenLines(text);
+  return splitStatements(text);
+}
+
+/** @throws InvalidValueError when lines end as on old Macs: to SQLite, all that follows a comment belongs to it */
+export function refuseHiddenLines(text: string): void {
+  if (!hidesLines(text)) return;
   throw new InvalidValueError(
     'lines of the SQL end as on old Macs, so that a comment hides those after it; save it with the line ends of Unix',
   );

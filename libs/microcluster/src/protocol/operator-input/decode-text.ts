@@ -22,17 +22,46 @@ export function decodeText(bytes: Uint8Array): string {
  */
 export function decodeWithoutLoss(bytes: Uint8Array, source: string): string {
   const encoding = encodingOf(bytes);
-  if (encoding === 'utf-8') {
-    if (isUtf8(bytes)) return decodeText(bytes);
-    throw new InvalidValueError(
-      `${source} is not UTF-8 (line ${firstForeignLine(bytes)}); save it as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8 does, where it comes from Windows`,
-    );
-  }
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
-    throw new InvalidValueError(`${source} is damaged UTF-16; save it as UTF-8`, { cause });
+    throw undecodable(source, encoding, firstForeignLine(bytes), cause);
   }
+}
+
+/** As {@link decodeWithoutLoss}, for a text that arrives in chunks. The first chunk decides the encoding. */
+export async function* decodeChunksWithoutLoss(
+  chunks: AsyncIterable<Uint8Array>,
+  source: string,
+): AsyncGenerator<string, void, undefined> {
+  let encoding: Encoding = 'utf-8';
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let linesBefore = 0;
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    if (decoder === undefined) encoding = encodingOf(bytes);
+    decoder ??= new TextDecoder(encoding, { fatal: true });
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch (cause) {
+      // A chunk can start with the last bytes of a character.
+      const whole = bytes.subarray(bytes.findIndex((byte) => (byte & 0xc0) !== 0x80));
+      throw undecodable(source, encoding, linesBefore + firstForeignLine(whole), cause);
+    }
+  };
+  for await (const chunk of chunks) {
+    const text = decode(chunk, true);
+    linesBefore += text.split('\n').length - 1;
+    yield text;
+  }
+  yield decode(new Uint8Array(), false);
+}
+
+function undecodable(source: string, encoding: Encoding, line: number, cause: unknown): Error {
+  const problem =
+    encoding === 'utf-8'
+      ? `is not UTF-8 (line ${line}); save it as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8 does, where it comes from Windows`
+      : 'is damaged UTF-16; save it as UTF-8';
+  return new InvalidValueError(`${source} ${problem}`, { cause });
 }
 
 /** By the mark, or by a zero byte in the first character, which no text has in UTF-8. */

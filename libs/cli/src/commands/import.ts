@@ -1,0 +1,77 @@
+/** `microctl import`, and the import of a large script by `microctl sql -`. */
+import { isClientError, type ImportOptions, type Microcluster } from '@microcluster/nest/client';
+import { visible } from '@microcluster/nest/operator-input';
+import { appOf } from '../connection.js';
+import { UnfinishedError } from '../errors.js';
+import { withProgress } from '../progress.js';
+import type { Settings } from '../settings.js';
+
+const MIB = 1024 * 1024;
+
+/** The daemon is a member in Go or an older release. None of the input has been consumed. */
+export class ImportUnsupportedError extends Error {
+  override readonly name = 'ImportUnsupportedError';
+
+  constructor(cause: unknown) {
+    super('This daemon does not support imports. Upgrade it first.', { cause });
+  }
+}
+
+/** Imports a SQLite database. Prints a summary, and on standard error what was created, skipped or replaced. */
+export async function importDatabase(
+  settings: Settings,
+  file: string,
+  { replace = false, exclude = [] }: { readonly replace?: boolean; readonly exclude?: string[] },
+): Promise<void> {
+  const { tables, rows, notes } = await runImport(settings, 'rows', (app, options) =>
+    app.importDatabase(file, { ...options, replace, exclude }),
+  );
+  for (const note of notes) settings.terminal.err(`${visible(note)}\n`);
+  settings.terminal.out(`Imported ${count(rows, 'row')} into ${count(tables, 'table')}\n`);
+}
+
+/** Streams a script to the daemon, and prints a summary instead of each result. */
+export async function importScript(
+  settings: Settings,
+  script: AsyncIterable<Uint8Array>,
+  transaction: boolean,
+): Promise<void> {
+  const { statements, rows, discarded } = await runImport(settings, 'statements', (app, options) =>
+    app.importSql(script, { ...options, transaction }),
+  );
+  const { out, err } = settings.terminal;
+  if (discarded > 0) {
+    err(
+      `Warning: the rows returned by ${count(discarded, 'statement')} are not shown for a script of this size\n`,
+    );
+  }
+  out(`Ran ${count(statements, 'statement')}, ${count(rows, 'row')} affected\n`);
+}
+
+/** Only a `--timeout` that was given limits an import; it aborts the signal. */
+async function runImport<T>(
+  settings: Settings,
+  unit: string,
+  start: (app: Microcluster, options: ImportOptions) => Promise<T>,
+): Promise<T> {
+  const { signal } = settings;
+  const app = await appOf(settings);
+  try {
+    return await withProgress(settings, 'Importing', ({ detail }) => {
+      const onProgress: ImportOptions['onProgress'] = (progress) =>
+        detail(
+          progress.phase === 'upload'
+            ? `${Math.floor(progress.bytes / MIB)} MiB sent`
+            : `${progress.done} of ${progress.total} ${unit}`,
+        );
+      return start(app, { signal, onProgress });
+    });
+  } catch (error) {
+    if (signal.aborted) throw new UnfinishedError(error);
+    throw isClientError(error) && error.status === 404 ? new ImportUnsupportedError(error) : error;
+  }
+}
+
+function count(amount: number, noun: string): string {
+  return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
+}

@@ -1,0 +1,46 @@
+/** The standard input of `microctl sql -`, which is either sent in one request or streamed. */
+import { decodeWithoutLoss } from '@microcluster/nest/operator-input';
+import type { Settings } from '../settings.js';
+
+/** The largest request body that the SQL endpoint accepts. */
+const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
+
+/** Input that is too large for one request. Use it once: iterate over it, or read it as text. */
+export interface LargeInput extends AsyncIterable<Uint8Array> {
+  text(): Promise<string>;
+}
+
+/** Reads no more of standard input than it takes to tell whether it fits into one request. */
+export async function readSqlInput({ terminal, signal }: Settings): Promise<string | LargeInput> {
+  if (terminal.isInteractive || terminal.streamInput === undefined) {
+    return terminal.readInput(signal);
+  }
+  const rest = terminal.streamInput(signal)[Symbol.asyncIterator]();
+  const head: Uint8Array[] = [];
+  for (let size = 0; size <= MAX_REQUEST_BYTES;) {
+    const next = await rest.next();
+    if (next.done === true) {
+      const query = decode(head);
+      if (Buffer.byteLength(JSON.stringify({ query })) <= MAX_REQUEST_BYTES) return query;
+      break;
+    }
+    head.push(next.value);
+    size += next.value.length;
+  }
+  async function* all(): AsyncGenerator<Uint8Array> {
+    yield* head;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  return {
+    [Symbol.asyncIterator]: all,
+    async text() {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of all()) chunks.push(chunk);
+      return decode(chunks);
+    },
+  };
+}
+
+function decode(chunks: readonly Uint8Array[]): string {
+  return decodeWithoutLoss(Buffer.concat(chunks), 'The standard input');
+}

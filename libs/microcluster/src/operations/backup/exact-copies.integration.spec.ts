@@ -1,0 +1,171 @@
+/** Every way to copy a database preserves all of it, for generated schemas and values. */
+import { execFileSync } from 'node:child_process';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
+import { moveToDqlite } from '../../database/engine/move-to-dqlite.js';
+import { openSolitaryNode } from '../../database/engine/solitary-node.js';
+import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
+import {
+  describeDatabase,
+  generatedDatabase,
+  type GeneratedDatabase,
+} from '../../database/schema/generated-database.fixture.js';
+import { readContents } from '../../database/schema/read-contents.js';
+import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { dumpDatabase } from '../../database/schema/sql-dump.js';
+import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { dropContents } from '../../database/schema/write-contents.js';
+import { withConnection } from '../../database/sql/any-connection.js';
+import { sessionsOf } from '../../database/sql/typeorm-session.js';
+import { withCopy } from '../../database/update-trial/copy-of-data.js';
+import { writeStreamAtomic } from '../../state/write-file-atomic.js';
+import { importDatabase } from '../import/import-database.js';
+import { restoreBackup } from './restore-backup.js';
+import { takeBackup } from './take-backup.js';
+
+/** `COPY_RUNS=50` searches longer. */
+const FACTOR = Number(process.env['COPY_RUNS'] ?? 1);
+const ADDRESS = '127.0.0.1:1';
+const { signal } = new AbortController();
+const isApplications = (table: string): boolean => TABLE_REGISTRY.isApplicationTable(table);
+
+let root: string;
+beforeAll(async () => {
+  root = await mkdtemp(path.join(tmpdir(), 'exact-copies-'));
+});
+afterAll(() => rm(root, { recursive: true }));
+
+/** Checks `property` with `runs` databases, each with an empty directory. */
+function forGeneratedDatabases(
+  runs: number,
+  property: (generated: GeneratedDatabase, directory: string) => Promise<void>,
+): Promise<void> {
+  const check = fc.asyncProperty(generatedDatabase, async (generated) =>
+    property(generated, await mkdtemp(path.join(root, 'run-'))),
+  );
+  return fc.assert(check, { numRuns: runs * FACTOR, endOnFailure: true });
+}
+
+function describeAll(engine: SqlEngine, generated: GeneratedDatabase): Promise<unknown> {
+  return withConnection(engine, signal, (connection) =>
+    describeDatabase(connection, generated, isApplications),
+  );
+}
+
+/** Replaces the application's part of the database, and describes the result. */
+async function create(engine: SqlEngine, generated: GeneratedDatabase): Promise<unknown> {
+  await withConnection(engine, signal, async (connection) => {
+    await connection.begin('immediate');
+    await dropContents(connection, isApplications, {});
+    for (const statement of generated.statements) await connection.run(statement);
+    await connection.commit();
+  });
+  return describeAll(engine, generated);
+}
+
+async function withFile<T>(file: string, work: (engine: SqlEngine) => Promise<T>): Promise<T> {
+  const engine = new SqliteEngine({ file });
+  await engine.open();
+  return work(engine).finally(() => engine.close());
+}
+
+const withHeaderFields = (value: number): GeneratedDatabase => ({
+  statements: [`PRAGMA user_version = ${value}`, `PRAGMA application_id = ${value}`],
+  queries: [],
+});
+
+describe.each(ENGINES)('on $name', ({ name, open }) => {
+  let database: OpenDatabase;
+  let engine: SqlEngine;
+  beforeAll(async () => {
+    database = await open();
+    ({ engine } = database);
+    await sessionsOf(database.dataSource)((session) =>
+      applySchemaUpdates(session, { extensions: [], external: [] }),
+    );
+  });
+  afterAll(() => database.close());
+
+  it('a restored backup equals the original', () =>
+    forGeneratedDatabases(8, async (generated, stateDir) => {
+      const original = await create(engine, generated);
+      const file = path.join(stateDir, 'backup');
+      const source = { sql: engine, application: '1', member: 'c1', stateDir, minimumFreeBytes: 0 };
+      await writeStreamAtomic(file, await takeBackup(source, signal), 0o600);
+      await create(engine, withHeaderFields(99));
+      const versions = { internal: INTERNAL_VERSION, external: 0 };
+      await restoreBackup(engine, file, 'The backup', versions, async () => undefined, signal);
+      expect(await describeAll(engine, generated)).toEqual(original);
+    }));
+
+  it('a decimal keeps its last bit in a row with more values than dqlite binds', async () => {
+    const others = Array.from({ length: 300 }, (_, at) => `c${at}`);
+    // SQLite 3.40 reads the literal 65.867089 as the neighboring number.
+    const statements = [
+      `CREATE TABLE t (${others.join()}, price)`,
+      'INSERT INTO t (price) VALUES (65867089 / 1e6)',
+    ];
+    await create(engine, { statements, queries: [] });
+    const directory = await mkdtemp(path.join(root, 'run-'));
+    const { rows } = await withConnection(engine, signal, (connection) =>
+      withCopy(directory, name, readContents(connection, {}), signal, (copy) =>
+        copy.run('SELECT price FROM t'),
+      ),
+    );
+    expect(rows).toEqual([[65.867089]]);
+  });
+
+  it("a dump that SQLite's shell has loaded equals the original", () =>
+    forGeneratedDatabases(8, async (generated, directory) => {
+      const original = await create(engine, generated);
+      const file = path.join(directory, 'loaded.db');
+      const input = await dumpDatabase(engine, { schemaOnly: false, signal });
+      execFileSync('sqlite3', ['-bail', file], { input });
+      expect(await withFile(file, (loaded) => describeAll(loaded, generated))).toEqual(original);
+    }));
+
+  it('the copy for a migration dry run equals the original', () =>
+    forGeneratedDatabases(2, async (generated, directory) => {
+      const original = await create(engine, generated);
+      const copied = await withConnection(engine, signal, (connection) =>
+        withCopy(directory, name, readContents(connection, {}), signal, (copy) =>
+          describeAll(copy, generated),
+        ),
+      );
+      expect(copied).toEqual(original);
+    }));
+
+  it('an imported file, reordered by VACUUM, equals the original', () =>
+    forGeneratedDatabases(8, async (generated, directory) => {
+      const file = path.join(directory, 'source.db');
+      await withFile(file, (source) => create(source, generated));
+      execFileSync('sqlite3', [file, 'VACUUM']);
+      const original = await withFile(file, (source) => describeAll(source, generated));
+      await create(engine, withHeaderFields(0));
+      await importDatabase(engine, file, { signal });
+      expect(await describeAll(engine, generated)).toEqual(original);
+      // Now every table exists, as if migrations had created it.
+      await importDatabase(engine, file, { signal, replace: true });
+      expect(await describeAll(engine, generated)).toMatchObject({
+        ...Object(original),
+        counters: expect.anything(),
+      });
+    }));
+});
+
+it.skipIf(ENGINES.length < 2)('a database that has moved to dqlite equals the original', () =>
+  forGeneratedDatabases(2, async (generated, parent) => {
+    const directory = path.join(parent, 'database');
+    await mkdir(directory);
+    const file = path.join(directory, 'embedded.db');
+    const original = await withFile(file, (embedded) => create(embedded, generated));
+    await moveToDqlite({ directory, address: ADDRESS, signal });
+    const node = await openSolitaryNode(directory, ADDRESS, signal);
+    expect(await describeAll(node.sql, generated).finally(() => node.close())).toEqual(original);
+  }),
+);

@@ -1,0 +1,60 @@
+/** Counts that tell whether an import has lost a row or broken a reference. */
+import type { SchemaObject } from '../../database/schema/contents.js';
+import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
+import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
+import { quoteName } from '../../database/sql/sql-literals.js';
+import { importRefused } from './import-plan.js';
+
+/** The shadow tables with one row per entry come first. The others are at least empty when the table is new. */
+const COUNTED_SHADOWS = ['_content', '_docsize', '_rowid', '_idx', '_segdir'];
+
+/** Counts a virtual table through a shadow table, because a contentless one cannot be scanned. */
+export async function countRows(
+  connection: AnyConnection,
+  table: SchemaObject,
+  schema: readonly SchemaObject[],
+  limits: CallLimits,
+): Promise<number> {
+  const shadows = shadowTablesOf(table, schema);
+  const counted = isVirtualTable(table)
+    ? COUNTED_SHADOWS.flatMap((suffix) => shadows.filter(({ name }) => name.endsWith(suffix)))[0]
+    : table;
+  if (counted === undefined) return 0;
+  const sql = `SELECT count(*) FROM ${quoteName(counted.name)}`;
+  return Number((await connection.run(sql, [], limits)).rows[0]?.[0]);
+}
+
+/** How many rows lack their parent row, by a description of the foreign key. */
+export type Orphans = ReadonlyMap<string, number>;
+
+export async function countOrphans(
+  connection: AnyConnection,
+  limits: CallLimits,
+): Promise<Orphans> {
+  const { rows } = await connection.run(
+    'SELECT "table", parent, count(*) FROM pragma_foreign_key_check GROUP BY 1, 2',
+    [],
+    limits,
+  );
+  return new Map(
+    rows.map(([table, parent, count]) => [
+      `"${String(table)}" to "${String(parent)}"`,
+      Number(count),
+    ]),
+  );
+}
+
+/** @throws MicroclusterError `CONFLICT` if a foreign key has more orphans than `before` */
+export async function refuseNewOrphans(
+  connection: AnyConnection,
+  before: Orphans,
+  limits: CallLimits,
+): Promise<void> {
+  const broken = [...(await countOrphans(connection, limits))]
+    .filter(([key, count]) => count > (before.get(key) ?? 0))
+    .map(([key, count]) => `${count} from ${key}`);
+  if (broken.length === 0) return;
+  throw importRefused(
+    `Foreign keys would refer to rows that do not exist: ${broken.join(', ')}. Add the missing rows or delete the referring ones. "PRAGMA foreign_key_check" lists those in the file.`,
+  );
+}

@@ -1,0 +1,169 @@
+/** Sends imports to a daemon. */
+import { randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { realpath, stat } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { MicroclusterClient } from '../../client/microcluster-client.js';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import {
+  DATABASE_FILES,
+  DATABASE_IMPORT_PATH,
+  importedDatabaseSchema,
+  importedSqlSchema,
+  IMPORTS_PATH,
+  runningImportsSchema,
+  SQL_IMPORT_PATH,
+  type ImportedDatabase,
+  type ImportedSql,
+} from './import-protocol.js';
+
+/** How far an import is. It uploads its input first, and then applies its statements or rows. */
+export type ImportProgress =
+  | { readonly phase: 'upload'; readonly bytes: number }
+  | { readonly phase: 'apply'; readonly done: number; readonly total: number };
+
+/** The options of every import. */
+export interface ImportOptions {
+  /** Aborts the import. The daemon rolls back what it has not committed. */
+  readonly signal?: AbortSignal;
+  /** Limit of the import, in milliseconds. Default 0, which is none. */
+  readonly timeoutMs?: number;
+  readonly onProgress?: (progress: ImportProgress) => void;
+}
+
+export interface ImportSqlOptions extends ImportOptions {
+  /** Run all statements in one transaction. Default `false`. */
+  readonly transaction?: boolean;
+}
+
+export interface ImportDatabaseOptions extends ImportOptions {
+  /** Delete the rows that the imported tables have in the cluster. Default `false`: such rows fail the import. */
+  readonly replace?: boolean;
+  /** Tables and views to leave out. */
+  readonly exclude?: readonly string[];
+}
+
+const POLL_INTERVAL_MS = 500;
+const CHUNK_BYTES = 1024 * 1024;
+
+export async function sendSql(
+  client: MicroclusterClient,
+  script: AsyncIterable<Uint8Array>,
+  options: ImportSqlOptions,
+): Promise<ImportedSql> {
+  const query = options.transaction === true ? { transaction: '1' } : {};
+  return importedSqlSchema.parse(await send(client, SQL_IMPORT_PATH, query, script, options));
+}
+
+/** Sends the database with its write-ahead log and journal, and only reads them. */
+export async function sendDatabase(
+  client: MicroclusterClient,
+  file: string,
+  options: ImportDatabaseOptions,
+): Promise<ImportedDatabase> {
+  // SQLite keeps the other files beside the target of a link.
+  const files = await inspect(await realpath(file).catch(() => file));
+  const query = {
+    ...Object.fromEntries(files.map(({ parameter, size }) => [parameter, String(size)])),
+    exclude: JSON.stringify(options.exclude ?? []),
+    ...(options.replace === true && { replace: '1' }),
+  };
+  const reply = await send(client, DATABASE_IMPORT_PATH, query, contentsOf(files), options);
+  return importedDatabaseSchema.parse(reply);
+}
+
+interface DatabaseFile {
+  readonly parameter: string;
+  readonly path: string;
+  /** 0 if the file does not exist. */
+  readonly size: number;
+  readonly modifiedMs: number;
+}
+
+function inspect(database: string): Promise<DatabaseFile[]> {
+  return Promise.all(
+    DATABASE_FILES.map(async ({ parameter, suffix }) => {
+      const path = `${database}${suffix}`;
+      const status = await stat(path).catch((error: NodeJS.ErrnoException) => {
+        if (suffix === '' || !['ENOENT', 'ENOTDIR'].includes(error.code ?? '')) throw error;
+      });
+      if (status?.isFile() === false) {
+        throw new InvalidValueError(
+          `${path} is not a regular file. Pass the path of a SQLite database.`,
+        );
+      }
+      const size = status?.size ?? 0;
+      return { parameter, path, size, modifiedMs: size === 0 ? 0 : (status?.mtimeMs ?? 0) };
+    }),
+  );
+}
+
+/** Fails before its end if a file has changed meanwhile, because the copy could then mix two states. */
+async function* contentsOf(files: readonly DatabaseFile[]): AsyncGenerator<Uint8Array> {
+  for (const { path, size } of files) {
+    if (size > 0) yield* createReadStream(path, { end: size - 1, highWaterMark: CHUNK_BYTES });
+  }
+  const database = files[0]?.path ?? '';
+  if (JSON.stringify(await inspect(database)) === JSON.stringify(files)) return;
+  throw new InvalidValueError(
+    `${database} changed while it was read. Stop the program that writes to it. Nothing was imported.`,
+  );
+}
+
+async function send(
+  client: MicroclusterClient,
+  path: string,
+  query: Readonly<Record<string, string>>,
+  input: AsyncIterable<Uint8Array>,
+  { signal, timeoutMs = 0, onProgress }: ImportOptions,
+): Promise<unknown> {
+  const limits = { timeoutMs, ...(signal && { signal }) };
+  // A daemon that cannot import says so before any input is consumed.
+  await client.request('GET', IMPORTS_PATH, limits);
+  const id = randomUUID();
+  let inputError: unknown;
+  async function* upload(): AsyncGenerator<Uint8Array> {
+    let bytes = 0;
+    try {
+      for await (const chunk of input) {
+        bytes += chunk.length;
+        onProgress?.({ phase: 'upload', bytes });
+        yield chunk;
+      }
+    } catch (error) {
+      // Otherwise the request would report it as a lost connection.
+      if (!body.destroyed) inputError = error;
+      throw error;
+    }
+  }
+  const body: Readable = Readable.from(upload(), { objectMode: false });
+  const finished = new AbortController();
+  const polling = onProgress && pollProgress(client, id, onProgress, finished.signal);
+  try {
+    return await client.request('POST', path, { ...limits, query: { ...query, id }, body });
+  } catch (error) {
+    throw inputError ?? error;
+  } finally {
+    body.destroy();
+    finished.abort();
+    await polling;
+  }
+}
+
+/** Runs until `signal` aborts. A failed poll only leaves the progress as it was. */
+async function pollProgress(
+  client: MicroclusterClient,
+  id: string,
+  onProgress: (progress: ImportProgress) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    const running = await sleep(POLL_INTERVAL_MS, undefined, { signal })
+      .then(() => client.request('GET', IMPORTS_PATH, { signal }))
+      .then((reply) => runningImportsSchema.parse(reply))
+      .catch(() => []);
+    const own = running.find((one) => one.id === id);
+    if (own !== undefined) onProgress({ phase: 'apply', done: own.done, total: own.total });
+  }
+}

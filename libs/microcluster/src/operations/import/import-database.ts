@@ -1,0 +1,218 @@
+/** Imports a SQLite database file into the cluster, in one transaction. */
+import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
+import {
+  hasAutoincrement,
+  type ContentsRecord,
+  type SchemaObject,
+} from '../../database/schema/contents.js';
+import {
+  readCounters,
+  readHeaderFields,
+  readRows,
+  schemaObjects,
+  selectWholeTable,
+} from '../../database/schema/read-contents.js';
+import { isVirtualTable } from '../../database/schema/virtual-tables.js';
+import { replaceCounters, writeContents } from '../../database/schema/write-contents.js';
+import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../../database/sql/bulk-transaction.js';
+import { foldName, quoteName } from '../../database/sql/sql-literals.js';
+import { fillTable, type ImportConnections } from './fill-table.js';
+import { countOrphans, countRows, refuseNewOrphans } from './import-checks.js';
+import { importRefused, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
+import type { ImportedDatabase, ImportRun } from './import-protocol.js';
+import { openSourceDatabase } from './source-database.js';
+import { sqliteReason } from './sqlite-reason.js';
+
+export interface DatabaseImportRun extends ImportRun {
+  /** Delete the rows that the imported tables have in the cluster. Default `false`: such rows fail the import. */
+  readonly replace?: boolean;
+  /** Tables and views to leave out. */
+  readonly exclude?: readonly string[];
+}
+
+/**
+ * Copies the tables of `file` into the cluster's tables of the same names, and creates those that are missing.
+ *
+ * @param file a private copy, which SQLite may change
+ * @throws InvalidValueError if the file cannot be read; MicroclusterError `CONFLICT` if it does not fit the cluster
+ */
+export async function importDatabase(
+  engine: SqlEngine,
+  file: string,
+  run: DatabaseImportRun,
+): Promise<ImportedDatabase> {
+  const { signal } = run;
+  const fileLimits = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const source = await openSourceDatabase(engine.name, file, fileLimits);
+  try {
+    return await inBulkTransaction(engine, signal, (cluster, limits) =>
+      new DatabaseImport({ file: source.connection, cluster, limits }, run).perform(),
+    );
+  } finally {
+    await source.close();
+  }
+}
+
+class DatabaseImport {
+  private readonly notes: string[] = [];
+  private done = 0;
+  private total = 0;
+
+  constructor(
+    private readonly connections: ImportConnections,
+    private readonly run: DatabaseImportRun,
+  ) {}
+
+  async perform(): Promise<ImportedDatabase> {
+    const { file, cluster, limits } = this.connections;
+    const fileSchema = await schemaObjects(file, limits);
+    const clusterSchema = await schemaObjects(cluster, limits);
+    const plan = planImport(fileSchema, clusterSchema, this.run.exclude ?? []);
+    await this.requireEmptyTargets(plan, clusterSchema);
+    const expected = new Map<PlannedTable, number>();
+    for (const table of plan.tables) {
+      const rows = await countRows(file, table.source, fileSchema, limits);
+      expected.set(table, rows);
+      this.total += rows;
+    }
+    const orphans = await explained('the file', () => countOrphans(cluster, limits));
+    // Triggers may write to a virtual table while the existing tables are filled, so it is replaced after that.
+    await this.fillExistingTables(plan, clusterSchema);
+    await explained('the file', () => this.createMissingObjects(plan));
+    await this.requireAllRows(expected);
+    await explained('the file', () => refuseNewOrphans(cluster, orphans, limits));
+    return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
+  }
+
+  private async requireEmptyTargets(
+    { tables }: ImportPlan,
+    schema: readonly SchemaObject[],
+  ): Promise<void> {
+    const { cluster, limits } = this.connections;
+    const occupied: string[] = [];
+    for (const { target } of tables) {
+      if (target === undefined) continue;
+      const rows = await countRows(cluster, target, schema, limits);
+      if (rows > 0) occupied.push(`"${target.name}" (${rows})`);
+    }
+    if (occupied.length === 0) return;
+    const list = occupied.join(', ');
+    if (this.run.replace !== true) {
+      throw importRefused(
+        `These tables already have rows: ${list}. Pass --replace to delete those rows, or leave a table out with --exclude.`,
+      );
+    }
+    this.notes.push(`Deleted the previous rows of: ${list}`);
+  }
+
+  private async fillExistingTables(
+    { tables, suspended }: ImportPlan,
+    schema: readonly SchemaObject[],
+  ): Promise<void> {
+    for (const { name } of suspended) await this.execute(`DROP TRIGGER ${quoteName(name)}`);
+    for (const { target } of tables) {
+      if (target === undefined || isVirtualTable(target)) continue;
+      await explained(`the table "${target.name}"`, () =>
+        fillTable(this.connections, target.name, (rows) => this.advance(rows)),
+      );
+      if (hasAutoincrement(target)) await this.raiseCounter(target.name);
+    }
+    // The order of creation decides the order in which a table's triggers fire.
+    const affected = new Set(suspended.map(({ table }) => foldName(table)));
+    for (const { type, name, table, sql } of schema) {
+      if (type !== 'trigger' || !affected.has(foldName(table))) continue;
+      await this.execute(`DROP TRIGGER IF EXISTS ${quoteName(name)}`);
+      await this.execute(sql);
+    }
+  }
+
+  /** An id that either database has ever assigned is not assigned again. */
+  private async raiseCounter(table: string): Promise<void> {
+    const { file, cluster, limits } = this.connections;
+    const counters = [
+      ...(await readCounters(file, limits)),
+      ...(await readCounters(cluster, limits)),
+    ];
+    const values = counters
+      .filter((counter) => foldName(counter.table) === foldName(table))
+      .map(({ value }) => BigInt(value));
+    if (values.length === 0) return;
+    const value = String(values.reduce((one, other) => (one > other ? one : other)));
+    await replaceCounters(cluster, [], [{ kind: 'counter', table, value }], limits);
+  }
+
+  private async createMissingObjects({ tables, created }: ImportPlan): Promise<void> {
+    const { file, cluster, limits } = this.connections;
+    for (const { target } of tables) {
+      if (target === undefined || !isVirtualTable(target)) continue;
+      await this.execute(`DROP TABLE ${quoteName(target.name)}`);
+    }
+    const names = new Set(created.map(({ table }) => table));
+    const rest = [...(await readCounters(file, limits)), ...(await this.headerFieldsToSet())];
+    await writeContents(cluster, this.recordsOf(created, rest), (name) => names.has(name), limits);
+  }
+
+  /** The file's `user_version` and `application_id`, unless the cluster has its own. */
+  private async headerFieldsToSet(): Promise<ContentsRecord[]> {
+    const { file, cluster, limits } = this.connections;
+    const present = await readHeaderFields(cluster, limits);
+    const fields: ContentsRecord[] = [];
+    for (const field of await readHeaderFields(file, limits)) {
+      const own = present.find(({ name }) => name === field.name)?.value;
+      if (field.value === 0 || field.value === own) continue;
+      if (own === 0) fields.push(field);
+      else this.notes.push(`Kept the cluster's ${field.name} ${own}; the file has ${field.value}`);
+    }
+    return fields;
+  }
+
+  private async *recordsOf(
+    objects: readonly SchemaObject[],
+    rest: readonly ContentsRecord[],
+  ): AsyncGenerator<ContentsRecord, void, undefined> {
+    const { file, limits } = this.connections;
+    for (const object of objects) {
+      yield object;
+      if (object.type !== 'table' || isVirtualTable(object)) continue;
+      const selection = await selectWholeTable(file, object.name, limits);
+      for await (const record of readRows(file, selection, limits)) {
+        yield record;
+        this.advance(record.rows.length);
+      }
+    }
+    yield* rest;
+  }
+
+  /** An ON CONFLICT clause or a trigger can drop a row without an error. */
+  private async requireAllRows(expected: ReadonlyMap<PlannedTable, number>): Promise<void> {
+    const { cluster, limits } = this.connections;
+    const schema = await schemaObjects(cluster, limits);
+    for (const [{ source }, rows] of expected) {
+      const found = await countRows(cluster, source, schema, limits);
+      if (found === rows) continue;
+      throw importRefused(
+        `The table "${source.name}" has ${rows} rows in the file, but would have ${found} in the cluster. Check its ON CONFLICT clauses and the cluster's triggers.`,
+      );
+    }
+  }
+
+  private advance(rows: number): void {
+    // The total does not count every shadow table.
+    this.done = Math.min(this.done + rows, this.total);
+    this.run.onProgress?.(this.done, this.total);
+  }
+
+  private async execute(sql: string): Promise<void> {
+    await this.connections.cluster.run(sql, [], this.connections.limits);
+  }
+}
+
+/** Reports what SQLite rejects during `work` as a problem with `subject`. Other failures keep their status. */
+async function explained<T>(subject: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!isDqliteError(error, 'SQL') && !isDqliteError(error, 'CONSTRAINT')) throw error;
+    throw importRefused(`Cannot import ${subject}: ${sqliteReason(error)}.`, error);
+  }
+}

@@ -1,0 +1,242 @@
+/** Imports of databases and scripts on both engines. */
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
+import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { dumpDatabase } from '../../database/schema/sql-dump.js';
+import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { dropContents } from '../../database/schema/write-contents.js';
+import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
+import { runSqlBatch } from '../../database/sql/sql-batch.js';
+import { sessionsOf } from '../../database/sql/typeorm-session.js';
+import { importDatabase, type DatabaseImportRun } from './import-database.js';
+import { importSql, type SqlImportRun } from './import-sql.js';
+
+const { signal } = new AbortController();
+
+let directory: string;
+let file: string;
+beforeEach(async () => {
+  directory = await mkdtemp(path.join(tmpdir(), 'import-'));
+  file = path.join(directory, 'source');
+});
+afterEach(() => rm(directory, { recursive: true }));
+
+const inFile = (sql: string): unknown => execFileSync('sqlite3', ['-bail', file], { input: sql });
+
+describe.each(ENGINES)('on $name', ({ open }) => {
+  let database: OpenDatabase;
+  beforeAll(async () => {
+    database = await open();
+    await sessionsOf(database.dataSource)((session) =>
+      applySchemaUpdates(session, { extensions: [], external: [] }),
+    );
+  });
+  afterAll(() => database.close());
+  afterEach(() =>
+    inBulkTransaction(database.engine, signal, (connection, limits) =>
+      dropContents(connection, (table) => TABLE_REGISTRY.isApplicationTable(table), limits),
+    ),
+  );
+
+  const inCluster = (sql: string) => runSqlBatch(database.engine, sql, { signal });
+  const select = async (sql: string) => (await database.engine.run(sql)).rows;
+  const dump = () => dumpDatabase(database.engine, { schemaOnly: false, signal });
+
+  describe('the import of a database', () => {
+    const run = (options: Partial<DatabaseImportRun> = {}) =>
+      importDatabase(database.engine, file, { signal, ...options });
+
+    it('matches columns by name, and keeps rowids and stored values', async () => {
+      await inCluster(
+        `CREATE TABLE t (done BOOLEAN, added TEXT DEFAULT 'new', at DATETIME, Id TEXT PRIMARY KEY, n INTEGER)`,
+      );
+      inFile(`CREATE TABLE T (id TEXT PRIMARY KEY, at DATETIME, done BOOLEAN, n TEXT);
+        INSERT INTO t (rowid, id, at, done, n) VALUES (-3, 'a', '2024-01-31 12:00:00.000', NULL, '12'), (8, 'b', 1.5, 2, 'x')`);
+      expect(await run()).toEqual({ tables: 1, rows: 2, notes: [] });
+      expect(await select('SELECT rowid, id, quote(at), quote(done), added, n FROM t')).toEqual([
+        [-3, 'a', `'2024-01-31 12:00:00.000'`, 'NULL', 'new', 12],
+        [8, 'b', '1.5', '2', 'new', 'x'],
+      ]);
+    });
+
+    it('loads children before their parents, and assigns no id twice', async () => {
+      const schema = `CREATE TABLE books (id INTEGER PRIMARY KEY AUTOINCREMENT, author REFERENCES authors (id));
+        CREATE TABLE authors (id INTEGER PRIMARY KEY AUTOINCREMENT);`;
+      await inCluster(`${schema} INSERT INTO authors VALUES (50); DELETE FROM authors`);
+      inFile(`${schema} INSERT INTO authors VALUES (1); INSERT INTO books VALUES (1, 1), (9, 1);
+        DELETE FROM books WHERE id = 9`);
+      await run();
+      await inCluster('INSERT INTO books (author) VALUES (1); INSERT INTO authors DEFAULT VALUES');
+      expect(await select('SELECT max(books.id), max(authors.id) FROM books, authors')).toEqual([
+        [10, 51],
+      ]);
+      await expect(inCluster('INSERT INTO books (author) VALUES (7)')).rejects.toThrow(
+        'FOREIGN KEY',
+      );
+    });
+
+    it('fires only the triggers that the file does not have, and keeps their order', async () => {
+      const schema = `CREATE TABLE t (body); CREATE TABLE audit (entry);
+        CREATE TRIGGER audited AFTER INSERT ON t BEGIN INSERT INTO audit VALUES (new.body); END;`;
+      await inCluster(`${schema} CREATE VIRTUAL TABLE search USING fts5(body, content=t);
+        CREATE TRIGGER indexed AFTER INSERT ON t BEGIN INSERT INTO search (rowid, body) VALUES (new.rowid, new.body); END`);
+      inFile(`${schema} INSERT INTO t VALUES ('apple'); CREATE INDEX old ON t (body)`);
+      expect((await run()).notes).toEqual([
+        `Skipped indexes and triggers that the cluster's tables do not have: "old"`,
+        'Ran triggers that the file does not have: "indexed"',
+      ]);
+      expect(await select(`SELECT entry, body FROM audit, search ('apple')`)).toEqual([
+        ['apple', 'apple'],
+      ]);
+      const triggers = `SELECT name FROM sqlite_master WHERE type = 'trigger' AND tbl_name = 't'`;
+      expect(await select(triggers)).toEqual([['audited'], ['indexed']]);
+    });
+
+    it("skips the framework's and TypeORM's tables, and says what it did", async () => {
+      inFile(await dump());
+      inFile(`INSERT INTO core_token_records (name, secret) VALUES ('c2', 'secret');
+        CREATE TABLE "migrations" ("id" integer PRIMARY KEY AUTOINCREMENT NOT NULL, "timestamp" bigint NOT NULL, "name" varchar NOT NULL);
+        CREATE TABLE core_settings (a); INSERT INTO core_settings VALUES (1)`);
+      expect(await run()).toEqual({
+        tables: 1,
+        rows: 1,
+        notes: [
+          expect.stringMatching(/^Skipped the framework's tables: .*"core_token_records"/),
+          `Skipped TypeORM's own tables: "migrations"`,
+          'Created tables and views that no migration has created: "core_settings"',
+        ],
+      });
+      expect(await select('SELECT count(*) FROM core_token_records')).toEqual([[0]]);
+    });
+
+    it('deletes existing rows only with replace, and only in the imported tables', async () => {
+      const schema = 'CREATE TABLE a (x); CREATE TABLE b (x);';
+      await inCluster(`${schema} INSERT INTO a VALUES ('seed'); INSERT INTO b VALUES ('seed')`);
+      inFile(`${schema} INSERT INTO a VALUES ('file'); INSERT INTO b VALUES ('file')`);
+      await expect(run()).rejects.toThrow(
+        'These tables already have rows: "a" (1), "b" (1). Pass --replace',
+      );
+      await expect(run({ exclude: ['c'] })).rejects.toThrow('has no table "c" to exclude');
+      expect((await run({ replace: true, exclude: ['B'] })).notes).toEqual([
+        'Deleted the previous rows of: "a" (1)',
+      ]);
+      expect(await select('SELECT a.x, b.x AS y FROM a, b')).toEqual([['file', 'seed']]);
+    });
+
+    it.each([
+      [
+        'a column that the cluster lacks',
+        't (a)',
+        't (a, b)',
+        'cannot store these columns of the file: "b"',
+      ],
+      [
+        'a missing required column',
+        't (a, b NOT NULL)',
+        't AS SELECT 1 AS a',
+        'the table "t": NOT NULL constraint failed: t.b',
+      ],
+      [
+        'a text that would lose its zeros',
+        't (a INT)',
+        `t AS SELECT '007' AS a`,
+        `would change the value '007'`,
+      ],
+      [
+        'an integer that would be rounded',
+        't (a REAL)',
+        't AS SELECT 9007199254740993 AS a',
+        'would change the value 9007199254740993',
+      ],
+      [
+        'a row that would be ignored',
+        't (a UNIQUE ON CONFLICT IGNORE)',
+        't AS SELECT 1 AS a UNION ALL SELECT 1',
+        '2 rows in the file, but would have 1',
+      ],
+      [
+        'an orphan',
+        't (a REFERENCES first (id))',
+        't AS SELECT 5 AS a',
+        'do not exist: 1 from "t" to "first"',
+      ],
+      ['a reserved name', 't (a)', 'schemas (a)', 'The table name "schemas" is reserved'],
+      [
+        'a view of the join tokens',
+        't (a)',
+        't (a); CREATE VIEW v AS SELECT * FROM core_token_records',
+        'uses the reserved table core_token_records',
+      ],
+      [
+        'a virtual table with another definition',
+        't (a); CREATE VIRTUAL TABLE v USING fts5(a)',
+        't (a); CREATE VIRTUAL TABLE v USING fts5(b)',
+        'has a different definition',
+      ],
+    ])('rejects %s, and changes nothing', async (_what, target, source, message) => {
+      const first = 'CREATE TABLE first (id INTEGER PRIMARY KEY);';
+      await inCluster(`${first} CREATE TABLE ${target}`);
+      inFile(`${first} INSERT INTO first VALUES (1); CREATE TABLE ${source}`);
+      const before = await dump();
+      await expect(run()).rejects.toMatchObject({
+        code: 'CONFLICT',
+        message: expect.stringContaining(message),
+      });
+      expect(await dump()).toBe(before);
+    });
+
+    it('rejects a file that is not an intact database in UTF-8', async () => {
+      inFile(`PRAGMA encoding = 'UTF-16le'; CREATE TABLE t AS SELECT zeroblob(50000) AS a`);
+      const bytes = await readFile(file);
+      await expect(run()).rejects.toThrow('is encoded in UTF-16le');
+      await writeFile(file, bytes.subarray(0, 20_000));
+      await expect(run()).rejects.toThrow('Cannot read the database: ');
+      for (const text of ['', 'CREATE TABLE t (a);']) {
+        await writeFile(file, text);
+        await expect(run()).rejects.toThrow('The file is not a SQLite database');
+      }
+    });
+  });
+
+  describe('the import of a script', () => {
+    const run = async (script: string, options: Partial<SqlImportRun> = {}) => {
+      await writeFile(file, script);
+      return importSql(database.engine, file, { signal, ...options });
+    };
+    const TWO_ROWS = 'INSERT INTO t VALUES (1);\n\nINSERT INTO t VALUES (2);\n';
+    beforeEach(async () => void (await inCluster('CREATE TABLE t (a UNIQUE)')));
+
+    it('counts statements and rows', async () => {
+      const imported = await run(`BEGIN; ${TWO_ROWS} SELECT * FROM t; COMMIT`);
+      expect(imported).toEqual({ statements: 5, rows: 2, discarded: 1 });
+    });
+
+    it.each([
+      [true, '(statement 3 of 4, line 4)', 0],
+      [false, '(statement 3 of 4, line 4; earlier statements were committed)', 2],
+    ])('with transaction: %s, fails with %s', async (transaction, position, left) => {
+      await expect(run(TWO_ROWS + TWO_ROWS, { transaction })).rejects.toThrow(position);
+      expect(await select('SELECT count(*) FROM t')).toEqual([[left]]);
+    });
+
+    it.each([
+      ['DROP TABLE schemas', 'would break the cluster'],
+      ['CREATE TABLE IF NOT EXISTS "core_cluster_members" (id)', 'the dump of a whole cluster'],
+    ])('runs nothing of a script that ends with %s', async (statement, message) => {
+      await expect(run(TWO_ROWS + statement)).rejects.toThrow(message);
+      expect(await select('SELECT count(*) FROM t')).toEqual([[0]]);
+    });
+
+    it('rolls back and frees the write lock when it is aborted', async () => {
+      const abort = new AbortController();
+      const options = { transaction: true, signal: abort.signal, onProgress: () => abort.abort() };
+      await expect(run(TWO_ROWS, options)).rejects.toThrow('statement 2 of 2');
+      await inCluster('INSERT INTO t VALUES (9)');
+      expect(await select('SELECT a FROM t')).toEqual([[9]]);
+    });
+  });
+});

@@ -1,0 +1,53 @@
+/** Opens the daemon's private copy of the database that is imported. */
+import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
+import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';
+import { isSqliteBackup as startsAsSqliteDatabase } from '../backup/sqlite-backup.js';
+import { sqliteReason } from './sqlite-reason.js';
+
+/**
+ * Opens `file` for writing, so that SQLite applies the write-ahead log or rolls back the journal beside it.
+ *
+ * @throws InvalidValueError if it is not an intact SQLite database in UTF-8
+ */
+export async function openSourceDatabase(
+  engine: SqlEngine['name'],
+  file: string,
+  limits: CallLimits,
+): Promise<FileDatabase> {
+  if (!(await startsAsSqliteDatabase(file))) {
+    throw new InvalidValueError(
+      'The file is not a SQLite database. Unpack or decrypt it first. To run a SQL script, use "microctl sql --transaction - < FILE".',
+    );
+  }
+  let opened: FileDatabase | undefined;
+  try {
+    opened = await openFileDatabase(engine, file, 'write');
+    await requireReadable(opened.connection, limits);
+    return opened;
+  } catch (error) {
+    await opened?.close();
+    throw isDqliteError(error, 'SQL') ? unreadable(sqliteReason(error), error) : error;
+  }
+}
+
+async function requireReadable(connection: AnyConnection, limits: CallLimits): Promise<void> {
+  const pragma = async (name: string): Promise<string> =>
+    String((await connection.run(`PRAGMA ${name}`, [], limits)).rows[0]?.[0]);
+  const complaint = await pragma('quick_check(1)');
+  if (complaint !== 'ok') throw unreadable(complaint.replaceAll('\n', ' '));
+  // Texts are copied as bytes.
+  const encoding = await pragma('encoding');
+  if (encoding === 'UTF-8') return;
+  throw new InvalidValueError(
+    `The database is encoded in ${encoding}. Convert it to UTF-8 first: sqlite3 FILE ".dump --preserve-rowids" | sqlite3 NEW_FILE`,
+  );
+}
+
+function unreadable(reason: string, cause?: unknown): InvalidValueError {
+  return new InvalidValueError(
+    `Cannot read the database: ${reason}. Check the file with: sqlite3 FILE "PRAGMA integrity_check"`,
+    { cause },
+  );
+}

@@ -1,0 +1,6 @@
+/** What SQLite said, without the address or path that the engine adds. */
+import type { DqliteError } from '@microcluster/dqlite';
+
+export function sqliteReason(error: DqliteError): string {
+  return error.serverMessage ?? error.message;
+}
