@@ -77,8 +77,8 @@ describe('an application that offers the command line', () => {
     expect((await notesctl(['--help'])).out).toMatch(
       / greet \[options\] <name> \[address\] +Greet/,
     );
-    const { code, out } = await notesctl(['greet']);
-    expect(code).toBe(0);
+    expect((await notesctl(['greet'])).code).toBe(1);
+    const { out } = await notesctl(['greet', '--help']);
     expect(out).toMatch(/^Usage: notesctl greet .*only say whom.*\nPolitely\.\n$/s);
   });
 

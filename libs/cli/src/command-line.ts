@@ -1,12 +1,12 @@
-/** How commands are declared: their time limit, their help, and what a wrong number of arguments does. */
-import { type Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+/** How commands are declared: their time limit, and what counts as a usage error. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseTimeLimit } from './duration.js';
 import { describeError } from './errors.js';
 
 /** Timers of Node hold no more, and fire at once when they are given it; milliseconds. */
 const LONGEST_LIMIT_MS = 2 ** 31 - 1;
 
-/** Adds a command that does something; a wrong number of arguments prints its help. */
+/** Adds a command that does something and has a time limit. */
 export function leaf(
   parent: Command,
   usage: string,
@@ -17,27 +17,20 @@ export function leaf(
   const limit = new Option('-t, --timeout <time>', 'time limit: seconds, or like 1m30s; 0 is none')
     .default(parseTimeLimit(timeout), timeout)
     .argParser(timeLimit);
-  return command
-    .addOption(limit)
-    .allowExcessArguments(false)
-    .exitOverride((error) => {
-      if (
-        error.code === 'commander.missingArgument' ||
-        error.code === 'commander.excessArguments'
-      ) {
-        command.outputHelp();
-        throw new CommanderError(0, error.code, error.message);
-      }
-      throw error;
-    });
+  return strict(command).addOption(limit);
 }
 
-/** Makes a command that only has commands below it say so. */
+/** Makes excess arguments a usage error. A command would otherwise inherit its group's tolerance for them. */
+export function strict(command: Command): Command {
+  return command.allowExcessArguments(false);
+}
+
+/** Makes a missing or unknown subcommand a usage error. */
 export function groupOf(command: Command): Command {
   return command.allowExcessArguments(true).action((_options: unknown, self: Command) => {
     const [unknown] = self.args;
-    if (unknown === undefined) self.outputHelp();
-    else self.error(`error: unknown command "${unknown}" for "${fullName(self)}"`);
+    const problem = unknown === undefined ? 'missing command' : `unknown command "${unknown}"`;
+    self.error(`error: ${problem} for "${fullName(self)}"`);
   });
 }
 

@@ -8,26 +8,47 @@ async function microctl(argv: string[], environment: Record<string, string> = {}
   return { code, ...terminal.printed };
 }
 
-describe('microctl', () => {
-  it('prints help when it is asked for, and when no command is given', async () => {
-    for (const argv of [['--help'], [], ['cluster'], ['tokens']]) {
-      const { code, out, err } = await microctl(argv);
-      expect({ code, err }).toEqual({ code: 0, err: '' });
-      expect(out).toContain('Usage: microctl');
-    }
-  });
+/** A command, as its help describes it. */
+interface Described {
+  readonly path: string[];
+  readonly isGroup: boolean;
+  readonly required: number;
+  readonly optional: number;
+}
 
-  it.each([
-    ['init', ['init', 'c1']],
-    ['init', ['init', 'c1', '127.0.0.1:1', 'extra']],
-    ['list', ['cluster', 'list', '10.0.0.1:1', 'extra']],
-    ['add', ['tokens', 'add']],
-    ['sql', ['sql']],
-    ['shutdown', ['shutdown', 'now']],
-  ])('prints the help of %s on a wrong number of arguments: %j', async (name, argv) => {
-    const { code, out } = await microctl(argv);
-    expect(code).toBe(0);
-    expect(out).toMatch(new RegExp(`^Usage: microctl (\\w+ )?${name} `));
+async function commandTree(path: string[] = []): Promise<Described[]> {
+  const { code, out, err } = await microctl([...path, '--help']);
+  expect({ code, err }).toEqual({ code: 0, err: '' });
+  const usage = /^Usage: .*/.exec(out)?.[0].replace('[options]', '') ?? '';
+  const list = /^Commands:\n((?: .*\n)+)/m.exec(out)?.[1] ?? '';
+  const names = list.match(/(?<=^ {2})\w\S*/gm) ?? [];
+  const children = await Promise.all(names.map((name) => commandTree([...path, name])));
+  const [required, optional] = [usage.split('<').length - 1, usage.split('[').length - 1];
+  return [{ path, isGroup: names.length > 0, required, optional }, ...children.flat()];
+}
+
+function wrongUses({ path, isGroup, required, optional }: Described): string[][] {
+  const words = (count: number): string[] => Array.from({ length: count }, () => 'x');
+  const tooFew = Array.from({ length: isGroup ? 1 : required }, (_, count) => words(count));
+  const tooMany = words(required + optional + 1);
+  const unknownOption = [...words(required), '--frobnicate'];
+  const missingValue = [...words(required), '--timeout'];
+  return [...tooFew, tooMany, unknownOption, missingValue].map((rest) => [...path, ...rest]);
+}
+
+describe('microctl', () => {
+  it('exits with 1 and prints the help after every usage error of every command', async () => {
+    const uses = (await commandTree()).flatMap(wrongUses);
+    expect(uses).toEqual(expect.arrayContaining([['restore'], ['tokens', 'add'], ['cluster']]));
+    for (const argv of [...uses, ['restore', '--yes']]) {
+      const { code, out, err } = await microctl(argv, { STATE_DIR: '/nowhere' });
+      expect({ argv, code, out, err }).toEqual({
+        argv,
+        code: 1,
+        out: '',
+        err: expect.stringMatching(/^Error: .*\nUsage: microctl /s),
+      });
+    }
   });
 
   it.each([

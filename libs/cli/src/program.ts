@@ -3,7 +3,7 @@ import { visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { adviceFor } from './advice.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
-import { groupOf, leaf } from './command-line.js';
+import { groupOf, leaf, strict } from './command-line.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
 import { defineCare, defineDescribe, defineEvents } from './definitions/daemon.js';
@@ -28,7 +28,7 @@ const NAME = 'microctl';
  * @param environment `STATE_DIR` stands in for a missing `--state-dir`
  * @param signal aborted by Ctrl-C; the command ends its requests and gives up
  * @param application whose command line it is; by default nobody's
- * @returns the exit code: 0 when done (also after printing help), 1 when anything failed, 2 when the doctor
+ * @returns the exit code: 0 when done (also after `--help`), 1 after a failure or a usage error, 2 when the doctor
  *   found a problem, 130 when interrupted
  */
 export async function run(
@@ -84,6 +84,7 @@ function createProgram(
       writeErr: terminal.err,
       outputError: (text, write) => write(visible(text.replace(/^error: /, 'Error: '))),
     })
+    .showHelpAfterError()
     .exitOverride();
   return groupOf(program);
 }
@@ -112,8 +113,7 @@ function defineCommands(
 }
 
 function defineCompletion(program: Command, terminal: Terminal): void {
-  program
-    .command('completion <shell>')
+  strict(program.command('completion <shell>'))
     .description('Print the completion for bash, zsh or fish')
     .action(async (shell: string) => {
       const { completionScript } = await import('./completion.js');
