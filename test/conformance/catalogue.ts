@@ -170,6 +170,15 @@ export const catalogue: readonly Row[] = [
     body: '{}',
     reached: { open: { status: 400, error: /^The backup is no intact backup: / } },
   }),
+  row('GET',    '/core/control/imports',                  local,    false, false, { reached: { open: ok } }),
+  row('POST',   '/core/control/imports/sql',              local,    false, false, {
+    body: ';',
+    reached: { open: { status: 400, error: 'The script has no statements' } },
+  }),
+  row('POST',   '/core/control/imports/database',         local,    false, false, {
+    body: '{}',
+    reached: { open: { status: 400, error: /^The file is not a SQLite database/ } },
+  }),
   // Members in Go take heartbeats from strangers, which is a fault of theirs.
   row('POST',   '/core/internal/heartbeat',               internal, false, false, {
     body: '{"begin_round":true,"leader_address":"127.0.0.1:1"}',
