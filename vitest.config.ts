@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 const FUZZ_SPECS = 'libs/*/src/**/*.fuzz.spec.ts';
@@ -13,6 +14,15 @@ const PATIENCE_MS = 60_000;
 /** Clusters wait for elections and heartbeats some of the time, which is enough for one more. */
 const OF_CLUSTERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } };
 const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
+/** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
+const FAKEABLE_CLOCK = [
+  { find: '@microcluster/dqlite/timers', replacement: dqliteSource('timers.ts') },
+  { find: './system-clock.js', replacement: dqliteSource('system-clock.fixture.ts') },
+];
+
+function dqliteSource(file: string): string {
+  return fileURLToPath(new URL(`libs/dqlite/src/${file}`, import.meta.url));
+}
 
 export default defineConfig({
   // Specs belong to no tsconfig of a library, from which Vite would learn that decorators are Nest's.
@@ -29,6 +39,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
+          alias: FAKEABLE_CLOCK,
           include: [
             'libs/*/src/**/*.spec.ts',
             'src/**/*.spec.ts',

@@ -1,6 +1,7 @@
 /** A cluster of real members in one process or in several, for the tests of an application. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { TestNetwork, type Slowness } from '../network/index.js';
+import { holdRealImmediates } from '../real-immediates.js';
 import { makeTemporaryDirectory } from '../temporary-directory.js';
 import { ClusterFaults } from './cluster-faults.js';
 import { ClusterFiles } from './cluster-files.js';
@@ -39,6 +40,8 @@ type ClusterTest<M extends ClusterMember, T> = (cluster: TestCluster<M>) => Prom
  */
 export class TestCluster<M extends ClusterMember = TestMember> implements AsyncDisposable {
   private closing: Promise<void> | undefined;
+  /** The members' clients run in this process, even if the members do not. */
+  private readonly releaseImmediates = holdRealImmediates();
 
   private constructor(
     readonly members: readonly M[],
@@ -263,7 +266,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   /** Ends all members and removes logs and state, unless something has failed. Idempotent. */
   close(options: CloseOptions = {}): Promise<void> {
     if (options.failed === true) this.files.keep();
-    this.closing ??= this.end();
+    this.closing ??= this.end().finally(this.releaseImmediates);
     return this.closing;
   }
 

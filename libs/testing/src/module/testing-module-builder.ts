@@ -6,6 +6,7 @@ import { TestingModule, TestingModuleBuilder, type TestingModuleOptions } from '
 import type { FastifyAdapter, NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { AddressSource } from '../address-book.js';
 import type { ConfigureApplication } from '../cluster/process/module-file.js';
+import { holdRealImmediates } from '../real-immediates.js';
 import { adapterFor, hasDaemon } from './adapter-for.js';
 import { BootstrapOnStart, type BootstrapRequest } from './bootstrap.js';
 
@@ -47,8 +48,10 @@ export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
 
   /** @throws whatever the application's providers throw; nothing is left behind then */
   override async compile(options?: CompileOptions): Promise<TestingModule> {
-    const { adjustment, dispose } = await this.prepare();
-    this.overrideProvider(DAEMON_ARGS_ADJUSTMENT).useValue(adjustment);
+    const surroundings = await this.prepare();
+    const releaseImmediates = holdRealImmediates();
+    const dispose = () => surroundings.dispose().finally(releaseImmediates);
+    this.overrideProvider(DAEMON_ARGS_ADJUSTMENT).useValue(surroundings.adjustment);
     try {
       const module = await super.compile(options);
       serveWithOurAdapter(module, dispose, this.configure);

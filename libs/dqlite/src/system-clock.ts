@@ -1,0 +1,18 @@
+/** Node's own timers and clocks, captured once. Import `timers.ts`, not this file. */
+import { performance } from 'node:perf_hooks';
+import timers from 'node:timers';
+import { scheduler } from 'node:timers/promises';
+import { withoutFake } from './without-fake.js';
+
+export const systemClock = {
+  setTimeout: withoutFake(timers.setTimeout, 'setTimeout'),
+  clearTimeout: withoutFake(timers.clearTimeout, 'clearTimeout'),
+  setInterval: withoutFake(timers.setInterval, 'setInterval'),
+  clearInterval: withoutFake(timers.clearInterval, 'clearInterval'),
+  setImmediate: withoutFake(timers.setImmediate, 'setImmediate'),
+  Date: withoutFake(Date, 'Date'),
+  performance,
+};
+
+/** Fake timers replace the functions of `node:timers/promises`, but not its scheduler. */
+export const wait = scheduler.wait.bind(scheduler);

@@ -1,0 +1,56 @@
+/**
+ * The timers and clocks of these packages. `npm run lint` rejects the global ones, which differ in two ways:
+ *
+ * - These ignore fake timers. A member exchanges messages with other processes, so it must run on real time even when
+ *   an application's test has stopped the clock.
+ * - Timeouts and intervals run in the root context, because they often outlive the request that starts them.
+ */
+import { inRootContext } from './root-context.js';
+import { systemClock, wait } from './system-clock.js';
+
+export { withoutFake } from './without-fake.js';
+
+export function setTimeout(callback: () => void, ms: number): NodeJS.Timeout {
+  return inRootContext(() => systemClock.setTimeout(callback, ms));
+}
+
+export function clearTimeout(timer: NodeJS.Timeout | undefined): void {
+  systemClock.clearTimeout(timer);
+}
+
+export function setInterval(callback: () => void, ms: number): NodeJS.Timeout {
+  return inRootContext(() => systemClock.setInterval(callback, ms));
+}
+
+export function clearInterval(timer: NodeJS.Timeout | undefined): void {
+  systemClock.clearInterval(timer);
+}
+
+export function setImmediate(callback: () => void): void {
+  systemClock.setImmediate(callback);
+}
+
+/** Resolves in the next turn of the event loop. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
+export interface SleepOptions {
+  /** Rejects the wait with an `AbortError`. */
+  readonly signal?: AbortSignal;
+  /** Whether the wait keeps the process alive. Default `true`. */
+  readonly ref?: boolean;
+}
+
+/** `setTimeout` of `node:timers/promises`. */
+export function sleep(ms: number, _value?: undefined, options: SleepOptions = {}): Promise<void> {
+  return wait(ms, options);
+}
+
+/** The monotonic clock, in milliseconds. */
+export const performance = { now: (): number => systemClock.performance.now() };
+
+/** The machine's date and time. */
+export function currentDate(): Date {
+  return new Date(systemClock.Date.now());
+}

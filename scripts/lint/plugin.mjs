@@ -1,0 +1,42 @@
+/** The lint rules of this repository; .oxlintrc.json says where they apply. */
+
+const GLOBALS = new Set([
+  'setTimeout',
+  'clearTimeout',
+  'setInterval',
+  'clearInterval',
+  'setImmediate',
+  'clearImmediate',
+  'performance',
+]);
+const MODULES = /^(node:)?timers(\/promises)?$/;
+
+/** Rejects the timers and clocks that an application's test can replace with fakes. */
+const realTimers = {
+  create(context) {
+    const report = (node, name) =>
+      context.report({
+        node,
+        message: `Fake timers would stop this code. Import ${name} from libs/dqlite/src/timers.ts (@microcluster/dqlite/timers).`,
+      });
+    return {
+      Program(program) {
+        const scope = context.sourceCode.scopeManager.globalScope;
+        const references = [...scope.through, ...scope.variables.flatMap((one) => one.references)];
+        for (const { identifier } of references) {
+          if (GLOBALS.has(identifier.name)) report(identifier, identifier.name);
+        }
+        for (const node of program.body) {
+          if (node.type === 'ImportDeclaration' && MODULES.test(node.source.value)) {
+            report(node, 'the timer, or sleep,');
+          }
+        }
+      },
+      'NewExpression[callee.name="Date"][arguments.length=0]': (node) => report(node, 'currentDate'),
+      'MemberExpression[object.name="Date"][property.name="now"]': (node) =>
+        report(node, 'currentDate'),
+    };
+  },
+};
+
+export default { meta: { name: 'microcluster' }, rules: { 'real-timers': realTimers } };
