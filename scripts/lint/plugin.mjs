@@ -32,7 +32,8 @@ const realTimers = {
           }
         }
       },
-      'NewExpression[callee.name="Date"][arguments.length=0]': (node) => report(node, 'currentDate'),
+      'NewExpression[callee.name="Date"][arguments.length=0]': (node) =>
+        report(node, 'currentDate'),
       'MemberExpression[object.name="Date"][property.name="now"]': (node) =>
         report(node, 'currentDate'),
     };

@@ -1,4 +1,5 @@
 /** An `AbortSignal` that surely fires after a time. */
+import { setTimeout } from './timers.js';
 
 /** The longest wait of a timer of Node, milliseconds, 24 days: one that is to wait longer fires at once. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;

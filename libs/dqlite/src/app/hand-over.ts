@@ -1,6 +1,6 @@
 /** Gives this node's role and leadership to others before it stops. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDqliteError } from '../errors/index.js';
+import { sleep as pause } from '../timers.js';
 import { declareWeight } from './local-node.js';
 import type { LeaderSession } from './leader-session.js';
 import { askLeader, takeStep, type MemberContext } from './member-context.js';

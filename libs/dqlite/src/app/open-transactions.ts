@@ -1,4 +1,5 @@
 /** Counts the application's open transactions, and reports when the first begins and when the last has ended. */
+import { clearTimeout, setTimeout } from '../timers.js';
 
 /** An end is reported after this many milliseconds, so that consecutive transactions cause one report. */
 const END_DELAY_MS = 10;

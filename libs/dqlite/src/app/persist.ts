@@ -1,6 +1,6 @@
 /** Repeats work on the membership while its failures are of the passing kind. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDqliteError } from '../errors/index.js';
+import { sleep as pause } from '../timers.js';
 
 const PAUSE_MS = 250;
 

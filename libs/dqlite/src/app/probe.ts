@@ -1,7 +1,7 @@
 /** Finds out which members are online and what they say of themselves. */
 import { availableParallelism } from 'node:os';
-import { setTimeout as pause } from 'node:timers/promises';
 import { DqliteConnection, type NodeMetadata, type WaitOptions } from '../client/index.js';
+import { sleep as pause } from '../timers.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { MemberState } from './roles/index.js';
 

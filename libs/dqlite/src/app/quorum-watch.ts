@@ -1,6 +1,6 @@
 /** Finds out that no leader can be elected any more, for those who would wait for one in vain. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { DqliteError } from '../errors/index.js';
+import { sleep as pause } from '../timers.js';
 import type { MemberContext } from './member-context.js';
 import { quorumOf } from './roles/index.js';
 

@@ -1,6 +1,6 @@
 /** Takes a member out of the cluster, one safe step after the other (dqlite-protocol.md, "Membership"). */
-import { setTimeout as pause } from 'node:timers/promises';
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
 import { askLeader, takeStep, type MemberContext } from './member-context.js';
 import { persist } from './persist.js';

@@ -1,5 +1,6 @@
 /** Runs rounds one after the other in the background: paused, woken, and stopped without leaving one behind. */
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 
 /** One round; returns the milliseconds until the next. A rejection means: once more, after the retry delay. */
 export type Round = (signal: AbortSignal) => Promise<number>;

@@ -1,6 +1,5 @@
 /** What a member does about its cluster in each round of the main loop. */
 import { performance } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDqliteError } from '../errors/index.js';
 import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
@@ -9,6 +8,7 @@ import { declareWeight } from './local-node.js';
 import { askLeader, takeStep, type MemberContext } from './member-context.js';
 import { decideAdjust, decideAssume } from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
+import { sleep as pause } from '../timers.js';
 import { untilAbort } from '../until-abort.js';
 
 /** Pause before another look, milliseconds, while something is not as it should be. */

@@ -1,7 +1,7 @@
 /** Moves leadership to another member, in a moment in which nobody needs the leader. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
+import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
 import { askLeader, type MemberContext } from './member-context.js';
 import { persist } from './persist.js';

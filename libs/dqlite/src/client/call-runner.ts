@@ -1,5 +1,6 @@
 /** Runs a client's statements on connections to the leader, and repeats what is safe to repeat. */
 import { isDqliteError, type DqliteError } from '../errors/index.js';
+import { performance } from '../timers.js';
 import type { StatementOptions } from './client-lease.js';
 import type { Deadline } from './deadline.js';
 import type { Receiver } from './exchanges.js';

@@ -1,5 +1,6 @@
 /** A connection of the client in one user's hands: statements and transactions that belong together. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import { BEGIN_BRIEF } from './brief-transaction.js';
 import type { DqliteConnection } from './connection.js';

@@ -2,6 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 
 /** What every waiting call accepts. */
 export interface WaitOptions {

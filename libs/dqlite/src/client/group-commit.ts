@@ -1,5 +1,6 @@
 /** Group commit: whoever may write takes along the writes that wait behind it, in one transaction and one round of Raft. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import { clearTimeout, setImmediate, setTimeout } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import type { StatementOptions } from './client-lease.js';
 import { CommitNumbers, type PreparedWrite } from './commit-numbers.js';

@@ -1,6 +1,7 @@
 /** Finds the node that leads and connects to it, through redirects and elections. */
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, performance, setTimeout } from '../timers.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { DqliteConnection, type ConnectOptions } from './connection.js';
 import { Deadline, type WaitOptions } from './deadline.js';

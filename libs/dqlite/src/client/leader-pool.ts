@@ -1,5 +1,6 @@
 /** Keeps connections to the leader, with the database open, for those who need one for a while. */
 import { DqliteError } from '../errors/index.js';
+import { clearTimeout, performance, setTimeout } from '../timers.js';
 import type { DqliteConnection } from './connection.js';
 import type { Deadline } from './deadline.js';
 import { FifoLock } from './fifo-lock.js';

@@ -1,5 +1,6 @@
 /** Notices that another node leads by now while the one that was asked is silent: a machine that stands still closes no socket. */
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import type { DqliteConnection } from './connection.js';
 import type { LeaderConnector } from './leader-connector.js';
 

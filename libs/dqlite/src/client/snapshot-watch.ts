@@ -3,6 +3,7 @@
  * every page that is written in its memory.
  */
 import { DqliteError } from '../errors/index.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import type { DqliteConnection } from './connection.js';
 
 const PAGE_BYTES = 4096;

@@ -1,6 +1,7 @@
 /** One timer for many deadlines that are nearly never reached: it is armed for the earliest and re-armed only when it fires. */
 import { performance } from 'node:perf_hooks';
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 
 export class Watchdog {
   #timer: NodeJS.Timeout | undefined;

@@ -4,6 +4,7 @@
  * such a host would keep everybody from writing. Its user timeout would end the connections of slow readers as well.
  */
 import { readdirSync } from 'node:fs';
+import { clearInterval, setInterval } from '../timers.js';
 import { LINUX, libc } from './libc.js';
 
 /** How often to look, milliseconds. */

@@ -1,5 +1,6 @@
 /** A SQLite file, through the libsqlite3 that libdqlite itself uses, so that it takes every schema that dqlite does. */
 import { DqliteError } from '../errors/index.js';
+import { performance } from '../timers.js';
 import {
   bindValue,
   columnValue,

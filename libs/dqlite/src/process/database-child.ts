@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { revive } from './carried-error.js';
 import { parseFromChild, type ToChild } from './messages.js';
 

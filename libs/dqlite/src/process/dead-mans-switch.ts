@@ -1,5 +1,6 @@
 /** Watches whether the daemon still responds. A frozen one accepts no connections and may hold the write lock. */
 import { timerMs } from '../time-limit.js';
+import { clearInterval, setInterval } from '../timers.js';
 import type { ParentWatch } from './messages.js';
 
 interface Actions {

@@ -1,7 +1,6 @@
 /** Runs a node in a supervised process of its own, so that an abort of libdqlite is a short pause instead of our death. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { LibraryProfile } from '../native/library-profile.js';
 import type {
@@ -12,6 +11,7 @@ import type {
   TunnelTrust,
 } from '../node-host.js';
 import { timeLimit } from '../time-limit.js';
+import { performance, sleep as delay } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import { untilAbort } from '../until-abort.js';
 import type { NodeInfo } from '../values.js';

@@ -9,6 +9,7 @@ import { countAccepted, shutdownAccepted, silenceListener } from '../native/node
 import { ipv4SocketAddress, parseHostAndPort } from '../native/socket-address.js';
 import type { NodeStartOptions, TunnelTrust } from '../node-host.js';
 import { timeLimit } from '../time-limit.js';
+import { performance, sleep } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
 import { openEngineForClient, openEngineForPeer } from './peers/engine-port.js';
@@ -235,7 +236,7 @@ export class NodeRunner {
     await listener?.close();
     shutdownAccepted(node.bindAddress, 'all');
     while (countAccepted(node.bindAddress, 'all') > 0 && performance.now() < end) {
-      await new Promise((resolve) => setTimeout(resolve, DRAIN_POLL_MS));
+      await sleep(DRAIN_POLL_MS);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Notices a database process that is alive but does not respond: deadlocked, stopped, or stuck in a statement. */
 import type { Duplex } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep as pause } from '../timers.js';
 import { EngineRequests } from './elections/engine-requests.js';
 
 /** The longest interval between two probes, in milliseconds. */

@@ -1,5 +1,6 @@
 /** What the transport needs to know of a certificate: its fingerprint, its name, its dates. */
 import { X509Certificate } from 'node:crypto';
+import { currentDate } from '../timers.js';
 
 /** Lower-case hexadecimal SHA-256 of the DER form. */
 export type Fingerprint = string;
@@ -15,7 +16,10 @@ export function fingerprintOfPem(pem: string): Fingerprint {
 }
 
 /** Whether `now` (milliseconds since 1970) is within the dates of the certificate. */
-export function isWithinDates(certificate: X509Certificate, now: number = Date.now()): boolean {
+export function isWithinDates(
+  certificate: X509Certificate,
+  now: number = currentDate().getTime(),
+): boolean {
   return Date.parse(certificate.validFrom) <= now && now <= Date.parse(certificate.validTo);
 }
 

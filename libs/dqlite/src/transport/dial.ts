@@ -11,6 +11,7 @@ import {
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { firstDnsName, fingerprintOf, isWithinDates, type Fingerprint } from './certificates.js';
 import { DQLITE_ALPN, parseUpgradeAnswer, upgradeRequest } from './upgrade.js';
 

@@ -1,6 +1,7 @@
 /** Waits for the ClientHello on an accepted TCP socket. */
 import type { Socket } from 'node:net';
 import { timerMs } from '../time-limit.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 import { ClientHelloReader, type ClientHello } from './client-hello.js';
 
 export interface ReadClientHelloOptions {

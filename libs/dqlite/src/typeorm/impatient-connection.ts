@@ -2,6 +2,7 @@
 import { DqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow, TransactionMode } from '../engine/engine.js';
 import { ForwardingConnection } from '../engine/forwarding-engine.js';
+import { clearTimeout, setTimeout } from '../timers.js';
 
 /**
  * Longest pause between two statements of a transaction, milliseconds. Less than the database process allows

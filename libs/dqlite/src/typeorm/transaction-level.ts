@@ -4,11 +4,11 @@
  * Savepoints form a stack, and rolling one back undoes everything that the connection ran after it. So a nested level has
  * the connection to itself while it is open: the statements of its parent, its siblings and the parent's end wait for it.
  */
-import { setImmediate as turn } from 'node:timers/promises';
 import type { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlConnection, SqlRow } from '../engine/engine.js';
 import { DqliteError } from '../errors/index.js';
+import { nextTurn as turn } from '../timers.js';
 import { BufferedRows } from './buffered-rows.js';
 
 /** Subjects of the message when a wait times out. */

@@ -1,6 +1,7 @@
 /** One HTTP request with a deadline, on a connection of its own or on one that is kept. */
 import { Readable } from 'node:stream';
 import { timerMs } from '@microcluster/dqlite/time-limit';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import type { Dispatcher } from 'undici';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import { stringifyJson } from '../protocol/json.js';

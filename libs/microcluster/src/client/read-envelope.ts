@@ -1,4 +1,5 @@
 /** Takes the payload out of a reply, or the error (protocol.md, "Envelope"). */
+import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { parseJson } from '../protocol/json.js';
 
@@ -57,7 +58,10 @@ function isOutcomeUnknown({ code }: ReplyText, body: unknown): boolean {
 }
 
 /** Milliseconds that a `Retry-After` header asks for: seconds, or a date (RFC 9110 10.2.3). */
-export function retryDelay(header: string | undefined, now = Date.now()): number | undefined {
+export function retryDelay(
+  header: string | undefined,
+  now = currentDate().getTime(),
+): number | undefined {
   if (header === undefined) return undefined;
   if (/^\d{1,9}$/.test(header.trim())) return Number(header) * 1_000;
   const date = Date.parse(header);

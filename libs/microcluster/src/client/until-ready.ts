@@ -1,5 +1,5 @@
 /** Asking a daemon again and again whether it is ready (`waitready`). */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { performance, sleep } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 

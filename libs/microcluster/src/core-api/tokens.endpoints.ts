@@ -1,4 +1,5 @@
 /** Join tokens: issued and listed on the control socket, revoked from any trusted place (protocol.md, "Join token"). */
+import { currentDate } from '@microcluster/dqlite/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -36,7 +37,7 @@ export class TokensEndpoints {
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
     }
     await this.consistency.require(signal);
-    const now = new Date();
+    const now = currentDate();
     const secret = generateTokenSecret();
     await this.records.write(({ tokens }) =>
       tokens.issue(
@@ -56,7 +57,7 @@ export class TokensEndpoints {
     doc: { summary: 'List the join tokens', reply: tokenRecordsSchema },
   })
   async list(): Promise<unknown> {
-    const stored = await this.records.read(({ tokens }) => tokens.list(new Date()));
+    const stored = await this.records.read(({ tokens }) => tokens.list(currentDate()));
     return encodeValue(
       tokenRecordsSchema,
       stored.map(({ name, secret, expiresAt, anyName }) => ({

@@ -5,6 +5,7 @@
 import type { Provider } from '@nestjs/common';
 import { DiscoveryService, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { DataSource, EntityManager } from 'typeorm';
 import { CertificateCatchUp } from '../cluster/certificates/catch-up.js';
 import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
@@ -197,7 +198,7 @@ const DATABASE_PARTS: Provider[] = [
         notices,
         application,
         (member, from, to) => {
-          events.append({ type: 'schema-upgraded', time: new Date(), member, from, to });
+          events.append({ type: 'schema-upgraded', time: currentDate(), member, from, to });
         },
       ),
   ),
@@ -304,7 +305,7 @@ const CERTIFICATE_PARTS: Provider[] = [
         onReplaced: (certificate, before, to) => {
           const change = { certificate, from: before ?? null, to };
           const member = parts.identity.name;
-          events.append({ type: 'certificate-updated', time: new Date(), member, ...change });
+          events.append({ type: 'certificate-updated', time: currentDate(), member, ...change });
         },
       }),
   ),
@@ -387,7 +388,7 @@ const EVENT_PARTS: Provider[] = [
           const rows = await records.read(({ members }) => members.list());
           return rows.map((row) => ({ ...row, fingerprint: fingerprintOf(row.certificate) }));
         },
-        now: () => new Date(),
+        now: () => currentDate(),
       });
       // Members come and go through the trust store, at the moment at which they do.
       trust.onChange(() => observer.look());
@@ -417,7 +418,7 @@ const HEARTBEAT_PARTS: Provider[] = [
         self: () => ({ name: identity.name, address: identity.address }),
         leader: (signal) => runtime.opened.leader(signal),
         send: (address, info, signal) => sendHeartbeat(peers, address, info, signal),
-        now: () => new Date(),
+        now: () => currentDate(),
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
         onReceived: () => observer.look(),

@@ -13,6 +13,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { isSystemError } from '../errors/system-error.js';
 
 /**
@@ -186,7 +187,8 @@ export async function removeTemporaryFiles(directory: string, restedMs = 0): Pro
     if (!TEMPORARY_NAME.test(name)) continue;
     const file = path.join(directory, name);
     const status = restedMs === 0 ? undefined : await stat(file).catch(() => undefined);
-    if (Date.now() - (status?.mtimeMs ?? 0) > restedMs) await rm(file, { force: true });
+    if (currentDate().getTime() - (status?.mtimeMs ?? 0) > restedMs)
+      await rm(file, { force: true });
   }
 }
 

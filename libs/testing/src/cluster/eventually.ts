@@ -1,5 +1,5 @@
 /** Waiting for something to become true, with a limit and the last reason why it was not. */
-import { setTimeout as delay } from 'node:timers/promises';
+import { performance, sleep as delay } from '@microcluster/dqlite/timers';
 
 /** Time between two attempts, milliseconds. */
 const PAUSE_MS = 25;

@@ -1,6 +1,7 @@
 /** What one member logs: a file in the cluster's directory, of which errors show the end. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { MemberPlan } from './cluster-member.js';
 
@@ -40,7 +41,7 @@ export class MemberLog implements LoggerService {
       .filter((part) => part !== undefined)
       .map((part) => (typeof part === 'string' ? part : inspect(part, INSPECTION)))
       .join(' ');
-    appendFileSync(this.file, `${new Date().toISOString()} ${level} ${text}\n`);
+    appendFileSync(this.file, `${currentDate().toISOString()} ${level} ${text}\n`);
   }
 }
 

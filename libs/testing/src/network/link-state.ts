@@ -1,6 +1,6 @@
 /** How the network between two members behaves now. */
 import { EventEmitter, once } from 'node:events';
-import { setTimeout as wait } from 'node:timers/promises';
+import { performance, sleep as wait } from '@microcluster/dqlite/timers';
 
 /** How slow a link is. */
 export interface Slowness {

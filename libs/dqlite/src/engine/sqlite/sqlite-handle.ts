@@ -4,6 +4,7 @@ import { Deadline } from '../../client/deadline.js';
 import { outcomeUnknown } from '../../client/server-failure.js';
 import { classify } from '../../client/statement.js';
 import { DqliteError } from '../../errors/index.js';
+import { clearInterval, setInterval } from '../../timers.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
 import { type BoundStatement, inlineParameters } from '../literals.js';

@@ -9,6 +9,7 @@
  * ends must cost its node the leadership.
  */
 import { timeLimit } from '../../time-limit.js';
+import { clearInterval, performance, setInterval } from '../../timers.js';
 import { SHORTEST_LOOK_MS, type HeardPeers } from '../peers/heard-peers.js';
 import type { PeerLink } from '../peers/peer-link.js';
 import { viewOf, type OwnNode } from './own-node.js';

@@ -4,13 +4,13 @@
  * The election begins with a synthetic TimeoutNow to the local engine, which skips Raft's pre-vote. The poll of the
  * other voters replaces that pre-vote: a voter that alone cannot reach the leader must not raise the term.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Duplex } from 'node:stream';
 import { isDqliteError } from '../../errors/index.js';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
+import { performance, sleep as pause } from '../../timers.js';
 import type { EngineMember } from './engine-requests.js';
 import { tellAs, viewOf, type EngineView, type OwnNode } from './own-node.js';
 import type { HeardPeers } from '../peers/heard-peers.js';

@@ -6,9 +6,9 @@
  * log is whole, and the vote of the other can do no harm. So this process gives it to its own engine in the other's name,
  * as soon as the other has said that it knows nothing of it.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
+import { sleep as pause } from '../../timers.js';
 import type { EngineMember } from './engine-requests.js';
 import { tellAs, viewOf, type EngineView, type OwnNode } from './own-node.js';
 import { grantedVote } from '../peers/raft-messages.js';

@@ -1,6 +1,6 @@
 /** The connections that we carry for a node, and whose they are: what has to be cut when trust ends or the node stops. */
 import type { Duplex } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
+import { performance, sleep as pause } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
 import { endWhenSilent } from './silent-writers.js';

@@ -5,8 +5,8 @@
  * Where that is a vote, nobody leads until the next election: a transfer of leadership soon after a restart took 3 to 12 s.
  * So a node that has started asks everybody for something that they refuse, with an answer that may get lost.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import { timeLimit } from '../../time-limit.js';
+import { sleep as pause } from '../../timers.js';
 import type { PeerDial } from './peer-dialler.js';
 import { introduction, refusedVote, type RaftPeer } from './raft-messages.js';
 

@@ -1,5 +1,6 @@
 /** Tracks which peers are sending Raft messages. A host that has lost power, is cut off or is frozen closes no connection. */
 import type { Duplex } from 'node:stream';
+import { clearInterval, setInterval } from '../../timers.js';
 
 /**
  * Silence is counted in checks, one for each network latency; a leader sends something in every second one. After this

@@ -1,6 +1,7 @@
 /** Takes over raw TCP sockets that offered our ALPN name: TLS, trust, then bytes to the engine. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { clearTimeout, setTimeout } from '../../timers.js';
 import { fingerprintOf } from '../../transport/certificates.js';
 import { contextOf } from '../../transport/dial.js';
 import { DQLITE_ALPN } from '../../transport/upgrade.js';

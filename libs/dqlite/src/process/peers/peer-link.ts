@@ -6,6 +6,7 @@
  * one whose messages got lost on their way asks how far it is. So messages to nobody get lost here.
  */
 import type { Duplex } from 'node:stream';
+import { performance } from '../../timers.js';
 import { RaftStream } from './raft-stream.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 

@@ -5,6 +5,7 @@
  * pass (dqlite-protocol.md, "Requests").
  */
 import type { Duplex } from 'node:stream';
+import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import {
   HEADER_BYTES,
   REQUEST_TYPE,

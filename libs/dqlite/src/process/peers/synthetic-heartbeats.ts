@@ -4,6 +4,7 @@
  *
  * Neither message can commit an entry, so either may arrive at any time. docs/reference/engine.md has the argument.
  */
+import { performance } from '../../timers.js';
 import { WORD } from '../../wire/constants.js';
 import type { Dialled } from './peer-link.js';
 import { heartbeat, isAppendResponse, withoutProgress } from './raft-messages.js';

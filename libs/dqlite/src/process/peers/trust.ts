@@ -1,6 +1,7 @@
 /** Who may connect and who may be dialled, as pushed by the owner of the trust store. */
 import { X509Certificate } from 'node:crypto';
 import type { TunnelTrust } from '../../node-host.js';
+import { currentDate } from '../../timers.js';
 import {
   fingerprintOf,
   fingerprintOfPem,
@@ -26,7 +27,7 @@ export class Trust {
   }
 
   /** Whether a connection that presented this certificate is accepted now. */
-  accepts(certificate: X509Certificate, now: number = Date.now()): boolean {
+  accepts(certificate: X509Certificate, now: number = currentDate().getTime()): boolean {
     return this.#peers.has(fingerprintOf(certificate)) && isWithinDates(certificate, now);
   }
 

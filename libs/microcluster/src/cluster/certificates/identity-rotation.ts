@@ -1,4 +1,5 @@
 /** Replaces this member's own certificate, by which the others believe it, without a moment in which they do not. */
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -90,7 +91,7 @@ export class IdentityRotation {
     const { identity, trust, state } = this.parts;
     const { name } = identity;
     if (wire === undefined) return generateKeyPair({ commonName: name });
-    const demands = { names: 'dns', now: new Date() } as const;
+    const demands = { names: 'dns', now: currentDate() } as const;
     const pair = await checkNewKeyPair('server', wire, demands, 'client');
     if (!dnsNamesOf(pair.certificate).includes(name)) {
       throw new MicroclusterError('BAD_REQUEST', {

@@ -1,4 +1,5 @@
 /** The certificates of this member: checking, announcing, replacing and showing a new one. */
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
@@ -66,7 +67,7 @@ export class LocalCertificates {
     if (!isOurs && this.parts.declared.additionalNamed(name) === undefined) {
       badRequest(`No matching additional server found for "${name}"`);
     }
-    const demands = { names: isOurs ? 'dns' : 'any', now: new Date() } as const;
+    const demands = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
     return checkNewKeyPair(name, wire, demands, name === 'server' ? 'client' : 'server');
   }
 

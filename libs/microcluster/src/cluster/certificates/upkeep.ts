@@ -1,4 +1,5 @@
 /** What has to be done about certificates all the time: follow renewals, warn before they end, and let nobody fall behind. */
+import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,
@@ -57,7 +58,7 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
   async warn(): Promise<void> {
     const { state, identity, logger } = this.parts;
     try {
-      logExpiry(await shownCertificates(identity, state), new Date(), logger);
+      logExpiry(await shownCertificates(identity, state), currentDate(), logger);
     } catch (error) {
       logger.warn({ event: 'certificate-dates-unknown', error });
     }

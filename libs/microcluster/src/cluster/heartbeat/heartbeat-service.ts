@@ -1,5 +1,6 @@
 /** Heartbeats of this member: begins rounds while it leads, and follows those of the leader (protocol.md, "Heartbeats"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { performance } from '@microcluster/dqlite/timers';
 import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { TokensTable } from '../../database/tables/tokens-table.js';

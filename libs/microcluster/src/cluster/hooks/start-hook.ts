@@ -1,4 +1,5 @@
 /** One call of a start hook. */
+import { setImmediate } from '@microcluster/dqlite/timers';
 
 /**
  * How long a hook that waits may go on to ask, milliseconds: what it does in parallel gets there by then. What comes

@@ -1,6 +1,13 @@
 /** Decides in which order the application may use a database that has just been opened. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  clearInterval,
+  clearTimeout,
+  nextTurn,
+  performance,
+  setInterval,
+  setTimeout,
+} from '@microcluster/dqlite/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';

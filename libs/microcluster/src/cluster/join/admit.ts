@@ -1,5 +1,6 @@
 /** Admits joiners: passes the request on to the leader, which decides and tells them what they need (protocol.md, "Admission"). */
 import { X509Certificate } from 'node:crypto';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { checkRelease } from '../../database/schema/check-versions.js';
@@ -75,7 +76,7 @@ export function checkJoinRequest(trust: AdmitParts['trust'], joiner: ClusterMemb
   // Nobody would let its database in, and it would wait for that until it gives up.
   if (!isWithinValidity(joiner.certificate)) {
     const { validFrom, validTo } = new X509Certificate(joiner.certificate);
-    const reason = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${new Date().toISOString()}; check the clocks of both machines`;
+    const reason = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${currentDate().toISOString()}; check the clocks of both machines`;
     throw new MicroclusterError('FAILED', { reason }, { reason: 'CLOCKS_DIFFER' });
   }
   const holder = trust.byAddress(joiner.address);
@@ -146,7 +147,7 @@ export async function admitMember(
   await failpoints.reach('admission:checked');
   const admission = async ({ members, tokens, removals }: Tables) => {
     await removals.forget(joiner.name);
-    const token = await tokens.reserve(joiner.secret, joiner.certificate, new Date());
+    const token = await tokens.reserve(joiner.secret, joiner.certificate, currentDate());
     requireTokenName(token, joiner.name, names);
     requireNoUpgrade(joiner, await members.list());
     await members.insertPending({

@@ -1,4 +1,5 @@
 /** The last step of a join, in the tables: from then on it cannot be undone by others. */
+import { currentDate } from '@microcluster/dqlite/timers';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
@@ -16,7 +17,7 @@ export function completeJoin(
   records: Pick<ClusterRecords, 'writeEarly'>,
   certificate: string,
   release: Release,
-  now: Date = new Date(),
+  now: Date = currentDate(),
 ): Promise<void> {
   const complete = (tables: Tables) => completeIn(tables, certificate, release, now);
   return records.writeEarly(complete, { idempotent: true });

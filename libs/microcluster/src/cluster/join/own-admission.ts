@@ -1,7 +1,7 @@
 /** A joiner's admission: asked for at the addresses of its token, and taken back when the join fails (protocol.md, "Bootstrap and join"). */
 import { performance } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { sleep as pause } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import { isClientError } from '../../errors/client-error.js';

@@ -1,4 +1,5 @@
 /** The ends of a bootstrap or join on this machine's disk: as if it had never been, or without what was kept in case. */
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import {
   keepFoundFiles,
@@ -16,7 +17,7 @@ export async function undoInitialisation(parts: ForgetParts): Promise<void> {
   await forgetMember(parts);
   await putBackKeys(parts);
   await endInitialisation(state.path);
-  await settleFoundKeys(state.path, new Date());
+  await settleFoundKeys(state.path, currentDate());
 }
 
 /** Gives an uninitialised daemon the key pairs back that somebody had put there; does nothing where there were none. */
@@ -36,7 +37,7 @@ export async function settleKeys({
   readonly logger: LoggerService;
 }): Promise<void> {
   try {
-    const keptIn = await settleFoundKeys(state.path, new Date());
+    const keptIn = await settleFoundKeys(state.path, currentDate());
     if (keptIn !== undefined) logger.warn({ event: 'key-files-replaced', keptIn });
   } catch (error) {
     logger.warn({ event: 'key-files-not-settled', error });

@@ -1,6 +1,6 @@
 /** Refuses changes of membership while the three records of it disagree (protocol.md, "Agreement of records"). */
 import { performance } from 'node:perf_hooks';
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep as pause } from '@microcluster/dqlite/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';

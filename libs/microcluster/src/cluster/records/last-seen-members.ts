@@ -1,4 +1,5 @@
 /** The members as this member read them last: what it can still tell while nobody leads the database. */
+import { performance } from '@microcluster/dqlite/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 

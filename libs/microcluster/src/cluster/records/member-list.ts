@@ -1,4 +1,5 @@
 /** The member list with the status of each member, found by asking all of them at once (protocol.md, "Data types"). */
+import { performance } from '@microcluster/dqlite/timers';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

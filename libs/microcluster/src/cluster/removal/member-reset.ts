@@ -1,5 +1,6 @@
 /** Makes this daemon forget that it is a member, after the cluster has removed it (protocol.md, "Reset"). */
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { Daemon } from '../member/daemon.js';
 import { forgetMember, type ForgetParts } from '../member/forget-member.js';
@@ -58,7 +59,7 @@ export class MemberReset {
     const { daemon, state, logger, answers } = this.parts;
     await answers.wait();
     if (!daemon.accepts({ type: 'reset' })) return;
-    const keepAs = this.isTold ? undefined : asideName(new Date());
+    const keepAs = this.isTold ? undefined : asideName(currentDate());
     await daemon.reset(() => forgetMember(this.parts, keepAs));
     const kept = keepAs === undefined ? {} : { stateKeptIn: path.join(state.path, keepAs) };
     logger.warn({ event: 'member-reset', ...kept });

@@ -1,6 +1,6 @@
 /** Finding the member that leads after another one, and asking it what the former could not do. */
-import { setTimeout as pause } from 'node:timers/promises';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { sleep as pause } from '@microcluster/dqlite/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { canonicalAddress } from '../../protocol/address.js';

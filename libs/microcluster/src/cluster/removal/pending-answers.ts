@@ -1,5 +1,5 @@
 /** Keeps a reset waiting for the answers to requests that removed this very member (protocol.md, "Reset"). */
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep as pause } from '@microcluster/dqlite/timers';
 
 /** A reset waits at most this long for such an answer, milliseconds. */
 const WAIT_LIMIT = 30_000;

@@ -1,4 +1,5 @@
 /** The steps of a removal on the leader, each of which tolerates that its work is done already (protocol.md, "Removal"). */
+import { currentDate } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
@@ -177,7 +178,7 @@ async function deleteRow(
   await removals.begin({ name, address, nodeId });
   // A member that leaves asks for its removal itself, too, but its join was complete.
   const isUndone =
-    isWithdrawal && row !== undefined && (await tokens.release(row.certificate, new Date()));
+    isWithdrawal && row !== undefined && (await tokens.release(row.certificate, currentDate()));
   if (row !== undefined) await tokens.confirm(row.certificate);
   if (clusterKey !== undefined && !isUndone) {
     await exposedKeys.add({ key: clusterKey, how: 'removed', member: name });

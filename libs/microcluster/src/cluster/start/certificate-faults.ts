@@ -1,5 +1,6 @@
 /** What is wrong with the certificates by which members recognise each other, for a member that finds no cluster. */
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -33,7 +34,7 @@ export async function certificateFaults(
 
 async function datesOutOfForce({ identity, state }: CertificateFaultsParts): Promise<string[]> {
   const shown = await shownCertificates(identity, state).catch(() => []);
-  return dateFaults(shown, new Date())
+  return dateFaults(shown, currentDate())
     .filter(({ name }) => BETWEEN_MEMBERS.has(name))
     .map(({ problem, todo }) => `${problem}; ${todo}`);
 }

@@ -1,5 +1,5 @@
 /** Watches, while this member looks for its cluster, whether the others refuse it because they removed it. */
-import { setTimeout as pause } from 'node:timers/promises';
+import { currentDate, sleep as pause } from '@microcluster/dqlite/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
@@ -33,7 +33,7 @@ export async function isRefused(
   { identity, peers, probeMs }: RefusalWatchParts,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (!isWithinValidity(identity.server.certificate, new Date())) return false;
+  if (!isWithinValidity(identity.server.certificate, currentDate())) return false;
   const replies = await peers.ask(peers.others(), (client, member) =>
     verdictOf(client, member, { signal, timeoutMs: probeMs }),
   );

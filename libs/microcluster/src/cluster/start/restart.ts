@@ -1,6 +1,7 @@
 /** Brings an initialised member up again from its state directory (protocol.md, "Restart"). */
 import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';
@@ -66,7 +67,7 @@ export async function restartMember(
   } catch (error) {
     if (!saysRemoved(error)) throw error;
     requireSameIdentity(state.path, identity, parts.trust);
-    const aside = asideName(new Date());
+    const aside = asideName(currentDate());
     const { name } = identity;
     await forgetMember(parts, aside);
     logger.warn({ event: 'removed-while-away', name, stateKeptIn: path.join(state.path, aside) });
@@ -173,7 +174,7 @@ async function requireOwnRow(parts: RestartParts, signal: AbortSignal): Promise<
   const rows = await records
     .writeEarly(async ({ members, exposedKeys }) => {
       const found = await members.list();
-      if (found.length === 0) await refillTable(members, trust.list(), parts.schema, new Date());
+      if (found.length === 0) await refillTable(members, trust.list(), parts.schema, currentDate());
       const all = found.length === 0 ? await members.list() : found;
       // Earlier releases stored a file as it was, with its private key.
       for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {

@@ -1,6 +1,6 @@
 /** Runs the operator's update program when the cluster has moved to a newer schema (protocol.md, "Heartbeats"). */
 import { spawn } from 'node:child_process';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep as delay } from '@microcluster/dqlite/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 
 /** Longest pause before an update, milliseconds. */

@@ -1,6 +1,7 @@
 /** Brings an opened database to this release's schema, waiting for members that have not been upgraded (protocol.md, "Schema versions"). */
 import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { EntityManager } from 'typeorm';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import {
@@ -144,7 +145,7 @@ export class SchemaGate implements Release {
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
     const { internal } = await this.dataSource.retrying(look, AS_OFTEN_AS_NEEDED);
     if (internal > 0) return;
-    const refill = (manager: EntityManager) => refillVersions(executorOf(manager), new Date());
+    const refill = (manager: EntityManager) => refillVersions(executorOf(manager), currentDate());
     const versions = await this.dataSource.retryableTransaction(refill, AS_OFTEN_AS_NEEDED);
     if (versions === undefined) return;
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });

@@ -1,4 +1,5 @@
 /** Wakes a member that waits for others to be upgraded (protocol.md, "Schema versions"). */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 
 /** Given by `PATCH /core/internal/database`, and by this member itself when it has removed one that was waited for. */
 export class UpgradeNotices {

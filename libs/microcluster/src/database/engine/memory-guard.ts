@@ -1,6 +1,7 @@
 /** Refuses new rows before the database has outgrown the memory of this member, which would end its process. */
 import type { LoggerService } from '@nestjs/common';
 import type { SqlExecutor } from '@microcluster/dqlite';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { lacksMemory, TIMES_IN_MEMORY, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';

@@ -1,4 +1,5 @@
 /** Brings a database to this code's schema: the framework's updates first, the application's after them (protocol.md, "Schema versions"). */
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { MigrationInterface } from 'typeorm';
 import { RdbmsSchemaBuilder } from 'typeorm/schema-builder/RdbmsSchemaBuilder.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
@@ -55,7 +56,7 @@ export async function applySchemaUpdates(
     run: () => update(session, target),
   }));
   const external = target.external.map(describeExternal);
-  const now = target.now ?? new Date();
+  const now = target.now ?? currentDate();
   return withoutForeignKeys(session, async ({ guarded }) => ({
     internal: await applyMissing(session, 'internal', internal, now),
     external: await applyMissing(session, 'external', external, now, guarded),

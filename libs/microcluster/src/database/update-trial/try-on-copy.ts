@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
+import { performance } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { withTrash } from '../../state/wipe.js';

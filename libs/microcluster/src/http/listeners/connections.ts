@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { clearTimeout, performance, setImmediate, setTimeout } from '@microcluster/dqlite/timers';
 import { isEndless, isWebSocketOfApplication, outlastsDrain } from './outlasting-requests.js';
 import { RoutedRequest } from './request-observer.js';
 

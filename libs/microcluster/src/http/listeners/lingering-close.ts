@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 
 /** How long a client may go on sending after its answer, milliseconds. */
 const LINGER_MS = 10_000;

@@ -2,6 +2,7 @@
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { setImmediate } from '@microcluster/dqlite/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
 import { createHttpFront, feed, type RequestSink, type RequestTaker } from './http-front.js';

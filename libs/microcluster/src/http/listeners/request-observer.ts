@@ -1,5 +1,6 @@
 /** Tells an observer of requests that are over, by the pattern of their route. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { performance } from '@microcluster/dqlite/timers';
 import { ListenerRequest } from './listener-identity.js';
 
 /** A request that also remembers the route that it has found. */

@@ -9,6 +9,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ListenerLimits } from './listener-limits.js';

@@ -1,5 +1,6 @@
 /** Works out the context of a request from its connection and headers. */
 import type { IncomingMessage } from 'node:http';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { Address } from '../../protocol/address.js';
 import type { DaemonView, TrustedPeer } from '../access/daemon-view.js';
 import { decideTrust, type TrustInput } from '../access/decide-trust.js';
@@ -57,7 +58,7 @@ class Caller implements TrustInput {
   }
 
   get now(): Date {
-    return new Date();
+    return currentDate();
   }
 
   get preInitTrustsEverybody(): boolean {

@@ -1,7 +1,7 @@
 /** Tells the service manager how this process is, by the protocol of sd_notify(3). */
-import { setTimeout as wait } from 'node:timers/promises';
 import type { LoggerService } from '@nestjs/common';
 import { sendUnixDatagram } from '@microcluster/dqlite';
+import { setInterval, sleep as wait } from '@microcluster/dqlite/timers';
 
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** A manager that does not read is asked again, so often and after so many milliseconds. */

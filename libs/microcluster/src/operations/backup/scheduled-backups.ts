@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,
@@ -87,7 +88,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   private async takeIfDue(settings: BackupSchedule): Promise<number> {
     const { take, logger } = this.parts;
     const { directory } = settings;
-    const now = this.parts.now?.() ?? new Date();
+    const now = this.parts.now?.() ?? currentDate();
     await createDirectory(directory, 0o700);
     const schedule = { ...settings, mark: await markOf(this.parts.state.path) };
     const left = dueIn(await readdir(directory), now.getTime(), schedule);

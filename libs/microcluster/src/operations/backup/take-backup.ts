@@ -4,6 +4,7 @@ import { open, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
@@ -95,7 +96,7 @@ async function copyInto(
       await from.begin('deferred', options);
       const schema = await readSchemaVersions(executorOn(from, options));
       const first = await firstUpdate(executorOn(from, options));
-      const created = new Date().toISOString();
+      const created = currentDate().toISOString();
       await fill(to.connection, withoutSecrets(readContents(from, options)), options);
       const { application, member } = source;
       const format = 'microcluster-backup';

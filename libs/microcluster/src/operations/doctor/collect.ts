@@ -2,6 +2,7 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { NodeDirectory } from '@microcluster/dqlite';
+import { currentDate, performance } from '@microcluster/dqlite/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -97,7 +98,7 @@ export async function collectFacts(
   options.signal?.throwIfAborted();
   return {
     stateDir: daemon.stateDir,
-    now: new Date(),
+    now: currentDate(),
     self,
     daemonFault,
     table,
@@ -117,7 +118,7 @@ async function askReport(client: MicroclusterClient, call: Call): Promise<Member
   try {
     const body = await client.request('GET', REPORT_PATH, call);
     const tookMs = performance.now() - began;
-    const middle = Date.now() - tookMs / 2;
+    const middle = currentDate().getTime() - tookMs / 2;
     const report = parseValue(memberReportSchema, body, 'report');
     return {
       kind: 'report',

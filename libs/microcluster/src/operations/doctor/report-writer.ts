@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { currentDate } from '@microcluster/dqlite/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
@@ -45,7 +46,7 @@ export class ReportWriter {
       name: this.identity.name,
       address: this.identity.address,
       version: this.args.version,
-      time: new Date(),
+      time: currentDate(),
       database_open: status.open,
       database_status: status.text,
       engine: this.runtime.isOpen ? this.runtime.opened.name : '',

@@ -1,6 +1,7 @@
 /** Looks at the cluster from this member and reports what has changed since the last look. */
 import { performance } from 'node:perf_hooks';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { clearInterval, setInterval } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { decideEvents, type ClusterView, type ObservedRow } from './decide-events.js';
 import type { EventLog } from './event-log.js';

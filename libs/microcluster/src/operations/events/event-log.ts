@@ -1,5 +1,6 @@
 /** The last events of this process, numbered, for everybody who follows them at a pace of his own. */
 import { randomBytes } from 'node:crypto';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ClusterEvent, StreamedEvent } from '../../protocol/cluster-events.js';
 
@@ -76,7 +77,7 @@ export class EventLog {
     lost: string | undefined,
     { idleMs, signal }: FollowOptions,
   ): AsyncGenerator<Followed, void, void> {
-    if (lost !== undefined) yield { type: 'gap', time: new Date(), after: lost };
+    if (lost !== undefined) yield { type: 'gap', time: currentDate(), after: lost };
     for (let position = start; !signal.aborted;) {
       if (position < this.first) throw new MicroclusterError('EVENTS_TOO_SLOW', {});
       const event = this.events[position - this.first];

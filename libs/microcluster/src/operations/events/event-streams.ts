@@ -1,4 +1,5 @@
 /** The streams of events that this daemon serves: how many, how they stay alive, and how they end. */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-events.js';
 import { encodeBody } from '../../protocol/parse-body.js';

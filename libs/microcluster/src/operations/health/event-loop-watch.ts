@@ -1,4 +1,5 @@
 /** Notices that the event loop stands still; for as long, this process answers nobody. */
+import { clearInterval, performance, setInterval } from '@microcluster/dqlite/timers';
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 
 /** Standing still for this long is a defect, milliseconds: probes, heartbeats and clients have given up long before. */

@@ -1,5 +1,6 @@
 /** Finds out how this daemon is: for `livez` and `readyz`, for the service manager, and for applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { currentDate, performance } from '@microcluster/dqlite/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -69,7 +70,7 @@ export class Health {
         query,
         isListening: isListening(),
         certificates: shown,
-        now: new Date(),
+        now: currentDate(),
       }),
     );
   }

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '@microcluster/dqlite/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import {

@@ -1,4 +1,5 @@
 /** What a daemon does about recoveries before anything else at its start: completes an interrupted one, loads a waiting one. */
+import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
 import { APPLIED_TARBALL, TARBALL, takeForeignTarball } from './own-archive.js';
@@ -42,7 +43,7 @@ export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promis
     const reason = `${TARBALL} is in the state directory ${stateDir}, but no member's database that it could replace; remove it`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
-  const { plan } = await prepareLoad(stateDir, new Date());
+  const { plan } = await prepareLoad(stateDir, currentDate());
   await runSteps(loadSteps(stateDir, plan));
   log.warn({ event: 'recovery-loaded', members: plan.members.map(({ name }) => name) });
 }

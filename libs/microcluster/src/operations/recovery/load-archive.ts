@@ -1,5 +1,6 @@
 /** Loads the recovery archive of a stopped member on request, instead of at the daemon's next start. */
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { refuseMisnamedFiles } from '../../state/misnamed-files.js';
 import { completeInterrupted } from './at-start.js';
@@ -48,7 +49,7 @@ export async function loadRecoveryArchive(
       const reason = `${path.join(stateDir, TARBALL)} does not exist. Copy it from the member on which you ran microctl cluster edit.`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
-    const { plan, backup, discarded } = await prepareLoad(stateDir, new Date(), options);
+    const { plan, backup, discarded } = await prepareLoad(stateDir, currentDate(), options);
     await runSteps(loadSteps(stateDir, plan));
     return { status: 'loaded', backup, discarded };
   });

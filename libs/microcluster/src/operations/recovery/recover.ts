@@ -1,5 +1,6 @@
 /** Recovery after the loss of a majority, on the one member whose data the cluster goes on with (protocol.md, "Recovery"). */
 import path from 'node:path';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificateOfLost } from '../../state/trust/lost-member.js';
@@ -72,7 +73,7 @@ export async function recoverFromQuorumLoss(
       members: edited,
       lost,
     };
-    const backup = await backUpDatabase(stateDir, new Date());
+    const backup = await backUpDatabase(stateDir, currentDate());
     await writePlan(stateDir, plan);
     await runSteps(stepsOf(stateDir, plan));
     return { tarball: path.join(stateDir, TARBALL), backup };

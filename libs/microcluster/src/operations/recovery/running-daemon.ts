@@ -1,6 +1,7 @@
 /** Makes sure that no daemon works in the state directory, and that none starts meanwhile. */
 import { connect } from 'node:net';
 import path from 'node:path';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { giveToOwner } from '../../state/give-to-owner.js';

@@ -3,6 +3,7 @@ import { generateKeyPair as generateKeys, randomBytes, sign, type KeyObject } fr
 import { isIP, isIPv4 } from 'node:net';
 import { hostname, userInfo } from 'node:os';
 import { promisify } from 'node:util';
+import { currentDate } from '@microcluster/dqlite/timers';
 import forge from 'node-forge';
 import { subjectOf } from './inspect.js';
 
@@ -70,7 +71,7 @@ export function isSelfMade(certificate: string, name: string): boolean {
 /** The TBSCertificate structure. */
 function describeCertificate(publicKey: KeyObject, request: CertificateRequest): forge.asn1.Asn1 {
   const name = request.commonName ?? hostname();
-  const now = (request.now ?? new Date()).getTime();
+  const now = (request.now ?? currentDate()).getTime();
   const notBefore = new Date(now - BEFOREHAND_MS);
   const notAfter = new Date(now - MINUTE_MS + TEN_YEARS_MS);
   const subject = sequence([

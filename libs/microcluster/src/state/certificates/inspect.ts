@@ -6,6 +6,7 @@ import {
   X509Certificate,
   type KeyObject,
 } from 'node:crypto';
+import { currentDate } from '@microcluster/dqlite/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { certificateBlocks, labelsIn, privateKeyIn } from '../../protocol/pem.js';
 
@@ -56,7 +57,7 @@ export function dnsNamesOf(pem: string): string[] {
 }
 
 /** Whether `now` lies within the certificate's dates, both inclusive. */
-export function isWithinValidity(certificate: string | Buffer, now: Date = new Date()): boolean {
+export function isWithinValidity(certificate: string | Buffer, now: Date = currentDate()): boolean {
   const parsed = parseCertificate(certificate);
   return (
     Date.parse(parsed.validFrom) <= now.getTime() && now.getTime() <= Date.parse(parsed.validTo)

@@ -1,4 +1,5 @@
 /** Certificates that members are about to use, or have just ceased to use: believed beside those of the trust store. */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 
 /** One certificate that counts as that of a member for a while. */
 interface Announced {

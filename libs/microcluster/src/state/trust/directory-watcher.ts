@@ -1,5 +1,6 @@
 /** Tells that something in a directory changed, once per burst of changes. */
 import { statSync, watch, type FSWatcher } from 'node:fs';
+import { clearInterval, clearTimeout, setInterval, setTimeout } from '@microcluster/dqlite/timers';
 
 /** An editor's save is several events; this is how long, in milliseconds, they are gathered. */
 const GATHER_MS = 50;

@@ -1,4 +1,5 @@
 /** A member in a process of its own, which can really be killed and stopped. */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import type { MicroclusterClient } from '@microcluster/nest/client';
 import type { ClusterMember, MemberState } from '../cluster-member.js';
 import { clientOf } from '../member-client.js';
