@@ -1,4 +1,5 @@
 /** Runs rounds one after the other in the background: paused, woken, and stopped without leaving one behind. */
+import { inRootContext } from '../root-context.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 
@@ -34,7 +35,7 @@ export class RoundLoop {
     clearTimeout(this.#timer);
     this.#isWoken = false;
     const controller = new AbortController();
-    this.#running = { controller, done: this.#run(controller.signal) };
+    this.#running = { controller, done: inRootContext(() => this.#run(controller.signal)) };
   }
 
   /**

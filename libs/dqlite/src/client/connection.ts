@@ -1,5 +1,6 @@
 /** A connection to one node: requests about the cluster, and SQL once a database is open on it. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
+import { inRootContext } from '../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../values.js';
 import { encodeRequest, type DumpedFile } from '../wire/index.js';
 import { Channel } from './channel.js';
@@ -63,7 +64,7 @@ export class DqliteConnection {
     deadline.check(what);
     const limit = deadline.toSignal();
     try {
-      const stream = await dial(address, limit.signal);
+      const stream = await inRootContext(() => dial(address, limit.signal));
       return new DqliteConnection(new Channel(stream, address, maxBodyBytes), options);
     } catch (error) {
       if (deadline.isOver || limit.signal.aborted) throw deadline.error(what);

@@ -10,6 +10,7 @@ import type {
   NodeStatus,
   TunnelTrust,
 } from '../node-host.js';
+import { inRootContext } from '../root-context.js';
 import { timeLimit } from '../time-limit.js';
 import { performance, sleep as delay } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
@@ -279,7 +280,12 @@ export class DqliteProcess implements NodeHost {
     await this.#launchOnce(run, signal);
   }
 
-  async #launchOnce(run: Run, signal = run.stopping.signal): Promise<void> {
+  /** The process and its supervision outlive the caller that starts or restarts it. */
+  #launchOnce(run: Run, signal = run.stopping.signal): Promise<void> {
+    return inRootContext(() => this.#spawn(run, signal));
+  }
+
+  async #spawn(run: Run, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const child = DatabaseChild.spawn();
     run.child = child;

@@ -1,5 +1,6 @@
 /** An HTTP connection to a daemon that carries one request at a time; undici is loaded on first use. */
 import type { Socket } from 'node:net';
+import { inRootContext } from '@microcluster/dqlite/root-context';
 import type { Client, Dispatcher } from 'undici';
 import type { Endpoint } from './endpoint.js';
 
@@ -34,10 +35,13 @@ export class Line {
     const client = new Client('http://daemon', {
       connect: (_options, callback) => {
         line.isFresh = true;
-        void handOver(endpoint, limit.signal, (...outcome) => {
-          line.hasConnected ||= outcome[0] === null;
-          callback(...outcome);
-        });
+        // A kept connection serves later requests too.
+        void inRootContext(() =>
+          handOver(endpoint, limit.signal, (...outcome) => {
+            line.hasConnected ||= outcome[0] === null;
+            callback(...outcome);
+          }),
+        );
       },
       pipelining: options.staysOpen ? 1 : 0,
       keepAliveTimeout: IDLE_MS,

@@ -1,5 +1,6 @@
 /** Runs the operator's update program when the cluster has moved to a newer schema (protocol.md, "Heartbeats"). */
 import { spawn } from 'node:child_process';
+import { inRootContext } from '@microcluster/dqlite/root-context';
 import { sleep as delay } from '@microcluster/dqlite/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 
@@ -44,7 +45,7 @@ export class SchemaAutoUpdate {
       return;
     }
     if (this.running !== undefined || this.closing.signal.aborted) return;
-    this.running = this.update(program, newest)
+    this.running = inRootContext(() => this.update(program, newest))
       .catch((error: unknown) => {
         if (!this.closing.signal.aborted)
           logger.warn({ event: 'schema-update-failed', program, error });

@@ -1,4 +1,5 @@
 /** Chooses the engine of a member: explicitly, recorded at bootstrap, and never changed silently. */
+import { inRootContext } from '@microcluster/dqlite/root-context';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -15,7 +16,16 @@ import { openSqlite } from './sqlite-runtime.js';
  *
  * @throws MicroclusterError `ENGINE_MISMATCH` when the settings name another engine than the recorded one
  */
-export async function openEngine(
+export function openEngine(
+  args: ParsedDaemonArgs,
+  options: OpenOptions,
+  onRound: OnRound,
+): Promise<OpenEngine> {
+  // The engine and its rounds, which send the heartbeats, outlive the bootstrap or join request that opens it.
+  return inRootContext(() => open(args, options, onRound));
+}
+
+async function open(
   args: ParsedDaemonArgs,
   options: OpenOptions,
   onRound: OnRound,

@@ -2,7 +2,8 @@
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { setImmediate } from '@microcluster/dqlite/timers';
+import { inRootContext } from '@microcluster/dqlite/root-context';
+import { nextTurn } from '@microcluster/dqlite/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
 import { createHttpFront, feed, type RequestSink, type RequestTaker } from './http-front.js';
@@ -58,9 +59,12 @@ export class Listener {
       draining: this.draining.signal,
       isPublic,
     };
-    this.http = isPublic
-      ? createPublicFront(sink.application, this.observing())
-      : createHttpFront(this.observing(sink), limits);
+    // The HTTP server starts an interval that checks the timeouts of its connections.
+    this.http = inRootContext(() =>
+      isPublic
+        ? createPublicFront(sink.application, this.observing())
+        : createHttpFront(this.observing(sink), limits),
+    );
     this.tls =
       keyPair === undefined
         ? undefined
@@ -88,7 +92,12 @@ export class Listener {
   }
 
   /** Starts to accept. @throws the system's error when the address cannot be bound */
-  async open(where: ListenPlace): Promise<void> {
+  open(where: ListenPlace): Promise<void> {
+    // Every connection inherits the async context in which its server began to listen.
+    return inRootContext(() => this.listen(where));
+  }
+
+  private async listen(where: ListenPlace): Promise<void> {
     try {
       await new Promise<void>((resolve, reject) => {
         this.acceptor.once('error', reject);
@@ -140,6 +149,7 @@ export class Listener {
     this.acceptor.close();
     const cut = await this.connections.drain(drainMs);
     this.http.close();
+    // The system has let go of the address by the next turn of the event loop.
     await nextTurn();
     return cut;
   }
@@ -198,13 +208,6 @@ export class Listener {
  */
 function callFromLoopback(socket: Socket): void {
   Object.defineProperty(socket, 'remoteAddress', { value: '127.0.0.1' });
-}
-
-/** The system has let go of the address by the next turn of the event loop. */
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    setImmediate(resolve);
-  });
 }
 
 function boundAddress(server: Server, where: ListenPlace): string {

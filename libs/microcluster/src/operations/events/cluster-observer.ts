@@ -1,5 +1,6 @@
 /** Looks at the cluster from this member and reports what has changed since the last look. */
 import { performance } from 'node:perf_hooks';
+import { inRootContext } from '@microcluster/dqlite/root-context';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { clearInterval, setInterval } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
@@ -65,7 +66,7 @@ export class ClusterObserver {
   look(): void {
     if (this.closing.signal.aborted) return;
     this.isWanted = true;
-    this.running ??= this.run().finally(() => {
+    this.running ??= inRootContext(() => this.run()).finally(() => {
       this.running = undefined;
     });
   }
