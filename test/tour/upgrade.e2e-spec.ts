@@ -80,9 +80,9 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
         expect(await first.control('cluster', 'list')).toMatch(
           new RegExp(`${last.name}.*NEEDS UPGRADE`),
         );
-        expect((await first.tryControl('doctor')).out).toContain(
-          `The upgrade waits for ${last.name}`,
-        );
+        const { out: findings } = await first.tryControl('doctor');
+        expect(findings).toContain(`The upgrade waits for ${last.name}`);
+        expect(findings).not.toContain('critical');
         await eventually('the log to name it', LIMIT_MS, async () => {
           expect(await first.log(1_000)).toContain(`"blockedBy":["${last.name}"]`);
         });

@@ -3,6 +3,7 @@
  * one to the next in the order of the tests.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { z } from 'zod';
 import type { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
@@ -16,6 +17,7 @@ import {
   online,
   prepare,
   restartAs,
+  statusesAt,
   tryUpdates,
   updatesAt,
 } from './releases.js';
@@ -25,6 +27,8 @@ const OLD = { RELEASE: '1' };
 const NEW = { RELEASE: '2', UNIQUE_UPDATE: '2' };
 const REASON =
   /Failed to apply update 2: .*UNIQUE constraint failed: .*addColumn2.*nothing was changed/;
+
+const findings = z.array(z.object({ severity: z.string(), repair: z.string() }));
 
 let cluster: TestCluster;
 let members: readonly Daemon[];
@@ -52,6 +56,10 @@ async function add(member: Daemon, name: string): Promise<void> {
 async function install(member: Daemon): Promise<void> {
   await restartAs(member, NEW);
   expect(await failed(member)).toMatch(REASON);
+  await startWithFailedUpdate(member);
+}
+
+async function startWithFailedUpdate(member: Daemon): Promise<void> {
   begin(member, NEW);
   await eventually(`${member.name} to wait until the update is possible`, LIMIT_MS, async () => {
     const answer = await member.request('GET', '/1.0/entries');
@@ -71,6 +79,11 @@ async function goBack(next: string): Promise<string[][]> {
   return Promise.all(members.map(entriesOf));
 }
 
+/** The doctor's findings on a member. */
+async function findingsAt(member: Daemon): Promise<z.infer<typeof findings>> {
+  return findings.parse(JSON.parse((await member.tryControl('doctor', '-f', 'json')).out));
+}
+
 it('is found out before anybody is restarted', async () => {
   expect(await tryUpdates(first, NEW)).toMatchObject({
     code: 1,
@@ -82,13 +95,44 @@ it('is found out before anybody is restarted', async () => {
 });
 
 it(
+  "on one member is repaired by the doctor's only instruction",
+  async () => {
+    const rollBack = {
+      severity: 'critical',
+      repair: expect.stringMatching(
+        `^Roll back: install the previous release on ${last.name}, and restart its daemon. Do not upgrade `,
+      ),
+    };
+    await restartAs(last, NEW);
+    expect(await failed(last)).toMatch(REASON);
+    expect((await findingsAt(last))[0]).toEqual(rollBack);
+
+    await startWithFailedUpdate(last);
+    for (const member of [first, last]) expect(await findingsAt(member)).toEqual([rollBack]);
+    expect(await statusesAt(last)).toEqual(
+      Object.fromEntries(
+        members.map(({ name }) => [name, name === last.name ? 'UPGRADE FAILED' : 'ONLINE']),
+      ),
+    );
+
+    await restartAs(last, OLD);
+    await online(last);
+    await expect.poll(() => findingsAt(first)).toEqual([]);
+    await add(last, 'after the rollback');
+  },
+  LIMIT_MS,
+);
+
+it(
   'ends the start of each member that gets the release, and leaves the last old one a majority',
   async () => {
     for (const [at, member] of others.entries()) {
       await install(member);
       await add(first, `meanwhile ${at}`);
     }
-    expect((await first.tryControl('doctor')).out).toContain('install the release before');
+    expect((await first.tryControl('doctor')).out).toContain(
+      'Roll back: install the previous release',
+    );
   },
   LIMIT_MS * MEMBERS,
 );

@@ -36,7 +36,7 @@ export const clusterMemberSchema = goObject({
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   last_heartbeat: timeSchema.default(zeroTime),
-  /** `ONLINE`, `UNREACHABLE`, `UPGRADING`, `NEEDS UPGRADE`. */
+  /** `ONLINE`, `UNREACHABLE`, `UPGRADING`, `NEEDS UPGRADE`, `UPGRADE FAILED`. */
   status: textSchema,
   extensions: extensionsSchema,
   /** Secret of the join token in a request to join, empty in every reply. */

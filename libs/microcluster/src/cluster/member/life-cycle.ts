@@ -97,6 +97,8 @@ export interface DatabaseStatus {
   /** The text of a 503. */
   readonly text: string;
   readonly reason?: ErrorReason;
+  /** Set while the member waits because its own schema updates cannot be applied. */
+  readonly hasFailedUpdate?: true;
 }
 
 /** Translates a state into what callers of the API are told. */
@@ -111,6 +113,7 @@ export function databaseStatus(state: LifeCycleState): DatabaseStatus {
         open: false,
         transactions: true,
         reason: 'UPGRADE_IN_PROGRESS',
+        ...(state.failure !== undefined && { hasFailedUpdate: true }),
         text: `Database is waiting for an upgrade: ${state.failure ?? `${state.blockedBy.length} cluster members have not yet received the update`}`,
       };
     case 'ready':

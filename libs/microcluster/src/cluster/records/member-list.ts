@@ -50,6 +50,12 @@ export class MemberList {
       probes.set(address, running);
       return running;
     };
+    const statusOfRow = (row: MemberRow) => {
+      if (status.open) return probe(row);
+      if (status.hasFailedUpdate !== true) return this.upgradeStatus(row);
+      // The other members must not follow this one to its release.
+      return row.name === this.identity.name ? 'UPGRADE FAILED' : probe(row);
+    };
     if (status.open) this.records.lastSeenMembers()?.rows.forEach(probe);
     const { rows, ageMs } = await this.rows();
     const members = await Promise.all(
@@ -61,7 +67,7 @@ export class MemberList {
         schema_internal_version: row.schemaInternal,
         schema_external_version: row.schemaExternal,
         last_heartbeat: row.heartbeat,
-        status: status.open ? await probe(row) : this.upgradeStatus(row),
+        status: await statusOfRow(row),
         extensions: [...(row.extensions ?? [])],
         secret: '',
       })),

@@ -19,6 +19,12 @@ export class FailedUpdates {
     return (await readIfPresent(this.file)) === textOf(release);
   }
 
+  /** The versions of the release whose updates have failed, if there is one. */
+  async release(): Promise<SchemaVersions | undefined> {
+    const match = /^(\d+)\/(\d+)\n$/.exec((await readIfPresent(this.file)) ?? '');
+    return match === null ? undefined : { internal: Number(match[1]), external: Number(match[2]) };
+  }
+
   async remember(release: SchemaVersions): Promise<void> {
     await writeFileAtomic(this.file, textOf(release), 0o600);
   }

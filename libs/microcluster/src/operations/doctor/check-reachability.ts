@@ -2,17 +2,20 @@
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
+import { isHeldByUpgrade } from './upgrade-state.js';
 import { microctl, votesIn } from './views.js';
 
 export function checkReachability(facts: Facts): Finding[] {
   return [...localDaemon(facts), ...facts.members.flatMap((member) => machine(facts, member))];
 }
 
-function localDaemon({ daemonFault, self, stateDir, members }: Facts): Finding[] {
-  if (daemonFault === undefined) return [];
+function localDaemon(facts: Facts): Finding[] {
+  const { daemonFault, self, stateDir, members } = facts;
+  if (daemonFault === undefined) return self === undefined ? [withoutCluster(facts)] : [];
   const isUp = members.some(
     ({ address, answer }) => sameAddress(address, self?.address ?? '') && answer.kind === 'report',
   );
+  if (!isUp && isHeldByUpgrade(facts, self?.address ?? '')) return [];
   return [
     {
       severity: 'critical',
@@ -26,6 +29,17 @@ function localDaemon({ daemonFault, self, stateDir, members }: Facts): Finding[]
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
     },
   ];
+}
+
+function withoutCluster(facts: Facts): Finding {
+  const init = microctl(facts, 'init NAME ADDRESS');
+  return {
+    severity: 'warning',
+    check: 'membership',
+    member: '',
+    problem: 'The daemon is running, but it is not a member of a cluster',
+    repair: `To create a cluster, run: ${init} --bootstrap; to join one, run: ${init} --token-file FILE`,
+  };
 }
 
 function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts): Finding[] {
@@ -70,14 +84,14 @@ function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts
           ];
     case 'report': {
       const { database_open: isOpen, database_status: status } = answer.report;
-      if (isOpen || facts.self === undefined) return [];
+      if (isOpen || facts.self === undefined || isHeldByUpgrade(facts, address)) return [];
       return [
         {
           severity: 'critical',
           check: 'database',
           member: knownName,
           problem: `The database of ${name} is not open: ${status}`,
-          repair: repairOfDatabase(name, status),
+          repair: `On ${name}, look into the log of the daemon, and make sure that most voters run`,
         },
       ];
     }
@@ -103,13 +117,4 @@ function removal(facts: Facts, name: string): string {
   return name === '' || (votes !== undefined && votes.up.length < votes.needed)
     ? ''
     : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;
-}
-
-function repairOfDatabase(name: string, status: string): string {
-  if (status.includes('cannot be applied')) {
-    return `On ${name}, install the release before, or mend the data that the update does not allow`;
-  }
-  return status.includes('upgrade')
-    ? 'Upgrade and restart the daemon of every member that is reported with an older version'
-    : `On ${name}, look into the log of the daemon, and make sure that most voters run`;
 }

@@ -1,14 +1,54 @@
 import { describe, expect, it } from 'vitest';
+import { databaseStatus, type LifeCycleState } from '../../cluster/member/life-cycle.js';
 import { zeroTime } from '../../protocol/time.js';
 import { checkUpgrade } from './check-upgrade.js';
+import { diagnose } from './diagnose.js';
 import { healthy, machine, report, reported, row, silent } from './facts.fixture.js';
+import type { MemberFacts } from './facts.js';
+import type { MemberReport } from './report.js';
 
 const NEWER = { schema_external_version: 2 };
-const waiting = (number: number) =>
-  machine(number, reported(report(number, { ...NEWER, database_open: false })));
 
-describe('an upgrade', () => {
-  it('is said to wait for a member that is lost, with the two ways out', () => {
+function closed(state: LifeCycleState) {
+  return (number: number, release: Partial<MemberReport> = NEWER): MemberFacts => {
+    const database = { database_open: false, database_status: databaseStatus(state).text };
+    return machine(number, reported(report(number, { ...release, version: '2', ...database })));
+  };
+}
+
+const starting = closed({ name: 'starting' });
+const waiting = closed({ name: 'waiting', blockedBy: ['c3'] });
+const failed = closed({ name: 'waiting', blockedBy: [], failure: 'update 2 cannot be applied' });
+
+describe('an upgrade in progress', () => {
+  it('is a warning for each member that is left, and nothing else', () => {
+    const facts = healthy({
+      table: [row(1, NEWER), row(2), row(3)],
+      members: [waiting(1), machine(2), machine(3)],
+    });
+    expect(diagnose(facts)).toMatchObject(
+      ['c2', 'c3'].map((member) => ({
+        severity: 'warning',
+        member,
+        repair: `On ${member}, install the new release and restart its daemon. Upgrade one member at a time`,
+      })),
+    );
+  });
+
+  it.each([
+    ['a member tries its updates', [row(1), row(2), row(3)], [starting(1), machine(2), machine(3)]],
+    [
+      'the last member applies them',
+      [row(1, NEWER), row(2, NEWER), row(3, NEWER)],
+      [waiting(1), waiting(2), starting(3)],
+    ],
+  ])('tells the operator to wait while %s', (_when, table, members) => {
+    expect(diagnose(healthy({ table, members }))).toMatchObject([
+      { severity: 'warning', repair: 'Wait, then run the doctor again' },
+    ]);
+  });
+
+  it('is critical when it waits for a lost member and no member serves', () => {
     const facts = healthy({
       table: [row(1, NEWER), row(2, NEWER), row(3)],
       members: [waiting(1), waiting(2), machine(3, silent)],
@@ -28,8 +68,11 @@ describe('an upgrade', () => {
 
   it('of the API extensions alone waits for members that run the old release', () => {
     const more = { extensions: ['items', 'more'] };
-    const facts = healthy({ table: [row(1, more), row(2), row(3, more)] });
-    expect(checkUpgrade(facts)).toMatchObject([
+    const facts = healthy({
+      table: [row(1, more), row(2), row(3, more)],
+      members: [waiting(1, more), machine(2), waiting(3, more)],
+    });
+    expect(diagnose(facts)).toMatchObject([
       {
         severity: 'warning',
         member: 'c2',
@@ -38,12 +81,66 @@ describe('an upgrade', () => {
     ]);
   });
 
-  it('waits for nobody who is half-joined, and for nobody when all have the same', () => {
+  it('does not wait for a member whose join is incomplete', () => {
     const halfJoined = { role: 'PENDING', last_heartbeat: zeroTime() };
+    const facts = healthy({
+      table: [row(1, NEWER), row(2), row(3, halfJoined)],
+      members: [waiting(1), machine(2), machine(3, silent)],
+    });
+    expect(checkUpgrade(facts)).toMatchObject([{ member: 'c2' }]);
+  });
+
+  it('is not continued while the only member with the new release is down', () => {
+    const facts = healthy({
+      table: [row(1), row(2), row(3, NEWER)],
+      members: [machine(1), machine(2), machine(3, silent)],
+    });
+    expect(checkUpgrade(facts)).toEqual([]);
+  });
+
+  it('is not reported when all members have the same release', () => {
     expect(checkUpgrade(healthy())).toEqual([]);
-    expect(
-      checkUpgrade(healthy({ table: [row(1, NEWER), row(2, NEWER), row(3, halfJoined)] })),
-    ).toEqual([]);
     expect(checkUpgrade(healthy({ table: undefined }))).toEqual([]);
+  });
+});
+
+describe('a failed upgrade', () => {
+  it('has one finding, which says to roll back', () => {
+    expect(diagnose(healthy({ members: [machine(1), failed(2), machine(3)] }))).toMatchObject([
+      {
+        severity: 'critical',
+        member: 'c2',
+        repair:
+          'Roll back: install the previous release on c2, and restart its daemon. Do not upgrade c1 and c3',
+      },
+    ]);
+  });
+
+  it('is rolled back on every member with the new release, on the failed one last', () => {
+    const facts = healthy({
+      table: [row(1), row(2, NEWER), row(3)],
+      members: [failed(1), waiting(2), machine(3)],
+    });
+    expect(diagnose(facts).map(({ repair }) => repair)).toEqual([
+      'Roll back: install the previous release on c2 and c1, and restart their daemons one at a time, in this order. Do not upgrade c3',
+    ]);
+  });
+
+  describe('that has ended the local daemon', () => {
+    const ended = { daemonFault: 'it does not exist', failedUpdates: { internal: 6, external: 2 } };
+
+    it('is found in the state directory', () => {
+      const facts = healthy({ ...ended, members: [machine(1, silent), machine(2), machine(3)] });
+      expect(diagnose(facts)).toMatchObject([
+        { member: 'c1', repair: expect.stringMatching(/^Roll back/) },
+        { check: 'quorum' },
+      ]);
+    });
+
+    it('is not rolled back after other members have applied the update', () => {
+      const upgraded = [2, 3].map((number) => machine(number, reported(report(number, NEWER))));
+      const facts = healthy({ ...ended, members: [machine(1, silent), ...upgraded] });
+      expect(diagnose(facts)).toMatchObject([{ check: 'daemon' }, { check: 'quorum' }]);
+    });
   });
 });

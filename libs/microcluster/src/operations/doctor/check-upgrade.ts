@@ -1,46 +1,66 @@
-/** Whom does an upgrade wait for? */
-import { sameAddress } from '../../protocol/address.js';
-import type { ClusterMember } from '../../protocol/schemas.js';
-import { isZeroTime } from '../../protocol/time.js';
+/** Tells the operator the next step of a rolling upgrade: roll back, wait, or upgrade the remaining members. */
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { answers, microctl, reportersOf } from './views.js';
+import { upgradeOf, type Upgrade, type UpgradeMember } from './upgrade-state.js';
+import { listed, microctl } from './views.js';
 
-/**
- * One finding for each member that holds up an upgrade, by the releases that the member table names. Until all
- * have the same, the members with the newest wait with a closed database.
- */
+const RUN_AGAIN = 'Wait, then run the doctor again';
+
 export function checkUpgrade(facts: Facts): Finding[] {
-  const rows = (facts.table ?? []).filter((row) => !isHalfJoined(row));
-  const newest = {
-    internal: Math.max(...rows.map((row) => row.schema_internal_version)),
-    external: Math.max(...rows.map((row) => row.schema_external_version)),
-    extensions: Math.max(...rows.map((row) => row.extensions.length)),
-  };
-  const isWaitedFor = reportersOf(facts).some(({ report }) => !report.database_open);
-  return rows
-    .filter(
-      (row) =>
-        row.schema_internal_version < newest.internal ||
-        row.schema_external_version < newest.external ||
-        row.extensions.length < newest.extensions,
-    )
-    .map(({ name, address, ...row }) => {
-      const asked = facts.members.find((member) => sameAddress(member.address, address));
-      const isUp = asked !== undefined && answers(asked);
-      const upgrade = `On ${name}, install the new release and ${isUp ? 'restart' : 'start'} its daemon`;
-      const remove = microctl(facts, `cluster remove ${name} --force`);
-      return {
-        severity: isWaitedFor ? 'critical' : 'warning',
-        check: 'versions',
-        member: name,
-        problem: `The upgrade waits for ${name}, which has schema version ${row.schema_internal_version}/${row.schema_external_version} and ${row.extensions.length} API extensions of ${newest.internal}/${newest.external} and ${newest.extensions}`,
-        repair: isUp ? upgrade : `${upgrade}; if the machine is lost: ${remove}`,
-      };
-    });
+  const upgrade = upgradeOf(facts);
+  if (upgrade === undefined) return [];
+  const { upgraded, behind } = upgrade;
+  const failed = upgraded.filter(({ activity }) => activity === 'failed');
+  if (failed.length > 0) return [rollBack(upgrade, failed)];
+  if (behind.length === 0) {
+    return [progress('All members have the new release, and the database is being updated')];
+  }
+  // Its schema updates may still fail, so no other member should be upgraded yet.
+  const starting = upgraded.filter(({ activity }) => activity === 'starting');
+  if (starting.length > 0) {
+    return [progress(`The new release is starting on ${namesOf(starting)}`)];
+  }
+  return behind.map((member) => upgradeNext(facts, upgrade, member));
 }
 
-/** Nobody waits for a joiner that is under way, or that died. */
-function isHalfJoined({ role, last_heartbeat: heartbeat }: ClusterMember): boolean {
-  return role === 'PENDING' && isZeroTime(heartbeat);
+function rollBack({ upgraded, behind }: Upgrade, failed: readonly UpgradeMember[]): Finding {
+  // Only the failed members know of the failure. They go last, so that the advice stays the same after each step.
+  const order = [...upgraded.filter((member) => !failed.includes(member)), ...failed];
+  const restart =
+    order.length === 1
+      ? 'restart its daemon'
+      : 'restart their daemons one at a time, in this order';
+  const others = behind.length === 0 ? '' : `. Do not upgrade ${namesOf(behind)}`;
+  return {
+    severity: 'critical',
+    check: 'database',
+    member: failed.length === 1 ? namesOf(failed) : '',
+    problem: `The upgrade failed on ${namesOf(failed)}: a schema update cannot be applied. The data is unchanged, and the daemon's log has the reason`,
+    repair: `Roll back: install the previous release on ${namesOf(order)}, and ${restart}${others}`,
+  };
+}
+
+function progress(problem: string): Finding {
+  return { severity: 'warning', check: 'versions', member: '', problem, repair: RUN_AGAIN };
+}
+
+function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeMember): Finding {
+  const { name, release, activity } = member;
+  const isOutage = behind.every((one) => one.activity === 'down');
+  const install = `On ${name}, install the new release and`;
+  const remove = microctl(facts, `cluster remove ${name} --force`);
+  return {
+    severity: isOutage ? 'critical' : 'warning',
+    check: 'versions',
+    member: name,
+    problem: `The upgrade waits for ${name}, which has schema version ${release.internal}/${release.external} and ${release.extensions} API extensions of ${target.internal}/${target.external} and ${target.extensions}`,
+    repair:
+      activity === 'down'
+        ? `${install} start its daemon; if the machine is lost: ${remove}`
+        : `${install} restart its daemon${behind.length > 1 ? '. Upgrade one member at a time' : ''}`,
+  };
+}
+
+function namesOf(members: readonly UpgradeMember[]): string {
+  return listed(members.map(({ name }) => name));
 }

@@ -1,10 +1,26 @@
 /** Do all members run the same release, schema, extensions and engine? */
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
+import { upgradeOf } from './upgrade-state.js';
 import { listed, reportersOf, type Reporter } from './views.js';
 
 export function checkVersions(facts: Facts): Finding[] {
   const members = reportersOf(facts).filter(({ report }) => report.engine !== '');
+  return [
+    // Releases differ during an upgrade, and `checkUpgrade` knows in which direction to resolve that.
+    ...(upgradeOf(facts) === undefined ? differingReleases(members) : []),
+    ...differing(members, {
+      severity: 'critical',
+      check: 'engine',
+      what: 'database engines',
+      of: ({ engine }) => engine,
+      repair: 'Remove the member with the embedded engine and let it join again with dqlite',
+    }),
+    ...embedded(members),
+  ];
+}
+
+function differingReleases(members: readonly Reporter[]): Finding[] {
   return [
     ...differing(members, {
       severity: 'info',
@@ -29,14 +45,6 @@ export function checkVersions(facts: Facts): Finding[] {
       of: ({ extensions }) => extensions.join(' '),
       repair: 'Install the same release on all of them; until then nobody can join',
     }),
-    ...differing(members, {
-      severity: 'critical',
-      check: 'engine',
-      what: 'database engines',
-      of: ({ engine }) => engine,
-      repair: 'Remove the member with the embedded engine and let it join again with dqlite',
-    }),
-    ...embedded(members),
   ];
 }
 

@@ -5,6 +5,7 @@ import { NodeDirectory } from '@microcluster/dqlite';
 import { currentDate, performance } from '@microcluster/dqlite/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
+import { FailedUpdates } from '../../cluster/upgrade/failed-updates.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { sameAddress } from '../../protocol/address.js';
@@ -101,6 +102,7 @@ export async function collectFacts(
     now: currentDate(),
     self,
     daemonFault,
+    failedUpdates: await new FailedUpdates(daemon.stateDir).release().catch(() => undefined),
     table,
     lastNodes: [...(lastNodes ?? [])],
     members,

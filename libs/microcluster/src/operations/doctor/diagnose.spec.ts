@@ -122,26 +122,27 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a database waits for an upgrade',
+    when: 'a database is not open',
     facts: healthy(
       members(
         machine(
           1,
           reported(
-            report(1, {
-              database_open: false,
-              database_status: 'Database is waiting for an upgrade',
-            }),
+            report(1, { database_open: false, database_status: 'Database is still starting' }),
           ),
         ),
       ),
     ),
+    found: [{ severity: 'critical', check: 'database', member: 'c1' }],
+  },
+  {
+    when: 'the daemon has no cluster',
+    facts: healthy({ self: undefined, table: undefined, members: [] }),
     found: [
       {
-        severity: 'critical',
-        check: 'database',
-        member: 'c1',
-        repair: expect.stringMatching(/^Upgrade and restart/),
+        severity: 'warning',
+        problem: 'The daemon is running, but it is not a member of a cluster',
+        repair: expect.stringContaining('init NAME ADDRESS --bootstrap'),
       },
     ],
   },

@@ -99,6 +99,7 @@ export function healthy(changes: Partial<Facts> = {}): Facts {
     now: NOW,
     self: { name: 'c1', address: addressOf(1) },
     daemonFault: undefined,
+    failedUpdates: undefined,
     table: [1, 2, 3].map((number) => row(number)),
     lastNodes: [],
     members: [1, 2, 3].map((number) => machine(number)),

@@ -1,4 +1,5 @@
 /** All that the doctor's judgement depends on. */
+import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { OpenPlace } from '../../state/open-places.js';
 import type { MemberReport } from './report.js';
@@ -13,6 +14,8 @@ export interface Facts {
   readonly self: { readonly name: string; readonly address: string } | undefined;
   /** Why the local daemon did not answer on its control socket; undefined when it did. */
   readonly daemonFault: string | undefined;
+  /** The release whose schema updates failed at the last start on this machine, if they did. */
+  readonly failedUpdates: SchemaVersions | undefined;
   /** The member table, from the first member that could read it; undefined when nobody could. */
   readonly table: readonly ClusterMember[] | undefined;
   /** Who voted when this machine's database last knew, for when no leader tells; empty when its files do not say. */

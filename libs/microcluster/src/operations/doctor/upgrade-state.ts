@@ -1,0 +1,123 @@
+/** Derives the state of a rolling upgrade from the facts, so that all checks give the same advice about it. */
+import { sameAddress } from '../../protocol/address.js';
+import type { ClusterMember } from '../../protocol/schemas.js';
+import { isZeroTime } from '../../protocol/time.js';
+import type { Facts, MemberFacts } from './facts.js';
+import { answers } from './views.js';
+
+/** The parts of a release that members compare. */
+export interface Release {
+  readonly internal: number;
+  readonly external: number;
+  /** The number of API extensions. */
+  readonly extensions: number;
+}
+
+/**
+ * What a member does. `starting` includes the trial of its schema updates, and `failed` means that they cannot be
+ * applied. A member that responds without a report, as one in Go does, is `unknown`.
+ */
+type Activity = 'serving' | 'starting' | 'waiting' | 'failed' | 'down' | 'unknown';
+
+export interface UpgradeMember {
+  readonly name: string;
+  readonly address: string;
+  readonly release: Release;
+  readonly activity: Activity;
+}
+
+/** A rolling upgrade that has begun and is not complete. */
+export interface Upgrade {
+  readonly target: Release;
+  /** The members that have the target release. */
+  readonly upgraded: readonly UpgradeMember[];
+  /** The members that have an older release. */
+  readonly behind: readonly UpgradeMember[];
+}
+
+/** The upgrade in progress, or `undefined` if there is none. */
+export function upgradeOf(facts: Facts): Upgrade | undefined {
+  const members = facts.members.flatMap((member) => upgradeMember(facts, member) ?? []);
+  const [target] = members.map(({ release }) => release).toSorted((a, b) => compare(b, a));
+  if (target === undefined) return undefined;
+  const upgraded = members.filter(({ release }) => compare(release, target) === 0);
+  const behind = members.filter(({ release }) => compare(release, target) < 0);
+  // A member serves only after the database has its schema.
+  if (upgraded.some(({ activity }) => activity === 'serving')) return undefined;
+  const isInProgress = upgraded.some(({ activity }) =>
+    behind.length > 0 ? activity !== 'down' : activity === 'waiting' || activity === 'failed',
+  );
+  return isInProgress ? { target, upgraded, behind } : undefined;
+}
+
+/** Whether the upgrade is the reason that the member at `address` does not serve. */
+export function isHeldByUpgrade(facts: Facts, address: string): boolean {
+  return (upgradeOf(facts)?.upgraded ?? []).some(
+    ({ activity, address: own }) =>
+      sameAddress(own, address) && ['starting', 'waiting', 'failed'].includes(activity),
+  );
+}
+
+/** A member's report is more recent than its row, which it updates only after the trial of its schema updates. */
+function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undefined {
+  const { name, address, answer } = member;
+  const row = facts.table?.find((one) => sameAddress(one.address, address));
+  if (row !== undefined && isHalfJoined(row)) return undefined;
+  if (answer.kind === 'report') {
+    const { database_open: isOpen, database_status: status } = answer.report;
+    const activity = isOpen ? 'serving' : activityIn(status);
+    return { name, address, release: releaseOf(answer.report), activity };
+  }
+  if (facts.failedUpdates !== undefined && sameAddress(address, facts.self?.address ?? '')) {
+    const release = {
+      ...facts.failedUpdates,
+      extensions: extensionsAt(facts, facts.failedUpdates),
+    };
+    return { name, address, release, activity: 'failed' };
+  }
+  if (row === undefined) return undefined;
+  const isDown = !answers(member) && answer.kind !== 'not-asked';
+  return { name, address, release: releaseOf(row), activity: isDown ? 'down' : 'unknown' };
+}
+
+/** The status texts are part of the protocol ("Database states"), and all releases send them. */
+function activityIn(status: string): Activity {
+  if (status.includes('cannot be applied')) return 'failed';
+  if (status.includes('waiting for an upgrade')) return 'waiting';
+  return status.includes('starting') ? 'starting' : 'down';
+}
+
+type Versioned = Pick<
+  ClusterMember,
+  'schema_internal_version' | 'schema_external_version' | 'extensions'
+>;
+
+function releaseOf(member: Versioned): Release {
+  return {
+    internal: member.schema_internal_version,
+    external: member.schema_external_version,
+    extensions: member.extensions.length,
+  };
+}
+
+/** The record of a failure has schema versions only. Other members with those versions have the same release. */
+function extensionsAt(facts: Facts, versions: Omit<Release, 'extensions'>): number {
+  const reports = facts.members.flatMap(({ answer }) =>
+    answer.kind === 'report' ? [answer.report] : [],
+  );
+  const same = [...reports, ...(facts.table ?? [])]
+    .map(releaseOf)
+    .find(
+      ({ internal, external }) => internal === versions.internal && external === versions.external,
+    );
+  return same?.extensions ?? 0;
+}
+
+function compare(a: Release, b: Release): number {
+  return a.internal - b.internal || a.external - b.external || a.extensions - b.extensions;
+}
+
+/** An upgrade does not wait for a member whose join is incomplete. */
+function isHalfJoined({ role, last_heartbeat: heartbeat }: ClusterMember): boolean {
+  return role === 'PENDING' && isZeroTime(heartbeat);
+}
