@@ -4,6 +4,7 @@ import { Logger, type LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
+import { eventLogger } from '../logging/event-logger.js';
 import { Address, DEFAULT_PORT, isSocketPath } from '../protocol/address.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
@@ -266,7 +267,7 @@ export function parseDaemonArgs(
     metrics: { ...data.metrics, address: data.metrics.address },
     typeorm: args.typeorm ?? {},
     hooks: args.hooks ?? {},
-    logger: args.logger ?? new Logger('Daemon'),
+    logger: eventLogger(args.logger ?? new Logger('Daemon')),
     entities: args.entities ?? [],
     extensionsSchema: args.extensionsSchema ?? [],
     apiExtensions: args.apiExtensions ?? [],

@@ -1,6 +1,6 @@
 /** The log of a daemon: one line for each event, for people or for programs; how Nest assembles the application only when asked for. */
 import { ConsoleLogger, type LogLevel } from '@nestjs/common';
-import { fieldsOf, jsonOf, textOf } from './log-fields.js';
+import { fieldsOf, jsonOf, textOf } from '../../logging/log-fields.js';
 
 /** How much is logged: what an operator acts on, what the daemon does, or everything with stacks. */
 export type DaemonLogLevel = 'info' | 'verbose' | 'debug';

@@ -2,6 +2,7 @@
 import type { LoggerService } from '@nestjs/common';
 import { sendUnixDatagram } from '@microcluster/dqlite';
 import { setInterval, sleep as wait } from '@microcluster/dqlite/timers';
+import { eventLogger } from '../../logging/event-logger.js';
 
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** A manager that does not read is asked again, so often and after so many milliseconds. */
@@ -53,7 +54,7 @@ export class ServiceManager {
     return new ServiceManager(
       NOTIFY_SOCKET,
       isMeant && watchdogMs > 0 ? watchdogMs : undefined,
-      logger,
+      eventLogger(logger),
     );
   }
 

@@ -6,10 +6,14 @@ type Fields = readonly (readonly [name: string, value: unknown])[];
 /** What Nest calls a level, by the name that collectors of logs know. */
 const LEVEL_NAMES: Readonly<Record<string, string>> = { log: 'info' };
 
+/** On an event that `eventLogger` has adapted for other loggers: the event as it was logged. */
+export const ORIGINAL_EVENT = Symbol('original event');
+
 /** The fields of a message that is an event; `undefined` for every other one. */
 export function fieldsOf(message: unknown): Fields | undefined {
   if (typeof message !== 'object' || message === null || !('event' in message)) return undefined;
-  return Object.entries(message).filter(([, value]) => value !== undefined);
+  const event = ORIGINAL_EVENT in message ? Object(message[ORIGINAL_EVENT]) : message;
+  return Object.entries(event).filter(([, value]) => value !== undefined);
 }
 
 /** `event name=value ...`, always one line. */

@@ -1,0 +1,58 @@
+/** Passes the daemon's events to any Nest logger in a form that it can write without loss. */
+import { inspect } from 'node:util';
+import type { LoggerService } from '@nestjs/common';
+import { fieldsOf, ORIGINAL_EVENT, textOf } from './log-fields.js';
+
+type Level = 'log' | 'error' | 'warn' | 'debug' | 'verbose' | 'fatal';
+
+/** Wraps `logger`. Messages other than events are passed on unchanged. */
+export function eventLogger(logger: Partial<Pick<LoggerService, Level>>): LoggerService {
+  const at =
+    (level: Level) =>
+    (message: unknown, ...params: unknown[]): void => {
+      logger[level]?.(portable(message), ...params);
+    };
+  return {
+    log: at('log'),
+    error: at('error'),
+    warn: at('warn'),
+    debug: at('debug'),
+    verbose: at('verbose'),
+    fatal: at('fatal'),
+  };
+}
+
+/**
+ * One shape serves all loggers, because with `bufferLogs` the logger is not known until after the event. pino copies the
+ * enumerable fields and takes `msg` as the message. winston reads `message`.
+ */
+function portable(message: unknown): unknown {
+  const fields = fieldsOf(message);
+  if (fields === undefined) return message;
+  const original = Object.fromEntries(fields);
+  const entries = fields.map(([name, value]) => [
+    name,
+    value instanceof Error ? withToJson(value) : value,
+  ]);
+  return Object.defineProperties(
+    { ...Object.fromEntries(entries), msg: original['event'] },
+    {
+      message: { value: textOf(fields, false), writable: true, configurable: true },
+      [ORIGINAL_EVENT]: { value: original },
+      [inspect.custom]: { value: () => original },
+    },
+  );
+}
+
+/** JSON omits an error's message and stack. A proxy adds `toJSON` without changing the application's error. */
+function withToJson(error: Error): Error {
+  const toJSON = () => ({
+    name: error.name,
+    message: error.message,
+    ...('code' in error && { code: error.code }),
+    stack: error.stack,
+  });
+  return new Proxy(error, {
+    get: (target, property) => (property === 'toJSON' ? toJSON : Reflect.get(target, property)),
+  });
+}
