@@ -35,6 +35,13 @@ function daemonLogger(logger?: LoggerService): LoggerService {
   return parseDaemonArgs({ stateDir: '/state', version: '1', ...(logger && { logger }) }).logger;
 }
 
+it('an error whose properties are getters is written too', () => {
+  daemonLogger(pino()).warn({ ...EVENT, error: new DOMException('too late', 'TimeoutError') });
+  expect(JSON.parse(written())).toMatchObject({
+    error: { name: 'TimeoutError', message: 'too late' },
+  });
+});
+
 describe.each([
   {
     given: 'to the application',

@@ -44,15 +44,16 @@ function portable(message: unknown): unknown {
   );
 }
 
-/** JSON omits an error's message and stack. A proxy adds `toJSON` without changing the application's error. */
+/** JSON omits an error's message and stack. Returns a copy with `toJSON`, because the error may be the application's. */
 function withToJson(error: Error): Error {
-  const toJSON = () => ({
-    name: error.name,
-    message: error.message,
-    ...('code' in error && { code: error.code }),
-    stack: error.stack,
-  });
-  return new Proxy(error, {
-    get: (target, property) => (property === 'toJSON' ? toJSON : Reflect.get(target, property)),
-  });
+  const { name, message, stack } = error;
+  const json = { name, message, ...('code' in error && { code: error.code }), stack };
+  const properties: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(error);
+  // These may be getters that work only on the original, as in a DOMException.
+  for (const [key, value] of Object.entries({ ...json, toJSON: () => json })) {
+    const enumerable = properties[key]?.enumerable ?? false;
+    properties[key] = { value, enumerable, writable: true, configurable: true };
+  }
+  const copy = Object.defineProperties(new Error(), properties);
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(error));
 }
