@@ -574,8 +574,10 @@ describe('the entry point of the client', () => {
     };
     await visit(path.resolve(import.meta.dirname, '../entry/client.ts'));
     expect(seen.size).toBeGreaterThan(8);
-    // The time limit is one small file without imports of its own.
-    packages.delete('@microcluster/dqlite/time-limit');
+    // These entries are small files that import only Node itself.
+    for (const entry of ['root-context', 'time-limit', 'timers']) {
+      packages.delete(`@microcluster/dqlite/${entry}`);
+    }
     expect([...packages]).toEqual(['node']);
   });
 });
