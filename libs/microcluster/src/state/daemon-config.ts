@@ -1,5 +1,6 @@
 /** `daemon.yaml`: what a member knows of itself between two starts (protocol.md, "State directory"). */
-import { parse, stringify } from 'yaml';
+import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { stringify } from 'yaml';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { yamlFault } from '../protocol/operator-input/yaml-fault.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
@@ -20,7 +21,7 @@ export async function readDaemonConfigFile(file: string): Promise<DaemonConfig |
   if (text === undefined) return undefined;
   try {
     // Without types: a name such as 1e3 is a text here, not a number.
-    const content: unknown = parse(text, { schema: 'failsafe', logLevel: 'error' });
+    const content = parseYaml(text, { schema: 'failsafe' });
     return parseValue(daemonConfigSchema, content, 'daemon configuration');
   } catch (cause) {
     throw unreadable(file, cause, text);

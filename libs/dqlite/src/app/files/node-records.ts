@@ -1,6 +1,7 @@
 /** The text of `info.yaml` and `cluster.yaml`, with identifiers as `bigint` (dqlite-protocol.md, "Files of a node"). */
-import { parse, stringify } from 'yaml';
+import { stringify } from 'yaml';
 import { DqliteError } from '../../errors/index.js';
+import { parseYaml } from '../../parse-yaml.js';
 import type { NodeInfo, NodeRole } from '../../values.js';
 
 /** Roles by the number that files and the wire give them. */
@@ -28,7 +29,7 @@ export function formatNodes(nodes: readonly NodeInfo[]): string {
  * @throws DqliteError `STATE_FILES` naming `file`
  */
 export function parseNode(text: string, file: string): NodeInfo {
-  return toNode(parseYaml(text, file), file);
+  return toNode(parseFile(text, file), file);
 }
 
 /**
@@ -37,16 +38,15 @@ export function parseNode(text: string, file: string): NodeInfo {
  * @throws DqliteError `STATE_FILES` naming `file`
  */
 export function parseNodes(text: string, file: string): NodeInfo[] {
-  const value = parseYaml(text, file);
+  const value = parseFile(text, file);
   if (value === null) return [];
   if (!Array.isArray(value)) throw malformed(file, 'is not a list of nodes');
   return value.map((item: unknown) => toNode(item, file));
 }
 
-function parseYaml(text: string, file: string): unknown {
+function parseFile(text: string, file: string): unknown {
   try {
-    const value: unknown = parse(text, { intAsBigInt: true, logLevel: 'error' });
-    return value;
+    return parseYaml(text, { intAsBigInt: true });
   } catch (cause) {
     throw malformed(file, 'is not YAML', cause);
   }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import type { TrustEntry } from '../../state/trust/trusted-member.js';
-import { requireSameIdentity } from './identity-by-hand.js';
+import { requireCompleteConfig, requireSameIdentity } from './identity-by-hand.js';
 
 const [server, other] = await Promise.all([generateKeyPair(), generateKeyPair()]);
 
@@ -14,12 +14,23 @@ function trusting(...members: readonly { name: string; certificate: string }[]) 
   }));
   return {
     byName: (name: string) => entries.find((entry) => entry.name === name),
+    byAddress: (address: string) => entries.find((entry) => entry.address === address),
     byFingerprint: (fingerprint: string) =>
       entries.find((entry) => entry.fingerprint === fingerprint),
   };
 }
 const check = (trust: ReturnType<typeof trusting>) => () =>
   requireSameIdentity('/state', { name: 'c1', server }, trust);
+
+it.each([
+  [{ name: 'c1', address: '' }, 'it has no address; add the line address: "10.0.0.1:9000"'],
+  [{ name: '', address: '10.0.0.1:9000' }, 'it has no name; add the line name: "c1"'],
+])('an incomplete daemon.yaml is named, with the line that it lacks: %j', (config, reason) => {
+  const trust = trusting({ name: 'c1', certificate: server.certificate });
+  expect(() => requireCompleteConfig('/state/daemon.yaml', config, trust)).toThrow(
+    `/state/daemon.yaml cannot be read: ${reason}`,
+  );
+});
 
 describe('a member that its cluster does not find', () => {
   it('was removed where its files are as they were, or know it no more', () => {

@@ -1,9 +1,31 @@
 /** Tells a member that the cluster has removed from one whose files somebody has changed. */
 import path from 'node:path';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { DaemonConfig } from '../../protocol/schemas.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+
+/**
+ * A member needs its name and address to start. Backup and recovery read the file without this check.
+ *
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming `file` and the line to add
+ */
+export function requireCompleteConfig(
+  file: string,
+  { name, address }: Pick<DaemonConfig, 'name' | 'address'>,
+  trust: Pick<TrustStore, 'byName' | 'byAddress'>,
+): void {
+  if (name !== '' && address !== '') return;
+  const [key, value] =
+    address === ''
+      ? ['address', trust.byName(name)?.address ?? 'IP:PORT']
+      : ['name', trust.byAddress(address)?.name ?? 'NAME'];
+  throw new MicroclusterError('STATE_FILE_UNREADABLE', {
+    file,
+    reason: `it has no ${key}; add the line ${key}: "${value}", or restore the file from a backup`,
+  });
+}
 
 /**
  * Refuses to take this member for removed where its own trust store knows it by another name or certificate: the

@@ -29,7 +29,7 @@ import type { SchemaGate, Waiting } from '../upgrade/schema-gate.js';
 import { certificateFaults } from './certificate-faults.js';
 import { refillTable } from './emptied-table.js';
 import { requireKeyPair } from './holds-member.js';
-import { requireSameIdentity } from './identity-by-hand.js';
+import { requireCompleteConfig, requireSameIdentity } from './identity-by-hand.js';
 import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRefused } from './refusal-watch.js';
 
@@ -106,6 +106,7 @@ async function identify(parts: RestartParts, signal: AbortSignal): Promise<void>
       reason: 'it is missing although this member has a database; restore it from a backup',
     });
   }
+  requireCompleteConfig(state.daemonConfigPath, config, parts.trust);
   identity.name = config.name;
   identity.address = config.address;
   identity.cluster = cluster;

@@ -62,6 +62,12 @@ describe('the text of a list', () => {
     expect(parseMembers(quotedIds, 'x')).toEqual(current);
   });
 
+  it('may have CR line ends, and roles in upper case', () => {
+    const text = `# Members\n${formatMembers(current)}`.replace('voter', 'VOTER');
+    const parsed = parseMembers(text.replaceAll('\n', '\r'), 'x');
+    expect(checkEdit(current, parsed)).toEqual(current);
+  });
+
   it('may have names that YAML takes for numbers', () => {
     const text = '- id: 1\n  address: a\n  role: b\n  name: 12';
     expect(parseMembers(text, 'x')).toMatchObject([{ name: '12' }]);

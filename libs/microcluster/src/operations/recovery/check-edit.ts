@@ -48,10 +48,11 @@ function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): 
   return known;
 }
 
-/** @throws MicroclusterError `BAD_REQUEST` when there is no such role */
-export function checkedRole(role: string): RecoveredMember['role'] {
+/** Ignores case. @throws MicroclusterError `BAD_REQUEST` when there is no such role */
+export function checkedRole(given: string): RecoveredMember['role'] {
+  const role = given.toLowerCase();
   if (role === 'voter' || role === 'stand-by' || role === 'spare') return role;
-  throw refused(`invalid dqlite role "${role}"`);
+  throw refused(`invalid dqlite role "${given}"`);
 }
 
 function refused(reason: string): MicroclusterError {

@@ -1,6 +1,7 @@
 /** The members as a recovery sees them, and their YAML: what is edited, and what travels as `recovery.yaml`. */
 import type { NodeInfo } from '@microcluster/dqlite';
-import { parse, stringify } from 'yaml';
+import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { stringify } from 'yaml';
 import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { yamlFault } from '../../protocol/operator-input/yaml-fault.js';
@@ -66,8 +67,7 @@ const memberList = z.array(
 export function parseMembers(text: string, source: string): DqliteMember[] {
   let content: unknown;
   try {
-    // The parser takes a byte-order mark before a list for one of its values.
-    content = parse(text.replace(/^\ufeff/, ''), { intAsBigInt: true, logLevel: 'error' });
+    content = parseYaml(text, { intAsBigInt: true });
   } catch (cause) {
     throw badRequest(`${source} is not YAML: ${shortened(yamlFault(cause, text))}`, cause);
   }

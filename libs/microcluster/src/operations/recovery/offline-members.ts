@@ -1,7 +1,7 @@
 /** The members as the files of a state directory tell them: the Raft configuration joined with the trust store. */
 import { readFile, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { parse } from 'yaml';
+import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -66,7 +66,7 @@ async function readNames(directory: string): Promise<z.output<typeof trusted>[]>
 
 function read<T>(schema: z.ZodType<T>, file: string, text: string): T {
   try {
-    return schema.parse(parse(text, { intAsBigInt: true, logLevel: 'error' }));
+    return schema.parse(parseYaml(text, { intAsBigInt: true }));
   } catch (cause) {
     throw unreadable(file, cause, 'it is not what a daemon writes there');
   }

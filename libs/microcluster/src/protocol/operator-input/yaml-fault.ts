@@ -11,6 +11,6 @@ import { quoted } from './typed-word.js';
 export function yamlFault(error: unknown, text: string): string {
   const [reason = ''] = errorMessage(error).split('\n', 1);
   const place = error instanceof YAMLParseError ? error.linePos?.[0].line : undefined;
-  const line = place === undefined ? undefined : text.split(/\r?\n/)[place - 1];
+  const line = place === undefined ? undefined : text.split(/\r\n?|\n/)[place - 1];
   return line === undefined ? reason : `${reason} ${quoted(line)}`;
 }

@@ -1,5 +1,6 @@
 /** One entry of the trust store, in memory and as the text of its file (protocol.md, "Trust store"). */
-import { parse, stringify } from 'yaml';
+import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { stringify } from 'yaml';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
@@ -54,7 +55,7 @@ export function parseTrustFile(text: string): TrustEntry {
   let content: unknown;
   try {
     // Without types: a name such as 1e3 is a text here, not a number.
-    content = parse(text, { schema: 'failsafe', logLevel: 'error' });
+    content = parseYaml(text, { schema: 'failsafe' });
   } catch (cause) {
     const reason = yamlFault(cause, text);
     throw new InvalidValueError(`Invalid trust store entry: it is not YAML: ${reason}`, { cause });
