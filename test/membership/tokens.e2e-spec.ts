@@ -73,6 +73,13 @@ describe('a join token', () => {
     await cluster.member(1).client.revokeToken('n2');
   });
 
+  it('does not admit a name that differs from that of a member only in case', async () => {
+    const [status, text] = await join(cluster.member(2), 'N1', await tokenFor('N1'));
+    expect([status, text]).toEqual([409, expect.stringContaining('differs only in case')]);
+    expect(await members()).toEqual(['n1']);
+    await cluster.member(1).client.revokeToken('N1');
+  });
+
   it('survives a join that fails in a hook, and is spent by the one that succeeds', async () => {
     const token = await tokenFor('n2');
     failing.add('n2');

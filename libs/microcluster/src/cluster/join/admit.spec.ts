@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { requireTokenName } from './admit.js';
+import { requireDistinctName, requireTokenName } from './admit.js';
 
 const bound = { name: 'c2', anyName: false };
 const free = { name: 'label', anyName: true };
@@ -26,6 +26,19 @@ describe('the name of a joiner', () => {
     expect(() => requireTokenName(bound, 'c2', ['host'])).toThrow(
       'Joining server certificate SAN does not contain join token name',
     );
+  });
+
+  it('must differ from that of a member in more than case', () => {
+    const members = [{ name: 'Lab-Box' }];
+    expect(() => requireDistinctName('lab-box', members)).toThrow(
+      expect.objectContaining({ status: 409, message: expect.stringContaining('"Lab-Box"') }),
+    );
+    expect(() => requireDistinctName('lab-box2', members)).not.toThrow();
+  });
+
+  it('is not compared with others when it has a row already', () => {
+    const members = [{ name: 'Lab-Box' }, { name: 'lab-box' }];
+    for (const { name } of members) expect(() => requireDistinctName(name, members)).not.toThrow();
   });
 
   it('is its own choice with a token for any name, as long as its certificate bears it', () => {

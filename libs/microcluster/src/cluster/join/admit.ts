@@ -149,7 +149,9 @@ export async function admitMember(
     await removals.forget(joiner.name);
     const token = await tokens.reserve(joiner.secret, joiner.certificate, currentDate());
     requireTokenName(token, joiner.name, names);
-    requireNoUpgrade(joiner, await members.list());
+    const rows = await members.list();
+    requireDistinctName(joiner.name, rows);
+    requireNoUpgrade(joiner, rows);
     await members.insertPending({
       name: joiner.name,
       address: joiner.address,
@@ -201,6 +203,18 @@ export function requireTokenName(
         : 'Joining server certificate SAN does not contain join token name',
     });
   }
+}
+
+/**
+ * Names are host names, which do not differ by case. Only a join checks this, so clusters that already have such a pair
+ * keep working. The member table decides about a name that is exactly the same: the joiner may be retrying.
+ */
+export function requireDistinctName(name: string, members: readonly { name: string }[]): void {
+  const similar = members.filter((member) => member.name.toLowerCase() === name.toLowerCase());
+  const [other] = similar;
+  if (other === undefined || similar.some((member) => member.name === name)) return;
+  const reason = `The name "${name}" differs only in case from the member "${other.name}"; join with another name`;
+  throw new MicroclusterError('CONFLICT', { reason });
 }
 
 /** A joiner of another release would only block or be blocked; it is refused before anything is stored. */
