@@ -119,7 +119,9 @@ describe('the doctor and the plan of a removal', () => {
         repair: expect.stringMatching(/^Run: .* certificates renew --cluster$/),
       }),
     );
-    expect(await cluster.member(2).control('certificates', 'renew', '--cluster')).toBe('');
+    expect(await cluster.member(2).control('certificates', 'renew', '--cluster')).toBe(
+      'Replaced the certificate of the cluster.\n',
+    );
     const { findings: left } = await doctor(cluster.member(1));
     expect(left.filter(({ problem }) => problem.startsWith('c3'))).toEqual([]);
   });

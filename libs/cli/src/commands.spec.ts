@@ -335,11 +335,20 @@ describe('tokens', () => {
 
 describe('certificates', () => {
   it.each([
-    [[], 'POST', '/core/control/certificate'],
-    [['--cluster'], 'PUT', '/core/1.0/cluster/certificates/cluster?generate=1'],
-  ])('renew %j lets the daemon make the new one', async (options, method, route) => {
-    const { asked } = await microctl([nothing], ['certificates', 'renew', ...options]);
+    [[], 'POST', '/core/control/certificate', 'this member'],
+    [['--cluster'], 'PUT', '/core/1.0/cluster/certificates/cluster?generate=1', 'the cluster'],
+  ])('renew %j lets the daemon make the new one', async (options, method, route, owner) => {
+    const { asked, out } = await microctl([nothing], ['certificates', 'renew', ...options]);
     expect(asked).toEqual([[method, route, undefined]]);
+    expect(out).toBe(`Replaced the certificate of ${owner}.\n`);
+  });
+
+  it('names the members that do not have the new certificate yet', async () => {
+    const reply = { metadata: { members: { c3: 'it does not respond' } } };
+    expect(await microctl([reply], ['certificates', 'renew', '--cluster'])).toMatchObject({
+      out: 'Replaced the certificate of the cluster, except on c3.\n',
+      err: 'c3: it does not respond\n',
+    });
   });
 
   it('renew wants the key of a certificate', async () => {

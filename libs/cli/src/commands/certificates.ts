@@ -16,7 +16,7 @@ export interface KeyPairFiles {
   readonly ca?: string;
 }
 
-/** Sends a new key pair to all members, without files one that the daemon makes; prints only who does not have it yet. */
+/** Sends a new key pair to all members; without `files`, the daemon generates it. Names the members that lack it. */
 export async function setCertificate(
   settings: Settings,
   name: string,
@@ -33,6 +33,10 @@ export async function setCertificate(
   for (const [member, reason] of Object.entries(members)) {
     settings.terminal.err(`${member}: ${reason}\n`);
   }
+  const late = Object.keys(members);
+  const owner = name === 'cluster' ? 'the cluster' : `the server "${name}"`;
+  const except = late.length === 0 ? '' : `, except on ${late.join(', ')}`;
+  settings.terminal.out(`Replaced the certificate of ${owner}${except}.\n`);
 }
 
 /** Replaces the certificate by which this member is known to the others; without files the daemon makes it. */
@@ -43,6 +47,7 @@ export async function renewCertificate(settings: Settings, files?: KeyPairFiles)
       daemon.request('POST', '/core/control/certificate', body === undefined ? {} : { body }),
     ),
   );
+  settings.terminal.out('Replaced the certificate of this member.\n');
 }
 
 async function wireOf({ certificate, key, ca }: KeyPairFiles) {

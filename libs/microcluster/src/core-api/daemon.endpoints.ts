@@ -20,7 +20,7 @@ const RESTART = {
 
 const IN_FORCE = {
   'in-force':
-    '`true` shows the failure domain by which the database runs, instead of the stored one, which may wait for a restart.',
+    '`true` shows the failure domain by which the database runs, instead of the stored one, which may wait for a restart. It also lists the servers that listen at the address that the application declares.',
 };
 
 @Injectable()
@@ -51,7 +51,11 @@ export class DaemonEndpoints {
   })
   async config({ query }: CoreRequest): Promise<unknown> {
     const inForce = isWanted(query, 'in-force');
-    return encodeValue(daemonConfigSchema, await this.configuration.read({ inForce }));
+    const config = await this.configuration.read({ inForce });
+    const reply = encodeValue(daemonConfigSchema, config);
+    if (!inForce) return reply;
+    // Added after encoding, because a declared server may listen on a unix socket, which the stored form cannot hold.
+    return { ...reply, servers: { ...config.servers, ...this.configuration.listening() } };
   }
 
   /** Replaces everything: what is not named is as the application declares it. Name and address are only compared. */

@@ -1,7 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { request } from 'node:https';
 import { connect, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { Controller, Get, type INestApplication } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -128,6 +131,26 @@ describe('a public server', () => {
     expect(await (await fetch(`http://${plain}/cats`)).json()).toEqual(['Tom']);
     expect(await status(`https://${secure}/cats`)).toBe(200);
     expect(await status(`https://${secure}/core/1.0`)).toBe(404);
+  });
+
+  it('is listed in the configuration in force, at a port or a unix socket', async () => {
+    const servers = {
+      web: { address: await freeAddress() },
+      local: { address: path.join(tmpdir(), `public-${randomUUID()}.socket`) },
+    };
+    application = await TestApplication.start({
+      servers: {
+        web: { public: true, tls: false, serverConfig: servers.web },
+        local: { public: true, tls: false, serverConfig: servers.local },
+        closed: { public: true, tls: false },
+      },
+    });
+    await application.bootstrap();
+
+    const inForce = await application.get('/core/1.0/daemon/config?in-force=true');
+    expect(JSON.parse(inForce.body).metadata.servers).toEqual(servers);
+    const stored = await application.get('/core/1.0/daemon/config');
+    expect(JSON.parse(stored.body).metadata.servers).toEqual({});
   });
 
   it('serves gateways, but not those that are placed elsewhere', async () => {

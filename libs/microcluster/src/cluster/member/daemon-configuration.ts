@@ -51,6 +51,11 @@ export class DaemonConfiguration {
     };
   }
 
+  /** The servers that listen now. {@link read} has only those whose address was changed at run time. */
+  listening(): ServerConfigs {
+    return this.parts.listeners.listening;
+  }
+
   /**
    * Replaces what `change` names. Listeners that do not change are left alone, and so are name and address, which are no
    * part of what can change: the original ignores them too.

@@ -37,6 +37,11 @@ export class ServerListeners {
 
   constructor(private readonly parts: ServerListenersParts) {}
 
+  /** The servers that listen now, at a declared or a configured address. */
+  get listening(): ServerConfigs {
+    return Object.fromEntries([...this.open].map(([name, address]) => [name, { address }]));
+  }
+
   /** @throws MicroclusterError `SERVER_SETTINGS` when a declared address is also that of the Core API */
   checkCoreAddress(address: string): void {
     this.parts.declared.checkAddresses(address);
