@@ -79,6 +79,12 @@ export class InstalledProject implements AsyncDisposable {
     return { code, output, used: existsSync(notes) ? readFileSync(notes, 'utf8') : '' };
   }
 
+  /** Runs npm in the project and returns what it printed. */
+  npm(...args: string[]): string {
+    const options = { cwd: this.path, encoding: 'utf8', timeout: 300_000 } as const;
+    return execFileSync('npm', [...args, '--no-audit', '--no-fund'], options);
+  }
+
   /** Runs an ES module in the project and returns what it printed. */
   run(code: string): string {
     writeFileSync(join(this.path, 'program.mjs'), code);

@@ -230,6 +230,22 @@ describe('in the project of the README', () => {
     expect(project.check(program, { module: 'node16', resolution: 'node16', deep: true })).toBe('');
   });
 
+  // The project has no lockfile of ours, so npm has resolved the newest version that each range allows.
+  it('a Fastify plugin can be registered, because there is one copy of Fastify', () => {
+    project.npm('install', '@fastify/cookie');
+    const registration = `
+      import cookie from '@fastify/cookie';
+      import { runDaemon } from '@microcluster/nest';
+
+      await runDaemon(class AppModule {}, {
+        configure: async (app) => void (await app.register(cookie, { secret: 'secret' })),
+      });
+    `;
+
+    expect(project.check(registration, { module: 'esnext', resolution: 'bundler' })).toBe('');
+    expect(project.npm('ls', 'fastify', '--all', '--parseable').trim().split('\n')).toHaveLength(1);
+  });
+
   it('the types resolve with moduleResolution bundler', () => {
     expect(project.check(program, { module: 'esnext', resolution: 'bundler' })).toBe('');
   });
