@@ -8,10 +8,10 @@ export function injectRequest(
   dispatch: (request: IncomingMessage, response: ServerResponse) => void,
   options: InjectOptions | string | undefined,
 ): LightMyRequestChain {
-  // The very package that Fastify uses, wherever a package manager has put it.
-  const requireHere = createRequire(import.meta.url);
-  const requireThere = createRequire(requireHere.resolve('fastify'));
-  const lightMyRequest: unknown = requireThere('light-my-request');
+  // Resolved through Nest's adapter, because its copy of Fastify may not be visible from this package.
+  const adapter = createRequire(import.meta.url).resolve('@nestjs/platform-fastify');
+  const fastify = createRequire(adapter).resolve('fastify');
+  const lightMyRequest: unknown = createRequire(fastify)('light-my-request');
   if (typeof lightMyRequest !== 'function') {
     throw new TypeError('Fastify comes without light-my-request; this version cannot be used');
   }
