@@ -45,6 +45,7 @@ it('an error whose properties are getters is written too', () => {
 describe.each([
   {
     given: 'to the application',
+    added: { msg: 'heartbeat-failed' },
     log(logger: LoggerService, level: 'log' | 'warn' | 'error'): void {
       using _ = vi.spyOn(Logger.prototype, 'localInstance', 'get').mockReturnValue(logger);
       daemonLogger()[level](EVENT);
@@ -52,16 +53,17 @@ describe.each([
   },
   {
     given: 'to the daemon',
+    added: {},
     log(logger: LoggerService, level: 'log' | 'warn' | 'error'): void {
       daemonLogger(logger)[level](EVENT);
     },
   },
-])('a logger that is given $given', ({ log }) => {
+])('a logger that is given $given', ({ log, added }) => {
   const LEVELS = ['log', 'warn', 'error'] as const;
 
   it.each(LEVELS)('pino writes the message and the error at level %s', (level) => {
     log(pino(), level);
-    expect(JSON.parse(written())).toMatchObject({ ...FIELDS, msg: 'heartbeat-failed' });
+    expect(JSON.parse(written())).toMatchObject({ ...FIELDS, ...added });
   });
 
   it.each(LEVELS)('winston writes the message and the error at level %s', (level) => {
@@ -88,7 +90,7 @@ describe.each([
     const warn = vi.fn<(event: typeof EVENT) => void>();
     log({ ...silentLogger, warn }, 'warn');
     const [event] = warn.mock.lastCall ?? [];
-    expect(event).toMatchObject(EVENT);
+    expect(event).toEqual({ ...EVENT, ...added });
     expect(event?.error).toBeInstanceOf(Error);
     expect(inspect(event)).toBe(inspect(EVENT));
   });

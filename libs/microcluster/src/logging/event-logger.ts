@@ -5,12 +5,20 @@ import { fieldsOf, ORIGINAL_EVENT, textOf } from './log-fields.js';
 
 type Level = 'log' | 'error' | 'warn' | 'debug' | 'verbose' | 'fatal';
 
+export interface EventLoggerOptions {
+  /** Adds no enumerable field, for a logger whose owner reads the events as data. Default `false`. */
+  readonly exactFields?: boolean;
+}
+
 /** Wraps `logger`. Messages other than events are passed on unchanged. */
-export function eventLogger(logger: Partial<Pick<LoggerService, Level>>): LoggerService {
+export function eventLogger(
+  logger: Partial<Pick<LoggerService, Level>>,
+  options: EventLoggerOptions = {},
+): LoggerService {
   const at =
     (level: Level) =>
     (message: unknown, ...params: unknown[]): void => {
-      logger[level]?.(portable(message), ...params);
+      logger[level]?.(portable(message, options), ...params);
     };
   return {
     log: at('log'),
@@ -26,7 +34,7 @@ export function eventLogger(logger: Partial<Pick<LoggerService, Level>>): Logger
  * One shape serves all loggers, because with `bufferLogs` the logger is not known until after the event. pino copies the
  * enumerable fields and takes `msg` as the message. winston reads `message`.
  */
-function portable(message: unknown): unknown {
+function portable(message: unknown, { exactFields = false }: EventLoggerOptions): unknown {
   const fields = fieldsOf(message);
   if (fields === undefined) return message;
   const original = Object.fromEntries(fields);
@@ -35,7 +43,7 @@ function portable(message: unknown): unknown {
     value instanceof Error ? withToJson(value) : value,
   ]);
   return Object.defineProperties(
-    { ...Object.fromEntries(entries), msg: original['event'] },
+    { ...Object.fromEntries(entries), ...(!exactFields && { msg: original['event'] }) },
     {
       message: { value: textOf(fields, false), writable: true, configurable: true },
       [ORIGINAL_EVENT]: { value: original },

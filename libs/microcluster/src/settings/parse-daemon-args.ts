@@ -267,7 +267,9 @@ export function parseDaemonArgs(
     metrics: { ...data.metrics, address: data.metrics.address },
     typeorm: args.typeorm ?? {},
     hooks: args.hooks ?? {},
-    logger: eventLogger(args.logger ?? new Logger('Daemon')),
+    logger: eventLogger(args.logger ?? new Logger('Daemon'), {
+      exactFields: args.logger !== undefined,
+    }),
     entities: args.entities ?? [],
     extensionsSchema: args.extensionsSchema ?? [],
     apiExtensions: args.apiExtensions ?? [],
