@@ -43,6 +43,7 @@ describe('a client concludes', () => {
     [503, 'NO_LEADER'],
     [503, 'TIMEOUT'],
     [503, 'LEADERSHIP_LOST'],
+    [503, 'ABORTED'],
     [409, 'CONSTRAINT'],
     [503, 'DATABASE_NOT_OPEN'],
   ])('from %d with %s that nothing was done', async (status, code) => {
@@ -52,7 +53,6 @@ describe('a client concludes', () => {
 
   it.each([
     [500, 'OUTCOME_UNKNOWN'],
-    [503, 'ABORTED'],
     [503, 'NODE_CRASHED'],
     [500, ''],
   ])('from %d with %j that it knows nothing', async (status, code) => {

@@ -83,7 +83,11 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
 
     aborting.abort();
 
-    await expect(write).rejects.toMatchObject({ code: 'ABORTED' });
+    // The client cannot know whether the abort arrived before the commit.
+    await expect(write).rejects.toMatchObject({
+      code: 'OUTCOME_UNKNOWN',
+      cause: { code: 'ABORTED' },
+    });
     await writeWhenUnlocked();
     expect((await other.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
   });

@@ -130,11 +130,11 @@ function callersIn(stack: string): string[] {
   return [...stack.matchAll(/^ +at (?:async )?(\S+)/gm)].slice(-4).map(([, name = '']) => name);
 }
 
-/** Includes the asynchronous functions that await the caller. */
+/** Includes the asynchronous functions that await the caller, but not Node's own frames, which vary between ticks. */
 function stackTrace(): string {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = CALL_SITE_FRAMES;
   const { stack = '' } = new Error('A query waits for the database');
   Error.stackTraceLimit = stackTraceLimit;
-  return stack;
+  return stack.replaceAll(/^.*[ (]node:.*\n?/gm, '').trimEnd();
 }

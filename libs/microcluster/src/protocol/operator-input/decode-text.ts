@@ -24,8 +24,8 @@ export function decodeWithoutLoss(bytes: Uint8Array, source: string): string {
   const encoding = encodingOf(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch (cause) {
-    throw undecodable(source, encoding, firstForeignLine(bytes), cause);
+  } catch {
+    throw undecodable(source, encoding, firstForeignLine(bytes));
   }
 }
 
@@ -42,10 +42,10 @@ export async function* decodeChunksWithoutLoss(
     decoder ??= new TextDecoder(encoding, { fatal: true });
     try {
       return decoder.decode(bytes, { stream });
-    } catch (cause) {
+    } catch {
       // A chunk can start with the last bytes of a character.
       const whole = bytes.subarray(bytes.findIndex((byte) => (byte & 0xc0) !== 0x80));
-      throw undecodable(source, encoding, linesBefore + firstForeignLine(whole), cause);
+      throw undecodable(source, encoding, linesBefore + firstForeignLine(whole));
     }
   };
   for await (const chunk of chunks) {
@@ -56,12 +56,12 @@ export async function* decodeChunksWithoutLoss(
   yield decode(new Uint8Array(), false);
 }
 
-function undecodable(source: string, encoding: Encoding, line: number, cause: unknown): Error {
+function undecodable(source: string, encoding: Encoding, line: number): Error {
   const problem =
     encoding === 'utf-8'
       ? `is not UTF-8 (line ${line}); save it as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8 does, where it comes from Windows`
       : 'is damaged UTF-16; save it as UTF-8';
-  return new InvalidValueError(`${source} ${problem}`, { cause });
+  return new InvalidValueError(`${source} ${problem}`);
 }
 
 /** By the mark, or by a zero byte in the first character, which no text has in UTF-8. */
