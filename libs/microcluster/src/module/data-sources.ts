@@ -38,7 +38,7 @@ export async function makeApplicationDataSource(
   const door = new DatabaseDoor({
     engine: slot.current,
     admits: (signal) => startHooks.admits(signal),
-    waitInBackground: (signal) => startHooks.waitInBackground(signal),
+    waitInBackground: (reason, signal) => startHooks.waitInBackground(reason, signal),
     reason: () => (startHooks.areToCome ? TOO_EARLY : life.databaseStatus().text),
   });
   return ApplicationDataSource.behind(door, settingsOf(parts));

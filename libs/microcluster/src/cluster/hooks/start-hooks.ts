@@ -53,12 +53,14 @@ export class StartHooks {
   });
   private haveServed = false;
   private isDisposed = false;
+  private loggedReason: string | undefined;
   /** How many hooks run now, of both kinds. */
   private running = 0;
 
   /** @param now milliseconds of a clock that never goes back */
   constructor(
-    private readonly logger: Pick<LoggerService, 'warn' | 'verbose'>,
+    private readonly logger: Pick<LoggerService, 'warn'> &
+      Partial<Pick<LoggerService, 'log' | 'verbose'>>,
     private readonly now: () => number = () => performance.now(),
   ) {
     this.backlog = new QueryBacklog(logger);
@@ -193,11 +195,12 @@ export class StartHooks {
    * Makes background work wait until the database is open, and until the start hooks that plain Nest would have finished
    * before it are over.
    *
+   * @param reason why the database is closed; the log has it once
    * @param signal ends the wait
    * @returns a function to call when the query has finished, or `undefined` at once if the caller is no background work
    * @throws the reason of `signal`
    */
-  async waitInBackground(signal?: AbortSignal): Promise<(() => void) | undefined> {
+  async waitInBackground(reason: string, signal?: AbortSignal): Promise<(() => void) | undefined> {
     const asker = this.context.getStore();
     if (!(await this.isBackground(asker))) return undefined;
     const mayRun = (): boolean =>
@@ -205,7 +208,10 @@ export class StartHooks {
       (asker instanceof StartHook
         ? !asker.before.some((hook) => this.unfinished.has(hook))
         : this.unfinished.size === 0);
-    return mayRun() ? () => undefined : this.backlog.wait(mayRun, signal);
+    if (mayRun()) return () => undefined;
+    if (reason !== this.loggedReason) this.logger.log?.({ event: 'background-work-waits', reason });
+    this.loggedReason = reason;
+    return this.backlog.wait(mayRun, signal);
   }
 
   /**

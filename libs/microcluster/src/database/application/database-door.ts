@@ -26,7 +26,10 @@ export interface DoorParts {
    * Makes background work wait until it may use the database. Resolves with a function to call when the query has
    * finished, or with `undefined` for any other caller.
    */
-  readonly waitInBackground: (signal?: AbortSignal) => Promise<(() => void) | undefined>;
+  readonly waitInBackground: (
+    reason: string,
+    signal?: AbortSignal,
+  ) => Promise<(() => void) | undefined>;
   /** The status text that says why the door is shut. */
   readonly reason: () => string;
 }
@@ -125,7 +128,8 @@ export class DatabaseDoor implements SqlEngine {
     const limits = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
     const limit = AbortSignal.any(limits.filter((given) => given !== undefined));
     try {
-      return await this.parts.waitInBackground(limit);
+      const reason = this.behind === undefined ? this.parts.reason() : notStarted().message;
+      return await this.parts.waitInBackground(reason, limit);
     } catch (error) {
       if (!limit.aborted) throw error;
       return undefined;
