@@ -71,7 +71,8 @@ it('leaves a leader alone that has only ended its connections', async () => {
 
 it('leaves a leader alone that only one voter cannot reach', async () => {
   const { client, leader, others, identities } = await threeVoters(300);
-  const [lonely, other] = others;
+  // The first in turn polls at once. The second waits so long that Raft's own timeout can come first.
+  const [lonely, other] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
   if (lonely === undefined || other === undefined) throw new Error('no members');
   const silence = createServer().listen(0, '127.0.0.1');
   await eventually('a listener', () => silence.listening);
