@@ -74,7 +74,11 @@ it.each([
     before() {
       const span = tracer.getStore();
       if (span === undefined || !finished.has(span)) return;
-      leaks.add(`${executionAsyncResource().constructor.name} in ${span.request}`);
+      const resource = executionAsyncResource();
+      const callback = Reflect.get(resource, '_onTimeout')?.name ?? '';
+      // Node caches the Date header for up to a second, with a timer in the context of the response that needed it.
+      if (callback === 'resetCache') return;
+      leaks.add(`${resource.constructor.name} ${callback} in ${span.request}`);
     },
   }).enable();
   try {
