@@ -6,14 +6,14 @@ import type { PooledDriver } from './pooled-driver.js';
 import { currentOptions } from './query-options.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
 
-/** Rebuilding a large table takes longer than a query may; used when nobody set a deadline, milliseconds. */
+/** Rebuilding a large table takes longer than a query may; used when the caller sets no deadline, in milliseconds. */
 const MIGRATION_DEADLINE_MS = 600_000;
 
 export abstract class LeasingQueryRunner extends SchemaQueryRunner {
   declare driver: PooledDriver;
   /** The connection of this runner's transaction, or of a user who asked for one. */
   protected own: SqlConnection | undefined;
-  /** Whether that connection outlives the transaction: somebody asked for it, or changed its settings. */
+  /** Whether that connection outlives the transaction: the application asked for it, or changed its settings. */
   protected keepsOwn = false;
   protected migrating = false;
   private acquiring: Promise<SqlConnection> | undefined;
@@ -43,7 +43,7 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
     await own?.release();
   }
 
-  /** After a transaction: whoever waits for the connection, or for the right to write, gets it. */
+  /** After a transaction: releases the connection and the write lock to the next caller. */
   protected async letGo(): Promise<void> {
     if (this.keepsOwn) return;
     const { own } = this;
