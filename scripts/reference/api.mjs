@@ -30,7 +30,7 @@ async function entriesOf(root, name) {
   const folder = join(root, 'libs', name);
   const { exports } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
   return Object.entries(exports)
-    .filter(([, { types }]) => types !== undefined)
+    .filter(([entry, { types }]) => types !== undefined && !entry.startsWith('./internal'))
     .map(([entry, { types }]) => ({
       types: resolve(folder, types),
       report: `libs/${name}/api/${entry === '.' ? 'index' : entry.slice(2)}.txt`,

@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DqliteApp, DqliteProcess, SqliteFile, dialTcp } from '@microcluster/dqlite';
+import { DqliteApp, DqliteProcess, dialTcp } from '@microcluster/dqlite';
+import { SqliteFile } from '@microcluster/dqlite/internal';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';

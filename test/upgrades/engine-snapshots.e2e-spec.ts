@@ -2,13 +2,8 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  BOOTSTRAP_ID,
-  DqliteClient,
-  DqliteProcess,
-  dialTcp,
-  LeaderConnector,
-} from '@microcluster/dqlite';
+import { DqliteClient, DqliteProcess, dialTcp } from '@microcluster/dqlite';
+import { BOOTSTRAP_ID, LeaderConnector } from '@microcluster/dqlite/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { debian12LibraryFile, isDebian } from '../support/debian-library.js';

@@ -2,7 +2,7 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { NodeDirectory } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { readOfflineMembers } from '../operations/recovery/offline-members.js';
 import { generateKeyPair } from './certificates/generate.js';

@@ -1,5 +1,6 @@
 /** One daemon per state directory: a kernel lock that ends with its holder, also when that is killed. */
-import { DirectoryLock, isDqliteError } from '@microcluster/dqlite';
+import { isDqliteError } from '@microcluster/dqlite';
+import { DirectoryLock } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 
 /** Holds a state directory for this daemon. */

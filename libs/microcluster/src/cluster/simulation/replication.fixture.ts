@@ -1,13 +1,13 @@
 /** The replication of a simulated cluster: it obeys the real role decisions, and checks that a majority remains. */
 import assert from 'node:assert/strict';
+import type { NodeRole } from '@microcluster/dqlite';
 import {
   decideAdjust,
   decideAssume,
   decideRemoval,
   decideTransfer,
   type MemberState,
-  type NodeRole,
-} from '@microcluster/dqlite';
+} from '@microcluster/dqlite/internal';
 
 const WANTED = { voters: 3, standBys: 2 };
 

@@ -1,7 +1,7 @@
 /** Whether a state directory belongs to a member, told by its database; what is damaged is refused, never started over. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { isRaftFile } from '@microcluster/dqlite';
+import { isRaftFile } from '@microcluster/dqlite/internal';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { EMBEDDED_FILE } from '../../database/engine/sqlite-runtime.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

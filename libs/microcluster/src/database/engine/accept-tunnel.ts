@@ -1,7 +1,7 @@
 /** Hands a tunnel that was granted on the Core API to the engine (protocol.md, "Database tunnel"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Duplex } from 'node:stream';
-import { splice } from '@microcluster/dqlite';
+import { splice } from '@microcluster/dqlite/internal';
 import type { OpenEngine } from './engine-runtime.js';
 
 /** How long reaching the local engine may take, milliseconds. */

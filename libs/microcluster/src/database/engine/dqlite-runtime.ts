@@ -5,10 +5,10 @@ import {
   DqliteEngine,
   DqliteProcess,
   dialTunnel,
-  routeTo,
   type Dial,
   type TunnelTrust,
 } from '@microcluster/dqlite';
+import { routeTo } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';

@@ -1,5 +1,6 @@
 /** Where the data source finds the engine that the daemon has opened. */
-import { observeEngine, type SqlEngine, type TransactionObserver } from '@microcluster/dqlite';
+import type { SqlEngine } from '@microcluster/dqlite';
+import { observeEngine, type TransactionObserver } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
 /** Empty until the daemon is initialised; the data source asks it at each `initialize()`. */

@@ -2,19 +2,17 @@
  * An SQL engine that takes no new writes while the disk is nearly full, where what has begun may end, and no new rows
  * while the database must not grow.
  */
-import {
-  classify,
-  ForwardingConnection,
-  ForwardingEngine,
-  type SqlAcquireOptions,
-  type SqlCallOptions,
-  type SqlConnection,
-  type SqlEngine,
-  type SqlParameter,
-  type SqlResult,
-  type SqlRunOptions,
-  type TransactionMode,
+import type {
+  SqlAcquireOptions,
+  SqlCallOptions,
+  SqlConnection,
+  SqlEngine,
+  SqlParameter,
+  SqlResult,
+  SqlRunOptions,
+  TransactionMode,
 } from '@microcluster/dqlite';
+import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 
 /** What is asked before each write. */

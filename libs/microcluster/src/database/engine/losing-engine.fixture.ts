@@ -1,11 +1,6 @@
 /** Test support: a database that loses its leader at a statement of one's choice. */
-import {
-  DqliteError,
-  ForwardingConnection,
-  ForwardingEngine,
-  type SqlCallOptions,
-  type SqlConnection,
-} from '@microcluster/dqlite';
+import { DqliteError, type SqlCallOptions, type SqlConnection } from '@microcluster/dqlite';
+import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 
 const lost = () => new DqliteError('LEADERSHIP_LOST', { address: 'a:1' });
 const killed = () => new DqliteError('CLOSED', { what: 'The process that was killed' });

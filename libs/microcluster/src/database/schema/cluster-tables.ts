@@ -1,5 +1,5 @@
 /** Finds SQL that uses, drops or alters the framework's tables. */
-import { splitStatements, type SqlToken, type StatementText } from '@microcluster/dqlite';
+import { splitStatements, type SqlToken, type StatementText } from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import type { SchemaObject } from './contents.js';
 import { TABLE_REGISTRY } from './table-registry.js';

@@ -1,5 +1,5 @@
 /** A database taken apart into records that can be stored and put together again, on either engine. */
-import { sqlTokens } from '@microcluster/dqlite';
+import { sqlTokens } from '@microcluster/dqlite/internal';
 import type { StoredValue } from '../sql/table-rows.js';
 
 /** An object of the schema. */

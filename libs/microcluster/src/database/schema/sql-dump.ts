@@ -1,5 +1,5 @@
 /** The database as SQL text that SQLite's own shell can load (protocol.md, "SQL"). */
-import { sqlTokens } from '@microcluster/dqlite';
+import { sqlTokens } from '@microcluster/dqlite/internal';
 import { withConnection, type ConnectionSource } from '../sql/any-connection.js';
 import { mapTextLiterals, quoteName, quoteText, wrapLineEnds } from '../sql/sql-literals.js';
 import {

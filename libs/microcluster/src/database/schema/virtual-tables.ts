@@ -1,5 +1,5 @@
 /** Virtual tables, and the shadow tables in which SQLite's modules store their data. */
-import { sqlTokens } from '@microcluster/dqlite';
+import { sqlTokens } from '@microcluster/dqlite/internal';
 import { foldName } from '../sql/sql-literals.js';
 import type { SchemaObject } from './contents.js';
 

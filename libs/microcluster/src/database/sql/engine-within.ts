@@ -1,10 +1,6 @@
 /** An engine for work that becomes a part of a transaction which somebody else has begun, and ends. */
-import {
-  ForwardingConnection,
-  ForwardingEngine,
-  type SqlConnection,
-  type SqlEngine,
-} from '@microcluster/dqlite';
+import type { SqlConnection, SqlEngine } from '@microcluster/dqlite';
+import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 
 /**
  * Everything that is done on the engine is done in the open transaction of `connection`. Its own transactions end

@@ -1,5 +1,5 @@
 /** Splits a script of any size into statements, holding only a part of it in memory. */
-import { splitStatements, type StatementText } from '@microcluster/dqlite';
+import { splitStatements, type StatementText } from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { refuseHiddenLines } from './sql-splitter.js';
 

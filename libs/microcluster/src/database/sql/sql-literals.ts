@@ -1,5 +1,5 @@
 /** Values and names as SQL text that loads back to the same. */
-import { sqlTokens } from '@microcluster/dqlite';
+import { sqlTokens } from '@microcluster/dqlite/internal';
 
 /** Names that must be quoted. */
 const SQL_KEYWORDS: ReadonlySet<string> = new Set(

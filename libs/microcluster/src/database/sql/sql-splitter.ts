@@ -4,7 +4,7 @@ import {
   sqlTokens,
   type SqlToken,
   type StatementText,
-} from '@microcluster/dqlite';
+} from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 
 /** One statement of a batch. */

@@ -1,6 +1,10 @@
 /** Listening sockets that a service manager opened for this process (sd_listen_fds(3), socket activation). */
 import type { LoggerService } from '@nestjs/common';
-import { duplicateDescriptor, inspectListener, keepFromChildren } from '@microcluster/dqlite';
+import {
+  duplicateDescriptor,
+  inspectListener,
+  keepFromChildren,
+} from '@microcluster/dqlite/internal';
 
 /** The first descriptor that is passed on. */
 const FIRST_DESCRIPTOR = 3;

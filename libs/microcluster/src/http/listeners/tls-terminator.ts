@@ -8,7 +8,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
-import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite';
+import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite/internal';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

@@ -1,6 +1,6 @@
 /** Tells the service manager how this process is, by the protocol of sd_notify(3). */
 import type { LoggerService } from '@nestjs/common';
-import { sendUnixDatagram } from '@microcluster/dqlite';
+import { sendUnixDatagram } from '@microcluster/dqlite/internal';
 import { setInterval, sleep as wait } from '@microcluster/dqlite/timers';
 import { eventLogger } from '../../logging/event-logger.js';
 

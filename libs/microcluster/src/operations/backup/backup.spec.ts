@@ -14,14 +14,8 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import {
-  ForwardingConnection,
-  ForwardingEngine,
-  type SqlAcquireOptions,
-  type SqlConnection,
-  type SqlEngine,
-  type SqlRow,
-} from '@microcluster/dqlite';
+import type { SqlAcquireOptions, SqlConnection, SqlEngine, SqlRow } from '@microcluster/dqlite';
+import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';

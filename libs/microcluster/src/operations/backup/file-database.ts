@@ -3,7 +3,8 @@ import { constants } from 'node:fs';
 import { copyFile, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { SqliteEngine, SqliteFile, type SqlEngine } from '@microcluster/dqlite';
+import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
+import { SqliteFile } from '@microcluster/dqlite/internal';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
 
 /** A database in a file. */

@@ -4,11 +4,11 @@ import { cp, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import {
   DqliteProcess,
-  NodeDirectory,
   rewriteMembership,
   SqliteEngine,
   type SqlEngine,
 } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { isMoveDecided, moveToDqlite } from '../../database/engine/move-to-dqlite.js';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { openSolitaryNode } from '../../database/engine/solitary-node.js';

@@ -1,7 +1,7 @@
 /** Collects the doctor's facts: from the files of a state directory, its daemon, and every member that any record names. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { NodeDirectory } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { currentDate, performance } from '@microcluster/dqlite/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';

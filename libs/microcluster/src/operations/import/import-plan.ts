@@ -1,5 +1,5 @@
 /** Decides from two schemas what an import does with each object of the file. */
-import { sqlTokens } from '@microcluster/dqlite';
+import { sqlTokens } from '@microcluster/dqlite/internal';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { SchemaObject } from '../../database/schema/contents.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';

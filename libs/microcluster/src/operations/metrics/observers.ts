@@ -1,5 +1,5 @@
 /** What fills the histograms: called with every request and every transaction, so every step here counts. */
-import type { TransactionObserver } from '@microcluster/dqlite';
+import type { TransactionObserver } from '@microcluster/dqlite/internal';
 import type { RequestObserver } from '../../http/listeners/request-observer.js';
 import type { DurationHistogram, Durations } from './duration-histogram.js';
 

@@ -1,5 +1,5 @@
 /** Decides which entries of a recovery archive become files of the database directory. */
-import { isRaftFile } from '@microcluster/dqlite';
+import { isRaftFile } from '@microcluster/dqlite/internal';
 
 /** What an archive says about an entry. */
 export interface ArchiveEntry {

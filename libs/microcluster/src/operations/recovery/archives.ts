@@ -4,7 +4,7 @@ import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import * as tar from 'tar';
-import { isRaftFile } from '@microcluster/dqlite';
+import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isOfDatabase } from '../../state/placed-directory.js';

@@ -1,7 +1,7 @@
 /** Loading an archive on a member that has data of its own, on real databases. */
 import { copyFile, cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { isRaftFile, NodeDirectory } from '@microcluster/dqlite';
+import { isRaftFile, NodeDirectory } from '@microcluster/dqlite/internal';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { goArchive } from './go-archive.fixture.js';
 import { loadRecoveryArchive } from './load-archive.js';

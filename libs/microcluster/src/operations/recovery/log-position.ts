@@ -1,6 +1,6 @@
 /** Reads how far the Raft log of a member or of an unpacked archive reaches. */
 import path from 'node:path';
-import { readLogHistory, type LogHistory } from '@microcluster/dqlite';
+import { readLogHistory, type LogHistory } from '@microcluster/dqlite/internal';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

@@ -3,13 +3,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import {
-  DqliteApp,
-  DqliteProcess,
-  NodeDirectory,
-  type Dial,
-  type NodeInfo,
-} from '@microcluster/dqlite';
+import { DqliteApp, DqliteProcess, type Dial, type NodeInfo } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { writeDaemonConfigFile } from '../../state/daemon-config.js';

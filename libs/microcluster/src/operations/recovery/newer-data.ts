@@ -1,6 +1,7 @@
 /** Detects that loading a recovery archive would discard entries of this member's log. */
 import path from 'node:path';
-import { hasEntriesMissingFrom, type LogPosition } from '@microcluster/dqlite';
+import type { LogPosition } from '@microcluster/dqlite';
+import { hasEntriesMissingFrom } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { historyOf } from './log-position.js';
 import { TARBALL } from './own-archive.js';

@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { NodeDirectory } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { failure, startRecordingServer } from '../../client/recording-server.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';

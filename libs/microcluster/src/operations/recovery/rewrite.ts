@@ -1,7 +1,8 @@
 /** The steps on the member whose data the cluster goes on with (protocol.md, "Recovery"). */
 import { rm, rename } from 'node:fs/promises';
 import path from 'node:path';
-import { DqliteProcess, NodeDirectory, rewriteMembership } from '@microcluster/dqlite';
+import { DqliteProcess, rewriteMembership } from '@microcluster/dqlite';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { isSystemError } from '../../errors/system-error.js';
 import {
   removeFileDurably,
