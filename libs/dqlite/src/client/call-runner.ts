@@ -21,7 +21,7 @@ export interface Call<T> {
   readonly send: (session: SqlSession, receiver: Receiver<T>) => void;
 }
 
-export interface CallRunnerParts {
+export interface CallRunnerDeps {
   readonly database: string;
   readonly pool: LeaderPool;
   readonly connector: LeaderConnector;
@@ -29,15 +29,15 @@ export interface CallRunnerParts {
 }
 
 export class CallRunner {
-  readonly #parts: CallRunnerParts;
+  readonly #deps: CallRunnerDeps;
   readonly #what: string;
   #retries = 0;
   #busy = 0;
   #unknownOutcomes = 0;
 
-  constructor(parts: CallRunnerParts) {
-    this.#parts = parts;
-    this.#what = `A request to the database '${parts.database}'`;
+  constructor(deps: CallRunnerDeps) {
+    this.#deps = deps;
+    this.#what = `A request to the database '${deps.database}'`;
   }
 
   /** Since the client was made; `ClientStats` says what each of them is. */
@@ -78,7 +78,7 @@ export class CallRunner {
     const use = (pooled: PooledConnection): void => {
       const { connection } = pooled;
       const fail = (error: unknown): void => {
-        if (connection.closed) this.#parts.pool.evict(connection.address);
+        if (connection.closed) this.#deps.pool.evict(connection.address);
         pooled.release();
         failed(error);
       };
@@ -98,20 +98,20 @@ export class CallRunner {
         }
       };
       if (options?.consistency !== 'linearizable') start();
-      else void this.#parts.barrier.pass(connection, deadline).then(start, fail);
+      else void this.#deps.barrier.pass(connection, deadline).then(start, fail);
     };
-    this.#parts.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
+    this.#deps.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
   }
 
   /** Calls `work` until it succeeds; whoever calls holds the ticket. */
   onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T> {
     const onRetry = (error: DqliteError): void => this.countRetry(error);
     return retrying({ deadline, what: this.#what, idempotent: true, onRetry }, async () => {
-      const { connection, release } = await this.#parts.pool.acquire(deadline, 'writer');
+      const { connection, release } = await this.#deps.pool.acquire(deadline, 'writer');
       try {
         return await work(connection.session);
       } finally {
-        if (connection.closed) this.#parts.pool.evict(connection.address);
+        if (connection.closed) this.#deps.pool.evict(connection.address);
         release();
       }
     });
@@ -146,7 +146,7 @@ export class CallRunner {
   countRetry(error: DqliteError): void {
     this.#retries++;
     if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) this.#busy++;
-    else if (isRetryable(error)) this.#parts.pool.evict(this.#parts.connector.lastLeader ?? '');
+    else if (isRetryable(error)) this.#deps.pool.evict(this.#deps.connector.lastLeader ?? '');
   }
 
   countUnknown(): void {

@@ -26,7 +26,7 @@ export interface TargetedRequest {
   readonly signal: AbortSignal;
 }
 
-export interface TargetProxyParts {
+export interface TargetProxyDeps {
   readonly identity: Pick<MemberIdentity, 'name'>;
   readonly records: Pick<ClusterRecords, 'read'>;
   readonly peers: Pick<Peers, 'with' | 'connect'>;
@@ -34,7 +34,7 @@ export interface TargetProxyParts {
 
 /** Sends requests to other members under this member's identity; so only trusted callers may use it. */
 export class TargetProxy {
-  constructor(private readonly parts: TargetProxyParts) {}
+  constructor(private readonly deps: TargetProxyDeps) {}
 
   /**
    * Sends `request` to the member called `target`.
@@ -46,7 +46,7 @@ export class TargetProxy {
     target: string,
     request: TargetedRequest,
   ): Promise<{ readonly metadata: unknown } | undefined> {
-    const { identity, peers } = this.parts;
+    const { identity, peers } = this.deps;
     if (target === '' || target === identity.name) return undefined;
     const method = METHODS.find((known) => known === request.method);
     if (method === undefined) return undefined;
@@ -75,10 +75,10 @@ export class TargetProxy {
     target: string,
     { path, query, headers, signal }: Omit<TargetedRequest, 'method' | 'body'>,
   ): Promise<Socket | undefined> {
-    if (target === '' || target === this.parts.identity.name) return undefined;
+    if (target === '' || target === this.deps.identity.name) return undefined;
     const address = await this.addressOf(target);
     try {
-      const connection = await this.parts.peers.connect(address, signal);
+      const connection = await this.deps.peers.connect(address, signal);
       const sent = {
         ...forwardedHeaders(headers),
         host: Address.parse(address).toHostHeader(),
@@ -94,7 +94,7 @@ export class TargetProxy {
   }
 
   private async addressOf(target: string): Promise<string> {
-    const { records } = this.parts;
+    const { records } = this.deps;
     const lookup = `Failed to get cluster member for request target name "${target}"`;
     let row;
     try {

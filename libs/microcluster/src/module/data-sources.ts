@@ -17,34 +17,34 @@ const TOO_EARLY =
   'the application is not initialised: use it in onModuleInit, not in a constructor or the factory of a provider';
 
 /** What both work with. */
-export interface DataSourceParts {
+export interface DataSourceDeps {
   readonly args: Pick<ParsedDaemonArgs, 'typeorm' | 'entities'>;
   readonly slot: EngineSlot;
   readonly modules: ModulesContainer;
 }
 
 /** The framework's own, which migrations use, too. */
-export async function makeOwnDataSource(parts: DataSourceParts): Promise<DqliteDataSource> {
-  const settings = settingsOf(parts);
-  if (settings.entities?.length !== 0) refuseOtherDatabase(parts.modules);
-  return new DqliteDataSource({ ...settings, engine: parts.slot.current }).buildMetadatasEarly();
+export async function makeOwnDataSource(deps: DataSourceDeps): Promise<DqliteDataSource> {
+  const settings = settingsOf(deps);
+  if (settings.entities?.length !== 0) refuseOtherDatabase(deps.modules);
+  return new DqliteDataSource({ ...settings, engine: deps.slot.current }).buildMetadatasEarly();
 }
 
 /** The application's, which waits at a door until the database is open. */
 export async function makeApplicationDataSource(
-  parts: DataSourceParts & { readonly startHooks: StartHooks; readonly life: DaemonState },
+  deps: DataSourceDeps & { readonly startHooks: StartHooks; readonly life: DaemonState },
 ): Promise<ApplicationDataSource> {
-  const { slot, startHooks, life } = parts;
+  const { slot, startHooks, life } = deps;
   const door = new DatabaseDoor({
     engine: slot.current,
     admits: (signal) => startHooks.admits(signal),
     waitInBackground: (reason, signal) => startHooks.waitInBackground(reason, signal),
     reason: () => (startHooks.areToCome ? TOO_EARLY : life.databaseStatus().text),
   });
-  return ApplicationDataSource.behind(door, settingsOf(parts));
+  return ApplicationDataSource.behind(door, settingsOf(deps));
 }
 
-function settingsOf({ args, modules }: DataSourceParts): DataSourceSettings {
+function settingsOf({ args, modules }: DataSourceDeps): DataSourceSettings {
   const { autoLoadEntities, ...options } = args.typeorm;
   const loaded = autoLoadEntities === true ? featureEntities(modules) : [];
   return { ...options, entities: [...new Set([...args.entities, ...loaded])] };

@@ -10,7 +10,7 @@ import type { ConfigureApplication, MemberOverride } from './process/index.js';
 import { resolveModule, type MemberModule } from './member-modules.js';
 
 /** What an application is made of. */
-export interface ApplicationParts {
+export interface ApplicationDeps {
   readonly plan: MemberPlan;
   readonly module: MemberModule;
   readonly logger: LoggerService;
@@ -31,10 +31,10 @@ export interface ApplicationParts {
  * @throws whatever the application throws; nothing of it runs then
  */
 export async function startApplication(
-  parts: ApplicationParts,
+  deps: ApplicationDeps,
   onStopRequest: () => void,
 ): Promise<INestApplication> {
-  const { plan, logger, addresses, daemon, routes, override, configure } = parts;
+  const { plan, logger, addresses, daemon, routes, override, configure } = deps;
   const adjustment = adjustmentFor({
     stateDir: plan.stateDir,
     engine: 'dqlite',
@@ -44,7 +44,7 @@ export async function startApplication(
     ...(routes !== undefined && { routes }),
   });
   const builder = new ClusterTestingModuleBuilder(
-    { imports: [await resolveModule(parts.module, plan)] },
+    { imports: [await resolveModule(deps.module, plan)] },
     { addresses, prepare: async () => ({ adjustment, dispose: async () => undefined }) },
   );
   override?.(builder, plan);

@@ -11,7 +11,7 @@ import { adapterFor, hasDaemon } from './adapter-for.js';
 import { BootstrapOnStart, type BootstrapRequest } from './bootstrap.js';
 
 /** What the builder adds to Nest's. */
-export interface BuilderParts {
+export interface BuilderDeps {
   /** Prepares the surroundings of one compiled module. */
   readonly prepare: () => Promise<Surroundings>;
   /** Asks for a member instead of an uninitialised daemon. */
@@ -37,13 +37,13 @@ type CompileOptions = Parameters<TestingModuleBuilder['compile']>[0];
  * works; `createNestApplication()` makes an application with a `MicroclusterAdapter`.
  */
 export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
-  private readonly prepare: BuilderParts['prepare'];
+  private readonly prepare: BuilderDeps['prepare'];
   private readonly configure: ConfigureApplication | undefined;
 
-  constructor(metadata: ModuleMetadata, parts: BuilderParts) {
-    super(new MetadataScanner(), withBootstrap(metadata, parts), parts.nest);
-    this.prepare = parts.prepare;
-    this.configure = parts.configure;
+  constructor(metadata: ModuleMetadata, deps: BuilderDeps) {
+    super(new MetadataScanner(), withBootstrap(metadata, deps), deps.nest);
+    this.prepare = deps.prepare;
+    this.configure = deps.configure;
   }
 
   /** @throws whatever the application's providers throw; nothing is left behind then */
@@ -67,7 +67,7 @@ export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
 
 function withBootstrap(
   metadata: ModuleMetadata,
-  { bootstrap, addresses }: BuilderParts,
+  { bootstrap, addresses }: BuilderDeps,
 ): ModuleMetadata {
   if (bootstrap === undefined) return metadata;
   return {

@@ -28,7 +28,7 @@ export interface Dialled {
   readonly fingerprint: string | undefined;
 }
 
-export interface PeerLinkParts {
+export interface PeerLinkDeps {
   /** Of the peer, as the Raft configuration has it. */
   readonly address: string;
   /** Our end of libdqlite's connection. */
@@ -41,7 +41,7 @@ export interface PeerLinkParts {
 export class PeerLink {
   /** Resolves when libdqlite or this has given up the connection, with whether the peer is lost. */
   readonly ended: Promise<boolean>;
-  readonly #parts: PeerLinkParts;
+  readonly #deps: PeerLinkDeps;
   readonly #heartbeats: SyntheticHeartbeats;
   readonly #messages = new RaftStream((header) => this.#heartbeats.record(header));
   #peer: Dialled | undefined;
@@ -53,9 +53,9 @@ export class PeerLink {
   /** Whether the peer was sent a snapshot, for whose arrival a leader would wait half a minute. */
   #hasSnapshot = false;
 
-  constructor(parts: PeerLinkParts) {
-    const { engine, dial, isLost } = parts;
-    this.#parts = parts;
+  constructor(deps: PeerLinkDeps) {
+    const { engine, dial, isLost } = deps;
+    this.#deps = deps;
     this.#heartbeats = new SyntheticHeartbeats(dial);
     this.#isLost = isLost;
     this.ended = new Promise((resolve) => {
@@ -77,7 +77,7 @@ export class PeerLink {
   }
 
   get address(): string {
-    return this.#parts.address;
+    return this.#deps.address;
   }
 
   /** See {@link SyntheticHeartbeats.silentMs}; `undefined` while the peer is not connected. */
@@ -112,12 +112,12 @@ export class PeerLink {
   }
 
   close(): void {
-    this.#parts.engine.destroy();
+    this.#deps.engine.destroy();
     this.#peer?.stream.destroy();
   }
 
   #receive(chunk: Buffer): void {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const { introduction, isForeign } = this.#messages;
     this.#lastChunkAt = performance.now();
     const [start] = this.#messages.read(chunk);
@@ -140,7 +140,7 @@ export class PeerLink {
 
   /** @param messages - the first bytes for the peer */
   async #open(messages: Buffer): Promise<void> {
-    const { engine, dial } = this.#parts;
+    const { engine, dial } = this.#deps;
     engine.pause();
     const startedAt = performance.now();
     try {
@@ -156,7 +156,7 @@ export class PeerLink {
   }
 
   #carryOver(peer: Dialled): void {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const { stream } = peer;
     // What was said before got lost.
     this.#heartbeats.reset();
@@ -182,6 +182,6 @@ export class PeerLink {
     this.#lostBytes += bytes;
     if (!this.#isLost && !this.#messages.isSnapshot && this.#lostBytes <= MAX_LOST_BYTES) return;
     this.#isLost = true;
-    this.#parts.engine.destroy();
+    this.#deps.engine.destroy();
   }
 }

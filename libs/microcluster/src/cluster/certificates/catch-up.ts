@@ -14,7 +14,7 @@ import { wireOf } from './check-key-pair.js';
 import type { Deliveries } from './deliveries.js';
 import type { LocalCertificates } from './local-certificates.js';
 
-export interface CatchUpParts {
+export interface CatchUpDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -37,23 +37,23 @@ export class CertificateCatchUp {
   private agreed: string | undefined;
   private readonly strangers = new Set<string>();
 
-  constructor(private readonly parts: CatchUpParts) {}
+  constructor(private readonly deps: CatchUpDeps) {}
 
   /** One round. Failures of single members are logged or wait for the next round. */
   async round(signal: AbortSignal): Promise<void> {
-    const { identity, peers } = this.parts;
+    const { identity, peers } = this.deps;
     await this.deliverAdditional(signal);
     if (!identity.hasCluster || identity.previousCertificates.length === 0) return;
     const current = fingerprintOf(identity.cluster.certificate);
     const shown = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
     const isAgreed = shown.every((what) => what === 'current');
     // Twice in a row, so that what was being dialled at the moment of the replacement has settled.
-    if (isAgreed && this.agreed === current) await this.parts.local.forgetPrevious(current);
+    if (isAgreed && this.agreed === current) await this.deps.local.forgetPrevious(current);
     this.agreed = isAgreed ? current : undefined;
   }
 
   private async visit(member: TrustedMember, signal: AbortSignal): Promise<Shown> {
-    const { args, identity, peers, logger } = this.parts;
+    const { args, identity, peers, logger } = this.deps;
     const limited = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
     let certificate: string;
     try {
@@ -87,7 +87,7 @@ export class CertificateCatchUp {
   }
 
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
-    const { state, peers, deliveries, logger } = this.parts;
+    const { state, peers, deliveries, logger } = this.deps;
     for (const [name, members] of Object.entries(await deliveries.pending())) {
       for (const memberName of members) {
         // For each anew: it may have been replaced while the member before did not answer.
@@ -102,7 +102,7 @@ export class CertificateCatchUp {
             client.updateCertificate(name, wireOf(pair), {
               notification: true,
               signal,
-              timeoutMs: this.parts.args.timeouts.probe,
+              timeoutMs: this.deps.args.timeouts.probe,
             }),
           );
           await deliveries.settle(name, memberName);

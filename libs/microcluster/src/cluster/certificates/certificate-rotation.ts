@@ -14,7 +14,7 @@ import { ANSWER_LIMIT, answerOf, refusalIn, requireMajority, type Answer } from 
 import type { Deliveries } from './deliveries.js';
 import type { LocalCertificates } from './local-certificates.js';
 
-export interface CertificateRotationParts {
+export interface CertificateRotationDeps {
   readonly args: ParsedDaemonArgs;
   readonly local: LocalCertificates;
   readonly peers: Peers;
@@ -38,7 +38,7 @@ export interface RotationScope {
 export class CertificateRotation {
   private readonly queue = new SerialQueue();
 
-  constructor(private readonly parts: CertificateRotationParts) {}
+  constructor(private readonly deps: CertificateRotationDeps) {}
 
   /**
    * Replaces the certificate `name`: here, and with `fanOut` on all members. First everybody checks it and
@@ -56,10 +56,10 @@ export class CertificateRotation {
     wire: WireKeyPair,
     { fanOut, replaces }: RotationScope,
   ): Promise<RotationReport> {
-    const { local, peers, failpoints, logger } = this.parts;
+    const { local, peers, failpoints, logger } = this.deps;
     const pair = await local.check(name, wire);
     if (fanOut) local.requireNoOwnKey(name, pair);
-    if (!fanOut || !this.parts.isOpen()) {
+    if (!fanOut || !this.deps.isOpen()) {
       if (fanOut) logger.warn({ event: 'certificate-replaced-only-here', certificate: name });
       await local.replace(name, pair, replaces);
       return {};
@@ -95,11 +95,11 @@ export class CertificateRotation {
     wire: WireKeyPair,
   ): Promise<PeerAnswer<unknown>[]> {
     const body = encodeValue(keyPairSchema, wire);
-    return this.parts.peers.ask(members, async (client) => {
+    return this.deps.peers.ask(members, async (client) => {
       await client.request('PUT', announcementPath(name), {
         body,
         notification: true,
-        timeoutMs: Math.min(ANSWER_LIMIT, this.parts.args.timeouts.request),
+        timeoutMs: Math.min(ANSWER_LIMIT, this.deps.args.timeouts.request),
       });
     });
   }
@@ -120,7 +120,7 @@ export class CertificateRotation {
     certificate: string,
     replies: readonly PeerAnswer<unknown>[],
   ): Promise<void> {
-    const { local, peers } = this.parts;
+    const { local, peers } = this.deps;
     await local.withdraw(name, certificate);
     await peers.ask(membersThat('ready', replies), (client) =>
       client.request('DELETE', announcementPath(name), { notification: true }),
@@ -131,7 +131,7 @@ export class CertificateRotation {
     name: string,
     replies: readonly PeerAnswer<unknown>[],
   ): Promise<RotationReport> {
-    const { deliveries, logger } = this.parts;
+    const { deliveries, logger } = this.deps;
     const late: Record<string, string> = {};
     for (const reply of replies) {
       if (!('error' in reply)) continue;

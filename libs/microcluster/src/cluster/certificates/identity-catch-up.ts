@@ -15,7 +15,7 @@ import { readPreviousIdentities, removePreviousIdentities } from './previous-ide
 /** Longer than a member believes what it was only told, milliseconds: by then it knows it from the table. */
 const SETTLED_AFTER = 10 * 60_000;
 
-export interface IdentityCatchUpParts {
+export interface IdentityCatchUpDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly state: Pick<StateDirectory, 'path'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'server' | 'trustedCluster' | 'hasCluster'>;
@@ -33,15 +33,15 @@ export class IdentityCatchUp {
   /** Since when nobody had to be told, or was away. */
   private settledSince: number | undefined;
 
-  constructor(private readonly parts: IdentityCatchUpParts) {}
+  constructor(private readonly deps: IdentityCatchUpDeps) {}
 
   /** One round; members that cannot be reached wait for the next. */
   async round(signal: AbortSignal): Promise<void> {
-    const { identity, peers, state, now = () => performance.now() } = this.parts;
+    const { identity, peers, state, now = () => performance.now() } = this.deps;
     if (!identity.hasCluster) return;
     const previous = await readPreviousIdentities(state.path);
     if (previous.length === 0) return;
-    const timeoutMs = this.parts.args.timeouts.probe;
+    const timeoutMs = this.deps.args.timeouts.probe;
     const replies = await peers.ask(peers.others(), (client) =>
       client.ready({ signal, timeoutMs }),
     );
@@ -66,7 +66,7 @@ export class IdentityCatchUp {
     previous: readonly KeyPair[],
     signal: AbortSignal,
   ): Promise<void> {
-    const { args, identity, logger } = this.parts;
+    const { args, identity, logger } = this.deps;
     for (const pair of previous.toReversed()) {
       const client = new MicroclusterClient({
         address,

@@ -24,7 +24,7 @@ import { commonKeysOf, ownKeysOf, sharedKeyFault } from './shared-key.js';
 /** Both certificates are believed at least so long after the announcement, milliseconds. */
 const SHORTEST_OVERLAP = 120_000;
 
-export interface IdentityRotationParts {
+export interface IdentityRotationDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -45,7 +45,7 @@ export interface IdentityRotationParts {
 export class IdentityRotation {
   private readonly queue = new SerialQueue();
 
-  constructor(private readonly parts: IdentityRotationParts) {}
+  constructor(private readonly deps: IdentityRotationDeps) {}
 
   /**
    * @param wire the new pair; without one it is made here
@@ -59,12 +59,12 @@ export class IdentityRotation {
   /** Another member is about to replace its certificate by `certificate`, PEM: both are believed for a while. */
   believe(name: string, certificate: string): void {
     // A member that misses a heartbeat or two must not lose sight of it.
-    const overlap = Math.max(SHORTEST_OVERLAP, 4 * this.parts.args.heartbeatIntervalMs);
-    this.parts.trust.announce(name, certificate, overlap);
+    const overlap = Math.max(SHORTEST_OVERLAP, 4 * this.deps.args.heartbeatIntervalMs);
+    this.deps.trust.announce(name, certificate, overlap);
   }
 
   private async run(wire: WireKeyPair | undefined): Promise<void> {
-    const { identity, records, state, failpoints } = this.parts;
+    const { identity, records, state, failpoints } = this.deps;
     await this.settle();
     const pair = await this.pairFor(wire);
     await this.announce(pair.certificate);
@@ -88,7 +88,7 @@ export class IdentityRotation {
   }
 
   private async pairFor(wire: WireKeyPair | undefined): Promise<KeyPair> {
-    const { identity, trust, state } = this.parts;
+    const { identity, trust, state } = this.deps;
     const { name } = identity;
     if (wire === undefined) return generateKeyPair({ commonName: name });
     const demands = { names: 'dns', now: currentDate() } as const;
@@ -114,7 +114,7 @@ export class IdentityRotation {
 
   /** Members of the original cannot believe two certificates (404, 501); they follow the next heartbeat. */
   private async announce(certificate: string): Promise<void> {
-    const { identity, peers, args } = this.parts;
+    const { identity, peers, args } = this.deps;
     this.believe(identity.name, certificate);
     const replies = await peers.ask(peers.others(), (client) =>
       client.request('PUT', `/core/internal/truststore/${encodeURIComponent(identity.name)}`, {
@@ -133,13 +133,13 @@ export class IdentityRotation {
 
   /** @returns whether this member uses a new certificate now */
   private async settle(): Promise<boolean> {
-    const { identity, records, trust } = this.parts;
+    const { identity, records, trust } = this.deps;
     const row = await records.read(({ members }) => members.byName(identity.name));
-    if (!(await settleIdentity(this.parts, row?.certificate))) return false;
+    if (!(await settleIdentity(this.deps, row?.certificate))) return false;
     const { name, address, server } = identity;
     const others = trust.list().filter((member) => member.name !== name);
     await trust.replace([...others, { name, address, certificate: server.certificate }]);
-    await this.parts.refreshTrust();
+    await this.deps.refreshTrust();
     return true;
   }
 }

@@ -27,7 +27,7 @@ import { successorOf } from './successor.js';
 /** How long an announced certificate is accepted without being put into force, milliseconds. */
 const ACCEPTANCE_LIMIT = 120_000;
 
-export interface LocalCertificatesParts {
+export interface LocalCertificatesDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: Pick<TrustStore, 'list'>;
@@ -49,7 +49,7 @@ export class LocalCertificates {
   private readonly queue = new SerialQueue();
   private forgetting: NodeJS.Timeout | undefined;
 
-  constructor(private readonly parts: LocalCertificatesParts) {}
+  constructor(private readonly deps: LocalCertificatesDeps) {}
 
   /**
    * Checks name and pair.
@@ -59,12 +59,12 @@ export class LocalCertificates {
   async check(name: string, wire: WireKeyPair): Promise<KeyPair> {
     if (/[/\\]|\.\./.test(name)) badRequest('Certificate name cannot be a path');
     const isOurs = name === 'cluster' || name === 'server';
-    if (name === 'server' && this.parts.isMember()) {
+    if (name === 'server' && this.deps.isMember()) {
       throw new MicroclusterError('FAILED', {
         reason: 'Cannot replace server certificate after initialization',
       });
     }
-    if (!isOurs && this.parts.declared.additionalNamed(name) === undefined) {
+    if (!isOurs && this.deps.declared.additionalNamed(name) === undefined) {
       badRequest(`No matching additional server found for "${name}"`);
     }
     const demands = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
@@ -79,7 +79,7 @@ export class LocalCertificates {
    */
   requireNoOwnKey(name: string, pair: KeyPair): void {
     if (name === 'server') return;
-    const { identity, trust } = this.parts;
+    const { identity, trust } = this.deps;
     const self = { name: identity.name, certificate: identity.server.certificate };
     const fault = sharedKeyFault(pair.certificate, ownKeysOf([self, ...trust.list()]));
     if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
@@ -92,7 +92,7 @@ export class LocalCertificates {
    */
   async successor(name: string): Promise<WireKeyPair> {
     if (name !== 'cluster') badRequest(`The new certificate of "${name}" and its key are missing`);
-    return wireOf(await successorOf(this.parts.identity.cluster.certificate));
+    return wireOf(await successorOf(this.deps.identity.cluster.certificate));
   }
 
   /**
@@ -104,7 +104,7 @@ export class LocalCertificates {
   async announce(name: string, wire: WireKeyPair): Promise<void> {
     const pair = await this.check(name, wire);
     this.requireNoOwnKey(name, pair);
-    if (name !== 'cluster' || !this.parts.isMember()) return;
+    if (name !== 'cluster' || !this.deps.isMember()) return;
     await this.queue.run(() => this.acceptNext(pair));
   }
 
@@ -115,7 +115,7 @@ export class LocalCertificates {
    */
   withdraw(name: string, certificate?: string): Promise<void> {
     return this.queue.run(async () => {
-      const { nextCertificate } = this.parts.identity;
+      const { nextCertificate } = this.deps.identity;
       if (name !== 'cluster' || nextCertificate === undefined) return;
       if (certificate !== undefined && !isSameCertificate(certificate, nextCertificate)) return;
       await this.refuseNext();
@@ -140,18 +140,18 @@ export class LocalCertificates {
    * @param shownByAll its fingerprint
    */
   async forgetPrevious(shownByAll: string): Promise<void> {
-    const { state, identity, logger } = this.parts;
+    const { state, identity, logger } = this.deps;
     if (!this.queue.isIdle || fingerprintOf(identity.cluster.certificate) !== shownByAll) return;
     await this.queue.run(async () => {
       await storePreviousCertificates(state.path, []);
       identity.previousCertificates = [];
-      await this.parts.refreshTrust();
+      await this.deps.refreshTrust();
     });
     logger.log({ event: 'previous-certificates-forgotten' });
   }
 
   private async acceptNext(pair: KeyPair): Promise<void> {
-    const { identity } = this.parts;
+    const { identity } = this.deps;
     const announced = identity.nextCertificate;
     if (announced !== undefined && !isSameCertificate(announced, pair.certificate)) {
       throw new MicroclusterError('CONFLICT', {
@@ -162,15 +162,15 @@ export class LocalCertificates {
     clearTimeout(this.forgetting);
     this.forgetting = setTimeout(() => {
       this.refuseNext().catch((error: unknown) => {
-        this.parts.logger.warn({ event: 'certificate-not-withdrawn', error });
+        this.deps.logger.warn({ event: 'certificate-not-withdrawn', error });
       });
     }, ACCEPTANCE_LIMIT).unref();
     await this.note((noted) => [...without(noted, pair.certificate), pair.certificate]);
-    await this.parts.refreshTrust();
+    await this.deps.refreshTrust();
   }
 
   private async putIntoForce(name: string, pair: KeyPair, replaces?: string): Promise<void> {
-    const { state, identity, servers, logger } = this.parts;
+    const { state, identity, servers, logger } = this.deps;
     const before = await this.fingerprintInForce(name);
     if (replaces !== undefined && replaces !== before) return;
     const fingerprint = fingerprintOf(pair.certificate);
@@ -185,12 +185,12 @@ export class LocalCertificates {
       await servers.refreshCertificates();
     }
     logger.log({ event: 'certificate-replaced', certificate: name, fingerprint });
-    if (fingerprint !== before) this.parts.onReplaced?.(name, before, fingerprint);
+    if (fingerprint !== before) this.deps.onReplaced?.(name, before, fingerprint);
   }
 
   /** Of the certificate that `name` stands for until now; `undefined` when there is none of its own. */
   private async fingerprintInForce(name: string): Promise<string | undefined> {
-    const { identity, state } = this.parts;
+    const { identity, state } = this.deps;
     if (name === 'server') return fingerprintOf(identity.server.certificate);
     const isCluster = name === 'cluster';
     if (isCluster && identity.hasCluster) return fingerprintOf(identity.cluster.certificate);
@@ -201,7 +201,7 @@ export class LocalCertificates {
 
   /** Changes what is noted of announcements. The others have notes as well, so a full disk here does not stop them. */
   private async note(change: (noted: readonly string[]) => readonly string[]): Promise<void> {
-    const { state, logger } = this.parts;
+    const { state, logger } = this.deps;
     try {
       const noted = await loadAnnouncedCertificates(state.path);
       await storeAnnouncedCertificates(state.path, change(noted));
@@ -212,8 +212,8 @@ export class LocalCertificates {
 
   private async refuseNext(): Promise<void> {
     clearTimeout(this.forgetting);
-    this.parts.identity.nextCertificate = undefined;
-    await this.parts.refreshTrust();
+    this.deps.identity.nextCertificate = undefined;
+    await this.deps.refreshTrust();
   }
 
   /** A pair that is late may have been overtaken by the announcement of the next one, which stays in force. */
@@ -221,8 +221,8 @@ export class LocalCertificates {
     pair: KeyPair,
     { isLate }: { readonly isLate: boolean },
   ): Promise<void> {
-    const { state, identity, listeners, servers, failpoints } = this.parts;
-    if (!this.parts.isMember()) {
+    const { state, identity, listeners, servers, failpoints } = this.deps;
+    if (!this.deps.isMember()) {
       // The bootstrap finds it there; a join brings its own.
       await writeKeyPair(state.path, 'cluster', pair);
       return;
@@ -249,7 +249,7 @@ export class LocalCertificates {
     }
     if (listeners.has(CORE_LISTENER)) listeners.setKeyPair(CORE_LISTENER, pair);
     await servers.refreshCertificates();
-    await this.parts.refreshTrust();
+    await this.deps.refreshTrust();
   }
 }
 

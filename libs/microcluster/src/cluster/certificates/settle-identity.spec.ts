@@ -23,10 +23,10 @@ it('goes on with the pair that the table has, although the others were slow to a
   await writePendingIdentity(directory, next);
   const identity = new MemberIdentity({ name: 'c1', address: '', server: present });
   const logger = new ConsoleLogger({ logLevels: ['fatal'] });
-  const parts = { state: { path: directory }, identity, failpoints: new Failpoints(), logger };
-  await guessIdentity(parts, () => Promise.resolve(identity.server !== present));
+  const deps = { state: { path: directory }, identity, failpoints: new Failpoints(), logger };
+  await guessIdentity(deps, () => Promise.resolve(identity.server !== present));
 
-  expect(await settleIdentity(parts, present.certificate)).toBe(true);
+  expect(await settleIdentity(deps, present.certificate)).toBe(true);
   expect(identity.server.certificate).toBe(present.certificate);
   expect(await readPendingIdentity(directory)).toBeUndefined();
 });

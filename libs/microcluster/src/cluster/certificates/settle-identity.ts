@@ -8,7 +8,7 @@ import type { Failpoints } from '../member/failpoints.js';
 import { readPendingIdentity, removePendingIdentity } from './pending-identity.js';
 import { keepPreviousIdentity } from './previous-identities.js';
 
-export interface SettleIdentityParts {
+export interface SettleIdentityDeps {
   readonly state: Pick<StateDirectory, 'path'>;
   readonly identity: MemberIdentity;
   readonly failpoints: Failpoints;
@@ -22,7 +22,7 @@ export interface SettleIdentityParts {
  * @param isAccepted whether any other member accepts this one as `identity` has it now
  */
 export async function guessIdentity(
-  { state, identity }: SettleIdentityParts,
+  { state, identity }: SettleIdentityDeps,
   isAccepted: () => Promise<boolean>,
 ): Promise<void> {
   const pending = await readPendingIdentity(state.path);
@@ -39,7 +39,7 @@ export async function guessIdentity(
  * @returns whether this member's certificate is another one now than its files had, or than it has used, before
  */
 export async function settleIdentity(
-  { state, identity, failpoints, logger }: SettleIdentityParts,
+  { state, identity, failpoints, logger }: SettleIdentityDeps,
   inTable: string | undefined,
 ): Promise<boolean> {
   const pending = await readPendingIdentity(state.path);

@@ -20,7 +20,7 @@ const RENEWAL_INTERVAL = 3_600_000;
 /** Members that fell behind are looked for at least this often, milliseconds. */
 const LONGEST_ROUND = 5_000;
 
-export interface CertificateUpkeepParts {
+export interface CertificateUpkeepDeps {
   /** Time between two heartbeats, milliseconds. */
   readonly intervalMs: number;
   readonly state: StateDirectory;
@@ -37,13 +37,13 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
   private readonly timers: NodeJS.Timeout[] = [];
   private running: Promise<void> | undefined;
 
-  constructor(private readonly parts: CertificateUpkeepParts) {}
+  constructor(private readonly deps: CertificateUpkeepDeps) {}
 
   onApplicationBootstrap(): void {
     void this.warn();
     this.every(EXPIRY_INTERVAL, () => void this.warn());
-    this.every(RENEWAL_INTERVAL, () => void this.parts.servers.followRenewals());
-    this.every(Math.min(this.parts.intervalMs, LONGEST_ROUND), () => {
+    this.every(RENEWAL_INTERVAL, () => void this.deps.servers.followRenewals());
+    this.every(Math.min(this.deps.intervalMs, LONGEST_ROUND), () => {
       this.running ??= this.round();
     });
   }
@@ -56,7 +56,7 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
 
   /** Looks at the dates of every certificate of this member; never rejects. */
   async warn(): Promise<void> {
-    const { state, identity, logger } = this.parts;
+    const { state, identity, logger } = this.deps;
     try {
       logExpiry(await shownCertificates(identity, state), currentDate(), logger);
     } catch (error) {
@@ -66,11 +66,11 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
 
   private async round(): Promise<void> {
     try {
-      await this.parts.catchUp.round(this.closing.signal);
-      await this.parts.identityCatchUp.round(this.closing.signal);
+      await this.deps.catchUp.round(this.closing.signal);
+      await this.deps.identityCatchUp.round(this.closing.signal);
     } catch (error) {
       if (!this.closing.signal.aborted) {
-        this.parts.logger.warn({ event: 'certificate-catch-up-failed', error });
+        this.deps.logger.warn({ event: 'certificate-catch-up-failed', error });
       }
     } finally {
       this.running = undefined;

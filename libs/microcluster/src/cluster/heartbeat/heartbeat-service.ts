@@ -29,7 +29,7 @@ export interface HeartbeatTables {
 type RoleChanges = ReadonlyMap<string, RoleChange>;
 
 /** What the service needs of the daemon. */
-export interface HeartbeatDependencies {
+export interface HeartbeatDeps {
   /** Time between two rounds, milliseconds. */
   readonly intervalMs: number;
   /** This member as it is known now. */
@@ -91,7 +91,7 @@ export class HeartbeatService {
   private readonly startedAt: number;
   private readonly monotonicMs: () => number;
 
-  constructor(private readonly deps: HeartbeatDependencies) {
+  constructor(private readonly deps: HeartbeatDeps) {
     this.monotonicMs = deps.monotonicMs ?? (() => performance.now());
     this.startedAt = this.monotonicMs();
   }

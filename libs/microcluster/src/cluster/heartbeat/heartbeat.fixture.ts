@@ -9,7 +9,7 @@ import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { HeartbeatSender } from './decide-receive.js';
-import { HeartbeatService, type HeartbeatDependencies } from './heartbeat-service.js';
+import { HeartbeatService, type HeartbeatDeps } from './heartbeat-service.js';
 
 /** The address of the member called `m<n>`. */
 export function addressOf(name: string): string {
@@ -90,7 +90,7 @@ export class VirtualCluster {
   join(
     name: string,
     trusted: readonly TrustedMember[],
-    overrides: Partial<HeartbeatDependencies> = {},
+    overrides: Partial<HeartbeatDeps> = {},
   ): void {
     const service = new HeartbeatService({
       intervalMs: 10_000,

@@ -7,7 +7,7 @@ import type { MemberRuntime } from '../member/member-runtime.js';
 import type { HeartbeatService } from './heartbeat-service.js';
 
 /** Who has a part in it. */
-export interface RoundsParts {
+export interface RoundsDeps {
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly daemon: Pick<Daemon, 'databaseStatus' | 'isShuttingDown' | 'signal'>;
   readonly runtime: Pick<MemberRuntime, 'onRound'>;
@@ -23,12 +23,12 @@ export interface RoundsParts {
 
 /** The leader sends heartbeats; the others see to it that they come. */
 export class Rounds {
-  constructor(private readonly parts: RoundsParts) {
-    parts.runtime.onRound((round) => this.follow(round));
+  constructor(private readonly deps: RoundsDeps) {
+    deps.runtime.onRound((round) => this.follow(round));
   }
 
   private async follow(round: EngineRound): Promise<void> {
-    const { daemon, watch, observer, reaper } = this.parts;
+    const { daemon, watch, observer, reaper } = this.deps;
     watch.see(round);
     // A leader that waits for an upgrade sends no heartbeats.
     const { open } = daemon.databaseStatus();
@@ -38,7 +38,7 @@ export class Rounds {
   }
 
   private async lead({ members }: EngineRound): Promise<void> {
-    const { daemon, heartbeats, identity, logger } = this.parts;
+    const { daemon, heartbeats, identity, logger } = this.deps;
     const roles = new Map(members.map(({ address, role }) => [address, role]));
     try {
       await heartbeats.beginRound({ leaderAddress: identity.address, roles }, daemon.signal);
@@ -48,7 +48,7 @@ export class Rounds {
   }
 
   private async listen(): Promise<void> {
-    const { heartbeats, logger } = this.parts;
+    const { heartbeats, logger } = this.deps;
     try {
       await heartbeats.missHeartbeats();
     } catch (error) {

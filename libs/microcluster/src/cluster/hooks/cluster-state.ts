@@ -18,7 +18,7 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
 
 /** The daemon's parts that the state shows. */
-export interface ClusterStateParts {
+export interface ClusterStateDeps {
   readonly args: ParsedDaemonArgs;
   readonly directory: StateDirectory;
   readonly identity: MemberIdentity;
@@ -47,25 +47,25 @@ export interface StatePaths {
  * constructor(private readonly cluster: ClusterState) {}
  */
 export class ClusterState {
-  constructor(private readonly parts: ClusterStateParts) {}
+  constructor(private readonly deps: ClusterStateDeps) {}
 
   /** This member's name; the host's before initialisation. */
   get name(): string {
-    return this.parts.identity.name;
+    return this.deps.identity.name;
   }
 
   /** This member's `ip:port`; empty before initialisation. */
   get address(): string {
-    return this.parts.identity.address;
+    return this.deps.identity.address;
   }
 
   /** The application's version. */
   get version(): string {
-    return this.parts.args.version;
+    return this.deps.args.version;
   }
 
   get paths(): StatePaths {
-    const { directory } = this.parts;
+    const { directory } = this.deps;
     return {
       root: directory.path,
       database: directory.databasePath,
@@ -77,53 +77,53 @@ export class ClusterState {
 
   /** This member's own certificate, PEM: its identity towards the others. */
   get serverCertificate(): string {
-    return this.parts.identity.server.certificate;
+    return this.deps.identity.server.certificate;
   }
 
   /** The certificate that all members show, PEM. @throws MicroclusterError `NOT_INITIALISED` */
   get clusterCertificate(): string {
-    return this.parts.identity.cluster.certificate;
+    return this.deps.identity.cluster.certificate;
   }
 
   /** Whether the database is open, with the status text of the Core API. */
   get databaseStatus(): { readonly open: boolean; readonly text: string } {
-    const { open, text } = this.parts.daemon.databaseStatus();
+    const { open, text } = this.deps.daemon.databaseStatus();
     return { open, text };
   }
 
   /** The schema that this release brings the database to. */
   get schemaVersions(): SchemaVersions {
-    return this.parts.schema.versions;
+    return this.deps.schema.versions;
   }
 
   /** The members that are trusted at this moment, this one included. */
   get trustedMembers(): readonly TrustedMember[] {
-    return this.parts.trust.list();
+    return this.deps.trust.list();
   }
 
   /** Names of the servers whose listeners can be configured while the daemon runs (protocol.md, "Configuration"). */
   get additionalServers(): readonly string[] {
-    return this.parts.servers.additional.map((server) => server.name);
+    return this.deps.servers.additional.map((server) => server.name);
   }
 
   /** Whether this release has an API extension; every member has the same ones. */
   hasExtension(name: string): boolean {
-    return this.parts.schema.extensions.includes(name);
+    return this.deps.schema.extensions.includes(name);
   }
 
   /** Runs `work` in a transaction of the replicated database. @throws DqliteError `NOT_OPEN` before it is open */
   transaction<T>(work: (manager: EntityManager) => Promise<T>): Promise<T> {
-    return this.parts.dataSource.transaction(work);
+    return this.deps.dataSource.transaction(work);
   }
 
   /** The database nodes with their roles, from the leader. */
   databaseMembers(signal: AbortSignal = this.limit()): Promise<readonly NodeInfo[]> {
-    return this.parts.runtime.opened.members(signal);
+    return this.deps.runtime.opened.members(signal);
   }
 
   /** Address of the leader. @throws MicroclusterError 503 when there is none within the request limit */
   async leaderAddress(signal: AbortSignal = this.limit()): Promise<string> {
-    const leader = await this.parts.runtime.opened.leader(signal);
+    const leader = await this.deps.runtime.opened.leader(signal);
     if (leader === undefined) {
       throw noLeader();
     }
@@ -141,7 +141,7 @@ export class ClusterState {
    * @throws MicroclusterClientError when the leader refuses or cannot be reached; MicroclusterError 503 without one
    */
   async askLeader<T>(question: (client: MicroclusterClient) => Promise<T>): Promise<T> {
-    return this.parts.peers.with(await this.leaderAddress(), question);
+    return this.deps.peers.with(await this.leaderAddress(), question);
   }
 
   /** Asks the member called `name` one question. @throws MicroclusterError 404 when nobody of that name is trusted */
@@ -149,11 +149,11 @@ export class ClusterState {
     name: string,
     question: (client: MicroclusterClient) => Promise<T>,
   ): Promise<T> {
-    const member = this.parts.trust.byName(name);
+    const member = this.deps.trust.byName(name);
     if (member === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Cluster member "${name}"` });
     }
-    return this.parts.peers.with(member.address, question);
+    return this.deps.peers.with(member.address, question);
   }
 
   /**
@@ -165,10 +165,10 @@ export class ClusterState {
   askOthers<T>(
     question: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return this.parts.peers.ask(this.parts.peers.others(), question);
+    return this.deps.peers.ask(this.deps.peers.others(), question);
   }
 
   private limit(): AbortSignal {
-    return AbortSignal.any([this.parts.daemon.signal, timeLimit(this.parts.args.timeouts.request)]);
+    return AbortSignal.any([this.deps.daemon.signal, timeLimit(this.deps.args.timeouts.request)]);
   }
 }

@@ -6,7 +6,7 @@ import { runWithin } from './hook-limit.js';
 import type { HookRunner } from './hook-runner.js';
 
 /** What {@link DatabaseHooks} needs. */
-export interface DatabaseHooksParts {
+export interface DatabaseHooksDeps {
   readonly hooks: Pick<HookRunner, 'run'>;
   readonly logger: Pick<LoggerService, 'error'>;
   /** How long `databaseClose` may take, in milliseconds. */
@@ -18,7 +18,7 @@ export class DatabaseHooks {
   private session: AbortController | undefined;
   private hasOpened = false;
 
-  constructor(private readonly parts: DatabaseHooksParts) {}
+  constructor(private readonly deps: DatabaseHooksDeps) {}
 
   /** Whether `databaseOpen` has succeeded for the database that is open now. */
   get isOpen(): boolean {
@@ -30,7 +30,7 @@ export class DatabaseHooks {
     const session = new AbortController();
     this.session = session;
     try {
-      await this.parts.hooks.run('databaseOpen', { signal: session.signal });
+      await this.deps.hooks.run('databaseOpen', { signal: session.signal });
     } catch (error) {
       if (!session.signal.aborted) failedWith('Failed to run the databaseOpen hook')(error);
     }
@@ -41,7 +41,7 @@ export class DatabaseHooks {
   async close(): Promise<void> {
     if (this.session === undefined) return;
     this.abort();
-    const { hooks, logger, limitMs } = this.parts;
+    const { hooks, logger, limitMs } = this.deps;
     await runWithin({ hook: 'databaseClose', limitMs }, (signal) =>
       hooks.run('databaseClose', { signal }),
     ).catch((error: unknown) => {

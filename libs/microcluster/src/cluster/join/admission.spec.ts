@@ -10,7 +10,7 @@ import { Failpoints } from '../member/failpoints.js';
 import type { Tables } from '../records/cluster-records.js';
 import { MembershipQueue } from '../records/membership-queue.js';
 import { openTables, type FixtureTables } from '../records/tables.fixture.js';
-import { admit, type AdmissionParts } from './admit.js';
+import { admit, type AdmissionDeps } from './admit.js';
 
 const ADDRESS = '10.0.0.1:8443';
 const SECRET = 'ab'.repeat(32);
@@ -19,7 +19,7 @@ const signal = new AbortController().signal;
 
 let database: FixtureTables;
 let tables: Tables;
-let parts: AdmissionParts;
+let deps: AdmissionDeps;
 let looks: number;
 /** Whom all members were told to trust. */
 let trusted: string[];
@@ -30,7 +30,7 @@ beforeEach(async () => {
   await tables.tokens.issue({ name: 'c2', secret: SECRET, expiresAt: undefined }, new Date());
   looks = 0;
   trusted = [];
-  parts = {
+  deps = {
     runtime: { opened: { leader: async () => ADDRESS } },
     peers: { with: () => Promise.reject(new Error('nobody else is asked')) },
     propagation: { add: async (member) => void trusted.push(member.name) },
@@ -79,15 +79,15 @@ describe('a stranger that asks to be admitted', () => {
   it.each(['', 'cd'.repeat(32), 'c2', "' OR 1=1 --"])(
     'costs the members nothing but a look for its secret: %j',
     async (secret) => {
-      await expect(admit(parts, await joiner({ secret }), signal)).rejects.toMatchObject(NOT_FOUND);
+      await expect(admit(deps, await joiner({ secret }), signal)).rejects.toMatchObject(NOT_FOUND);
       expect(looks).toBe(0);
     },
   );
 
   it('sets off no search for the leader and no request to it, whichever member it asks', async () => {
     const asked: string[] = [];
-    parts = {
-      ...parts,
+    deps = {
+      ...deps,
       runtime: {
         opened: {
           leader: async () => {
@@ -104,17 +104,17 @@ describe('a stranger that asks to be admitted', () => {
       },
     };
     const stranger = await joiner({ secret: 'cd'.repeat(32) });
-    await expect(admit(parts, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit(deps, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
     expect(asked).toEqual([]);
-    await expect(admit(parts, await joiner(), signal)).rejects.toThrow('the leader has decided');
+    await expect(admit(deps, await joiner(), signal)).rejects.toThrow('the leader has decided');
     expect(asked).toEqual(['who leads', '10.0.0.9:8443']);
   });
 
   it('hears without the names of members that nobody leads', async () => {
     const servers = '10.0.0.1:8443, 10.0.0.2:8443';
     const lost = new DqliteError('NO_LEADER', { servers, reason: 'no server answered' });
-    parts = { ...parts, records: { ...parts.records, read: () => Promise.reject(lost) } };
-    await expect(admit(parts, await joiner(), signal)).rejects.toMatchObject({
+    deps = { ...deps, records: { ...deps.records, read: () => Promise.reject(lost) } };
+    await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       status: 503,
       message: 'The cluster has no leader at the moment; try again in a few seconds',
     });
@@ -122,12 +122,12 @@ describe('a stranger that asks to be admitted', () => {
 
   it('learns no versions and no members', async () => {
     const other = await joiner({ secret: 'cd'.repeat(32), schema_internal_version: 1 });
-    await expect(admit(parts, other, signal)).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit(deps, other, signal)).rejects.toMatchObject(NOT_FOUND);
   });
 
   it('is answered while joiners wait for their turn, and lengthens no queue', async () => {
     let end: (() => void) | undefined;
-    const busy = parts.queue.run(
+    const busy = deps.queue.run(
       () =>
         new Promise<void>((resolve) => {
           end = resolve;
@@ -135,7 +135,7 @@ describe('a stranger that asks to be admitted', () => {
       signal,
     );
     const stranger = await joiner({ secret: 'cd'.repeat(32) });
-    await expect(admit(parts, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit(deps, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
     end?.();
     await busy;
   });
@@ -146,7 +146,7 @@ describe('the holder of a token', () => {
     for (const years of [1, -11]) {
       const now = new Date(Date.now() + years * 365 * 24 * 3_600_000);
       const { certificate } = await generateKeyPair({ commonName: 'c2', now });
-      await expect(admit(parts, await joiner({ certificate }), signal)).rejects.toMatchObject({
+      await expect(admit(deps, await joiner({ certificate }), signal)).rejects.toMatchObject({
         message: expect.stringMatching(
           /^The certificate of "c2" is valid from .*; check the clocks/,
         ),
@@ -156,15 +156,15 @@ describe('the holder of a token', () => {
   });
 
   it('is told why it cannot be admitted now', async () => {
-    await expect(admit(parts, await joiner(), signal)).rejects.toMatchObject({
+    await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       message: 'c1, c2 and c3 disagree',
     });
     expect(looks).toBe(1);
   });
 
   it('is admitted, and trusted by all members before it hears of that', async () => {
-    parts = { ...parts, consistency: { require: async () => undefined } };
-    const answer = await admit(parts, await joiner(), signal);
+    deps = { ...deps, consistency: { require: async () => undefined } };
+    const answer = await admit(deps, await joiner(), signal);
     expect(answer.trusted_member.name).toBe('c1');
     expect((await tables.members.list()).map(({ name }) => name)).toEqual(['c2']);
     expect(trusted).toEqual(['c2']);

@@ -25,7 +25,7 @@ import type { ConsistencyCheck } from '../records/consistency-check.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 
-export interface AdmitParts {
+export interface AdmitDeps {
   /** Of the additional servers, by name. */
   readonly additionalKeyPairs: () => Promise<ReadonlyMap<string, KeyPair>>;
   readonly identity: MemberIdentity;
@@ -37,7 +37,7 @@ export interface AdmitParts {
   readonly logger: Pick<LoggerService, 'warn'>;
 }
 
-export interface AdmissionParts extends AdmitParts {
+export interface AdmissionDeps extends AdmitDeps {
   readonly runtime: { readonly opened: Pick<ReplicationMembers, 'leader'> };
   readonly peers: Pick<Peers, 'with'>;
   readonly propagation: Pick<TrustPropagation, 'add'>;
@@ -51,17 +51,17 @@ export interface AdmissionParts extends AdmitParts {
  * @throws MicroclusterError 503 without a leader or with a full queue, and whatever the leader refuses with
  */
 export async function admit(
-  parts: AdmissionParts,
+  deps: AdmissionDeps,
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<TokenResponse> {
-  const { runtime, identity, trust, peers, propagation, queue } = parts;
+  const { runtime, identity, trust, peers, propagation, queue } = deps;
   checkJoinRequest(trust, joiner);
-  await checkCredentials(parts, joiner, signal);
+  await checkCredentials(deps, joiner, signal);
   const leader = await runtime.opened.leader(signal);
   if (leader === undefined) throw noLeader();
   if (leader === identity.address) {
-    const admission = await queue.run(() => admitMember(parts, joiner, signal), signal);
+    const admission = await queue.run(() => admitMember(deps, joiner, signal), signal);
     // Whoever leads next lets in the database of those that it trusts, and may send no heartbeat for a while.
     const { name, address, certificate } = joiner;
     await propagation.add({ name, address, certificate }, { fanOut: true });
@@ -71,7 +71,7 @@ export async function admit(
 }
 
 /** Checks that can be made on any member, before the request is forwarded to the leader. */
-export function checkJoinRequest(trust: AdmitParts['trust'], joiner: ClusterMember): void {
+export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMember): void {
   parseMemberName(joiner.name);
   // Nobody would let its database in, and it would wait for that until it gives up.
   if (!isWithinValidity(joiner.certificate)) {
@@ -98,7 +98,7 @@ const CREDENTIALS_LIMIT = 10_000;
  * @throws MicroclusterError 404 for an unknown secret, 503 while the database cannot tell
  */
 export async function checkCredentials(
-  { schema, records }: Pick<AdmitParts, 'schema' | 'records'>,
+  { schema, records }: Pick<AdmitDeps, 'schema' | 'records'>,
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<void> {
@@ -129,7 +129,7 @@ export async function admitMember(
     consistency,
     failpoints,
     logger,
-  }: AdmitParts,
+  }: AdmitDeps,
   joiner: ClusterMember,
   signal: AbortSignal,
 ): Promise<TokenResponse> {
@@ -218,7 +218,7 @@ export function requireDistinctName(name: string, members: readonly { name: stri
 }
 
 /** A joiner of another release would only block or be blocked; it is refused before anything is stored. */
-function requireEqualSchema(joiner: ClusterMember, schema: AdmitParts['schema']): void {
+function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
   const { internal, external } = schema.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
     const reason = `The joining member has schema version ${joiner.schema_internal_version}/${joiner.schema_external_version} (internal/external) but the cluster has ${internal}/${external}; install the same release on both`;

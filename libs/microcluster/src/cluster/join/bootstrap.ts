@@ -9,12 +9,12 @@ import {
   firstSteps,
   initialiseMember,
   lastSteps,
-  type InitialisationParts,
+  type InitialisationDeps,
   type InitialisationRequest,
 } from './initialise.js';
 
 /** What a bootstrap needs. */
-export interface BootstrapParts extends InitialisationParts {
+export interface BootstrapDeps extends InitialisationDeps {
   readonly records: ClusterRecords;
 }
 
@@ -25,24 +25,24 @@ export interface BootstrapParts extends InitialisationParts {
  * @throws the error of the step that failed; everything has been undone
  */
 export async function bootstrapCluster(
-  parts: BootstrapParts,
+  deps: BootstrapDeps,
   request: InitialisationRequest,
   asked: AbortSignal,
 ): Promise<void> {
-  await initialiseMember(parts, 'bootstrap', request, asked, (signal) =>
-    bootstrapSteps(parts, request, signal),
+  await initialiseMember(deps, 'bootstrap', request, asked, (signal) =>
+    bootstrapSteps(deps, request, signal),
   );
 }
 
 function bootstrapSteps(
-  parts: BootstrapParts,
+  deps: BootstrapDeps,
   request: InitialisationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
-  const { daemon, state, identity, trust, runtime, schema, records, hooks } = parts;
+  const { daemon, state, identity, trust, runtime, schema, records, hooks } = deps;
   const { name, address, config } = request;
   return [
-    ...firstSteps(parts, 'bootstrap', request, signal),
+    ...firstSteps(deps, 'bootstrap', request, signal),
     {
       done: 'bootstrap:trust-stored',
       run: () =>
@@ -92,6 +92,6 @@ function bootstrapSteps(
           .run('postBootstrap', { signal }, config)
           .catch(failedWith('Failed to run post-bootstrap actions')),
     },
-    ...lastSteps(parts, 'bootstrap', signal),
+    ...lastSteps(deps, 'bootstrap', signal),
   ];
 }

@@ -11,7 +11,7 @@ import { runWithin } from '../hooks/hook-limit.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
 import type { Daemon } from '../member/daemon.js';
-import type { ForgetParts } from '../member/forget-member.js';
+import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
@@ -19,7 +19,7 @@ import { beginInitialisation, endInitialisation } from './initialisation-note.js
 import { settleKeys, undoInitialisation } from './undo-initialisation.js';
 
 /** What the initialisation of a member works on. */
-export interface InitialisationParts extends ForgetParts {
+export interface InitialisationDeps extends ForgetDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
@@ -49,16 +49,16 @@ export type Initialisation = 'bootstrap' | 'join';
  * @throws the error of the step that failed
  */
 export async function initialiseMember(
-  parts: InitialisationParts,
+  deps: InitialisationDeps,
   operation: Initialisation,
   request: InitialisationRequest,
   asked: AbortSignal,
   steps: (signal: AbortSignal) => readonly Step[],
 ): Promise<void> {
-  const { daemon, state, logger } = parts;
+  const { daemon, state, logger } = deps;
   daemon.checkCoreAddress(request.address);
   daemon.transition({ type: 'start' });
-  const run = new StepRun(parts);
+  const run = new StepRun(deps);
   try {
     await run.run(steps(AbortSignal.any([daemon.signal, asked])));
     daemon.transition({ type: 'opened' });
@@ -67,7 +67,7 @@ export async function initialiseMember(
     if (!daemon.isShuttingDown()) {
       const undo = async () => {
         await run.undo();
-        if (run.isDone(`${operation}:noted`)) await undoInitialisation(parts);
+        if (run.isDone(`${operation}:noted`)) await undoInitialisation(deps);
         else await endInitialisation(state.path);
       };
       // It ends the process where the state cannot be wiped: the note, and a wipe that has begun, stay for the next start.
@@ -77,17 +77,17 @@ export async function initialiseMember(
     }
     throw error;
   }
-  await settleKeys(parts);
+  await settleKeys(deps);
 }
 
 /** The application may object; then this is a member by name, address and certificate. */
 export function firstSteps(
-  parts: InitialisationParts,
+  deps: InitialisationDeps,
   operation: Initialisation,
   { name, address, config }: InitialisationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
-  const { state, identity, hooks } = parts;
+  const { state, identity, hooks } = deps;
   const isBootstrap = operation === 'bootstrap';
   return [
     {
@@ -110,9 +110,9 @@ export function firstSteps(
         identity.name = name;
         identity.address = address;
         await state.writeDaemonConfig({ name, address, servers: {} });
-        await ensureServerCertificate(parts, name);
+        await ensureServerCertificate(deps, name);
       },
-      undo: () => runPreRemove(parts),
+      undo: () => runPreRemove(deps),
     },
   ];
 }
@@ -123,7 +123,7 @@ export function firstSteps(
  * @param complete makes it final for others
  */
 export function lastSteps(
-  { state }: InitialisationParts,
+  { state }: InitialisationDeps,
   operation: Initialisation,
   signal: AbortSignal,
   complete: () => Promise<void> = () => Promise.resolve(),
@@ -145,7 +145,7 @@ export function lastSteps(
  * Lets the application undo what its hooks have done, in the time of one request: the state is wiped in any case. Whoever
  * asked may have gone away, which is no reason not to.
  */
-async function runPreRemove({ daemon, hooks, args }: InitialisationParts): Promise<void> {
+async function runPreRemove({ daemon, hooks, args }: InitialisationDeps): Promise<void> {
   const { signal } = daemon;
   await runWithin({ hook: 'preRemove', limitMs: args.timeouts.request, signal }, (bounded) =>
     hooks.run('preRemove', { signal: bounded }, { force: true }),
@@ -154,7 +154,7 @@ async function runPreRemove({ daemon, hooks, args }: InitialisationParts): Promi
 
 /** The server certificate must carry the member's name; one that does not is made anew (protocol.md, "Bootstrap and join"). */
 async function ensureServerCertificate(
-  { state, identity }: InitialisationParts,
+  { state, identity }: InitialisationDeps,
   name: string,
 ): Promise<void> {
   if (!dnsNamesOf(identity.server.certificate).includes(name)) {

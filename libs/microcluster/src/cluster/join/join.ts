@@ -20,13 +20,13 @@ import {
   firstSteps,
   initialiseMember,
   lastSteps,
-  type InitialisationParts,
+  type InitialisationDeps,
   type InitialisationRequest,
 } from './initialise.js';
 import { OwnAdmission } from './own-admission.js';
 
 /** What a join needs. */
-export interface JoinParts extends InitialisationParts {
+export interface JoinDeps extends InitialisationDeps {
   readonly args: ParsedDaemonArgs;
   readonly peers: Peers;
   readonly records: ClusterRecords;
@@ -40,27 +40,27 @@ export interface JoinParts extends InitialisationParts {
  * @throws the error of the step that failed; everything has been undone and the token can be used again
  */
 export async function joinCluster(
-  parts: JoinParts,
+  deps: JoinDeps,
   token: string,
   request: InitialisationRequest,
   asked: AbortSignal,
 ): Promise<void> {
   const decoded = decodeJoinToken(token);
   requireReachable(Address.parse(request.address), decoded.joinAddresses, ownIps());
-  await initialiseMember(parts, 'join', request, asked, (signal) =>
-    joinSteps(parts, decoded, request, signal),
+  await initialiseMember(deps, 'join', request, asked, (signal) =>
+    joinSteps(deps, decoded, request, signal),
   );
 }
 
 function joinSteps(
-  parts: JoinParts,
+  deps: JoinDeps,
   token: JoinToken,
   request: InitialisationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
-  const { daemon, identity, trust, runtime, schema, hooks, peers, records } = parts;
+  const { daemon, identity, trust, runtime, schema, hooks, peers, records } = deps;
   const { name, address, config } = request;
-  const admission = new OwnAdmission(parts, token, request);
+  const admission = new OwnAdmission(deps, token, request);
   const self = (): TrustedMember => ({
     name,
     address,
@@ -68,7 +68,7 @@ function joinSteps(
   });
   let reached: readonly TrustedMember[] = [];
   return [
-    ...firstSteps(parts, 'join', request, signal),
+    ...firstSteps(deps, 'join', request, signal),
     {
       done: 'join:admitted',
       run: () => admission.ask(signal),
@@ -76,7 +76,7 @@ function joinSteps(
     },
     {
       done: 'join:certificates-stored',
-      run: () => storeCertificates(parts, admission.told),
+      run: () => storeCertificates(deps, admission.told),
     },
     {
       done: 'join:trust-stored',
@@ -115,16 +115,16 @@ function joinSteps(
         reached = await announce(peers, self());
       },
     },
-    { done: 'join:introduced', run: () => introduce(parts, reached, self()) },
+    { done: 'join:introduced', run: () => introduce(deps, reached, self()) },
     { done: 'join:hook-run', run: () => hooks.run('postJoin', { signal }, config) },
-    ...lastSteps(parts, 'join', signal, () =>
+    ...lastSteps(deps, 'join', signal, () =>
       completeJoin(records, identity.server.certificate, schema),
     ),
   ];
 }
 
 async function storeCertificates(
-  { state, identity, logger }: JoinParts,
+  { state, identity, logger }: JoinDeps,
   admission: TokenResponse,
 ): Promise<void> {
   identity.cluster = {
@@ -156,7 +156,7 @@ async function storeCertificates(
 
 /** Wakes members that wait for an upgrade, and runs the hook of those that exist; neither can fail the join. */
 async function introduce(
-  { peers }: JoinParts,
+  { peers }: JoinDeps,
   reached: readonly TrustedMember[],
   self: TrustedMember,
 ): Promise<void> {

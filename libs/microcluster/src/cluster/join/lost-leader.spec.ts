@@ -60,7 +60,7 @@ function admission(): Promise<unknown> {
     extensions: [],
     secret: SECRET,
   };
-  const parts = {
+  const deps = {
     additionalKeyPairs: () => Promise.resolve(new Map()),
     identity: new MemberIdentity({
       name: 'c1',
@@ -75,7 +75,7 @@ function admission(): Promise<unknown> {
     failpoints: new Failpoints(),
     logger: { warn: () => undefined },
   };
-  return admitMember(parts, request, never);
+  return admitMember(deps, request, never);
 }
 
 function completion(certificate = joiner.certificate): Promise<void> {

@@ -5,20 +5,20 @@ import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
 import type { StartHooks } from '../hooks/start-hooks.js';
-import { admit, type AdmissionParts } from './admit.js';
+import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
-import { joinCluster, type JoinParts } from './join.js';
+import { joinCluster, type JoinDeps } from './join.js';
 
 /** Everything that bootstrap, join and admission need. */
-export type MembershipParts = JoinParts &
-  AdmissionParts & {
+export type MembershipDeps = JoinDeps &
+  AdmissionDeps & {
     /** Nest's own, of the application. */
     readonly startHooks: Pick<StartHooks, 'haveUsedDatabase' | 'outside'>;
   };
 
 /** What the endpoints call; a removal begins at `Removal`. */
 export class Membership {
-  constructor(private readonly parts: MembershipParts) {}
+  constructor(private readonly deps: MembershipDeps) {}
 
   /**
    * Handles `POST /core/control` (protocol.md, "Bootstrap and join"). Resolves when the start hooks of the application that have
@@ -27,7 +27,7 @@ export class Membership {
    * @param signal aborts when whoever asked has gone away: what has been done by then is undone
    */
   async initialise(control: Control, signal: AbortSignal): Promise<void> {
-    const { daemon, startHooks } = this.parts;
+    const { daemon, startHooks } = this.deps;
     if (!daemon.accepts({ type: 'start' })) {
       const reason = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;
       throw new MicroclusterError('FAILED', { reason }, { reason: 'ALREADY_INITIALISED' });
@@ -56,10 +56,10 @@ export class Membership {
     // A start hook may ask for it, and those of the cluster, which run in it, must not wait for the end of it.
     await startHooks.outside(async () => {
       if (control.bootstrap) {
-        await bootstrapCluster(this.parts, request, signal);
+        await bootstrapCluster(this.deps, request, signal);
       } else {
-        await requireReplication(this.parts.args, this.parts.state.databasePath);
-        await joinCluster(this.parts, control.join_token, request, signal);
+        await requireReplication(this.deps.args, this.deps.state.databasePath);
+        await joinCluster(this.deps, control.join_token, request, signal);
       }
     });
     await daemon.startApplication();
@@ -67,6 +67,6 @@ export class Membership {
 
   /** Handles `POST /core/internal/cluster`: decides as the leader, or passes the request on to it. */
   admit(joiner: ClusterMember, signal: AbortSignal): Promise<TokenResponse> {
-    return admit(this.parts, joiner, signal);
+    return admit(this.deps, joiner, signal);
   }
 }

@@ -41,7 +41,7 @@ async function member(...answers: readonly Answer[]) {
 }
 
 function join(joinAddresses: readonly string[]): Promise<unknown> {
-  const parts = {
+  const deps = {
     identity: { dialling: joiner, server: joiner },
     schema: { versions: { internal: 6, external: 0 }, extensions: [] },
     args: {
@@ -61,7 +61,7 @@ function join(joinAddresses: readonly string[]): Promise<unknown> {
   const token = { name: 'c3', secret: 'ab'.repeat(32), fingerprint, joinAddresses };
   const watch = { asking: async () => undefined, maybeAdmitted: () => undefined };
   const request = { name: 'c3', address: '127.0.0.1:9' };
-  return askForAdmission(parts, token, request, new AbortController().signal, watch);
+  return askForAdmission(deps, token, request, new AbortController().signal, watch);
 }
 
 it('takes a no for the answer of the cluster, though another member has lost its leader', async () => {

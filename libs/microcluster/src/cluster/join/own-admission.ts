@@ -30,7 +30,7 @@ const FOUNDED_ON_LOOPBACK =
   '; the token names loopback addresses alone, by which no other machine reaches the cluster: found that with an address of the network';
 
 /** What a joiner asks with. */
-export interface JoinerParts {
+export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'dialling' | 'server'>;
   readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
@@ -44,7 +44,7 @@ export class OwnAdmission {
   private isNoted = false;
 
   constructor(
-    private readonly parts: JoinerParts & { readonly state: StateDirectory },
+    private readonly deps: JoinerDeps & { readonly state: StateDirectory },
     private readonly token: JoinToken,
     private readonly request: { readonly name: string; readonly address: string },
   ) {}
@@ -57,7 +57,7 @@ export class OwnAdmission {
 
   /** Resolves when a member has admitted us. @throws MicroclusterError with the reason of the last that was asked */
   async ask(signal: AbortSignal): Promise<void> {
-    const admission = await askForAdmission(this.parts, this.token, this.request, signal, {
+    const admission = await askForAdmission(this.deps, this.token, this.request, signal, {
       asking: (certificate) => this.note(certificate),
       maybeAdmitted: (address, certificate) => this.mayKnowUs(address, certificate),
     });
@@ -71,14 +71,14 @@ export class OwnAdmission {
   async takeBack(): Promise<void> {
     const addressees = [...this.addressees.values()];
     if (addressees.length === 0) return;
-    await withdraw(this.parts, addressees, this.request.name, timeLimit(WITHDRAWAL_LIMIT));
+    await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_LIMIT));
   }
 
   private async note(certificate: string): Promise<void> {
     if (this.isNoted) return;
     const { name } = this.request;
     const asked = { addresses: [...this.token.joinAddresses], certificate };
-    await beginInitialisation(this.parts.state.path, { operation: 'join', name, asked });
+    await beginInitialisation(this.deps.state.path, { operation: 'join', name, asked });
     this.isNoted = true;
   }
 
@@ -115,18 +115,18 @@ type Outcome =
  * @throws MicroclusterError with the status and text of the last failure
  */
 export async function askForAdmission(
-  parts: JoinerParts,
+  deps: JoinerDeps,
   token: JoinToken,
   request: { readonly name: string; readonly address: string },
   signal: AbortSignal,
   watch: AdmissionWatch,
 ): Promise<TokenResponse> {
-  const deadline = performance.now() + parts.args.timeouts.ready;
+  const deadline = performance.now() + deps.args.timeouts.ready;
   for (let failures = 0; ;) {
     let last: Error | undefined;
     const kinds = new Set<Outcome['kind']>();
     for (const address of token.joinAddresses) {
-      const outcome = await askAt(parts, token, request, address, signal, watch);
+      const outcome = await askAt(deps, token, request, address, signal, watch);
       if (outcome.kind === 'admitted') return outcome.response;
       failures += 1;
       if (outcome.kind === 'refused' || !kinds.has('refused')) last = outcome.error;
@@ -143,14 +143,14 @@ export async function askForAdmission(
 }
 
 async function askAt(
-  parts: JoinerParts,
+  deps: JoinerDeps,
   token: JoinToken,
   request: { readonly name: string; readonly address: string },
   address: string,
   signal: AbortSignal,
   watch: AdmissionWatch,
 ): Promise<Outcome> {
-  const { identity, schema, args, logger } = parts;
+  const { identity, schema, args, logger } = deps;
   let certificate: string;
   try {
     const limit = AbortSignal.any([signal, timeLimit(FETCH_LIMIT)]);
@@ -162,7 +162,7 @@ async function askAt(
   }
   requireFingerprint(token, certificate);
   await watch.asking(certificate);
-  const client = clientOf({ address, certificate }, parts);
+  const client = clientOf({ address, certificate }, deps);
   try {
     const response = await client.addMember(
       {

@@ -7,15 +7,15 @@ import {
   settleFoundKeys,
 } from '../../state/certificates/found-keys.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import { forgetMember, type ForgetParts } from '../member/forget-member.js';
+import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import { endInitialisation } from './initialisation-note.js';
 
 /** Makes it an uninitialised daemon again, with the key pairs and other files that somebody had put there. */
-export async function undoInitialisation(parts: ForgetParts): Promise<void> {
-  const { state } = parts;
+export async function undoInitialisation(deps: ForgetDeps): Promise<void> {
+  const { state } = deps;
   await keepFoundFiles(state.path);
-  await forgetMember(parts);
-  await putBackKeys(parts);
+  await forgetMember(deps);
+  await putBackKeys(deps);
   await endInitialisation(state.path);
   await settleFoundKeys(state.path, currentDate());
 }
@@ -24,7 +24,7 @@ export async function undoInitialisation(parts: ForgetParts): Promise<void> {
 export async function putBackKeys({
   state,
   identity,
-}: Pick<ForgetParts, 'state' | 'identity'>): Promise<void> {
+}: Pick<ForgetDeps, 'state' | 'identity'>): Promise<void> {
   identity.server = (await putBackFoundKeys(state.path)) ?? identity.server;
 }
 

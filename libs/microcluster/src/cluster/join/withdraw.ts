@@ -6,7 +6,7 @@ import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 
-export interface WithdrawalParts {
+export interface WithdrawalDeps {
   readonly identity: Pick<MemberIdentity, 'dialling'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: LoggerService;
@@ -22,7 +22,7 @@ export interface WithdrawalAddressee {
 /** A client of a member of whom nothing but this is known. The caller closes it. */
 export function clientOf(
   { address, certificate }: WithdrawalAddressee,
-  { identity, args }: Pick<WithdrawalParts, 'identity' | 'args'>,
+  { identity, args }: Pick<WithdrawalDeps, 'identity' | 'args'>,
 ): MicroclusterClient {
   return new MicroclusterClient({
     address,
@@ -40,7 +40,7 @@ export function clientOf(
  * @returns whether one has done it
  */
 export async function withdraw(
-  { identity, args, logger }: WithdrawalParts,
+  { identity, args, logger }: WithdrawalDeps,
   addressees: readonly WithdrawalAddressee[],
   name: string,
   signal: AbortSignal,

@@ -15,7 +15,7 @@ import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
 
 /** What the configuration is made of. */
-export interface DaemonConfigurationParts {
+export interface DaemonConfigurationDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -36,11 +36,11 @@ export interface ChangeOptions {
 export class DaemonConfiguration {
   private readonly queue = new SerialQueue();
 
-  constructor(private readonly parts: DaemonConfigurationParts) {}
+  constructor(private readonly deps: DaemonConfigurationDeps) {}
 
   /** The configuration as it is stored, or with the failure domain that is in force until the next start. */
   async read({ inForce = false } = {}): Promise<Required<DaemonConfig>> {
-    const { args, identity, runtime } = this.parts;
+    const { args, identity, runtime } = this.deps;
     const stored = await this.stored();
     const domain = inForce ? runtime.failureDomain : stored['failure-domain'];
     return {
@@ -53,7 +53,7 @@ export class DaemonConfiguration {
 
   /** The servers that listen now. {@link read} has only those whose address was changed at run time. */
   listening(): ServerConfigs {
-    return this.parts.listeners.listening;
+    return this.deps.listeners.listening;
   }
 
   /**
@@ -81,9 +81,9 @@ export class DaemonConfiguration {
 
   private async make(change: () => Promise<void>): Promise<void> {
     await this.queue.run(change);
-    await this.parts.failpoints.reach('configuration:applied');
+    await this.deps.failpoints.reach('configuration:applied');
     await this.announce();
-    await this.parts.failpoints.reach('configuration:completed');
+    await this.deps.failpoints.reach('configuration:completed');
   }
 
   private async apply(
@@ -91,7 +91,7 @@ export class DaemonConfiguration {
     stored: DaemonConfig,
     { restart = false }: ChangeOptions,
   ): Promise<void> {
-    const { args, state, declared, identity, listeners, runtime, failpoints } = this.parts;
+    const { args, state, declared, identity, listeners, runtime, failpoints } = this.deps;
     const requested = change.servers;
     if (requested !== undefined) checkServerConfigs(declared, requested, identity.address);
     const servers: ServerConfigs =
@@ -119,7 +119,7 @@ export class DaemonConfiguration {
 
   /** Name and address are those by which the others know this member. */
   private requireSameMember(change: DaemonConfigPatch): void {
-    const { identity } = this.parts;
+    const { identity } = this.deps;
     for (const [key, label] of [
       ['name', 'Name'],
       ['address', 'Address'],
@@ -134,7 +134,7 @@ export class DaemonConfiguration {
   }
 
   private async announce(): Promise<void> {
-    const { peers } = this.parts;
+    const { peers } = this.deps;
     const config = await this.read();
     const replies = await peers.ask(peers.others(), (client, member) =>
       client.runHook('on-daemon-config-update', config, {
@@ -153,7 +153,7 @@ export class DaemonConfiguration {
   }
 
   private async stored(): Promise<DaemonConfig> {
-    const { state, identity } = this.parts;
+    const { state, identity } = this.deps;
     return (
       (await state.readDaemonConfig()) ?? {
         name: identity.name,

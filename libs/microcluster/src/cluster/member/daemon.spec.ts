@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DatabaseHooks } from '../hooks/database-hooks.js';
 import { StartHooks } from '../hooks/start-hooks.js';
 import { DaemonState } from './daemon-state.js';
-import { Daemon, type BringUp, type DaemonParts } from './daemon.js';
+import { Daemon, type BringUp, type DaemonDeps } from './daemon.js';
 
 const done = () => Promise.resolve();
 const never = () => undefined;
@@ -13,9 +13,9 @@ const none = () => Promise.resolve(0);
  * A member that starts by `restart`, with nothing real around it.
  *
  * @param happened is filled with its hooks
- * @param parts what is not as everywhere
+ * @param deps what is not as everywhere
  */
-function daemonOf(restart: BringUp, happened: string[], parts: Partial<DaemonParts> = {}): Daemon {
+function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps> = {}): Daemon {
   const hooks = {
     run: (...given: readonly unknown[]) => {
       happened.push(String(given[0]));
@@ -37,7 +37,7 @@ function daemonOf(restart: BringUp, happened: string[], parts: Partial<DaemonPar
     logger: { log: never, warn: never, error: never },
     isInitialised: () => Promise.resolve(true),
     restart,
-    ...parts,
+    ...deps,
   });
 }
 

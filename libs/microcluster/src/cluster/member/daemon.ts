@@ -27,7 +27,7 @@ export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
 /** What a daemon is made of. */
-export interface DaemonParts {
+export interface DaemonDeps {
   readonly life: DaemonState;
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close'>;
@@ -63,8 +63,8 @@ export class Daemon implements DaemonView {
   private readonly forgotten = new AbortController();
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
 
-  constructor(private readonly parts: DaemonParts) {
-    const { failed } = parts.startHooks;
+  constructor(private readonly deps: DaemonDeps) {
+    const { failed } = deps.startHooks;
     failed.addEventListener('abort', () => {
       this.failStart(failed.reason);
     });
@@ -93,13 +93,13 @@ export class Daemon implements DaemonView {
 
   /** Whether the database is open, but a start hook or a `databaseOpen` hook has not succeeded yet. */
   get isApplicationStarting(): boolean {
-    const { life, startHooks, databaseHooks } = this.parts;
+    const { life, startHooks, databaseHooks } = this.deps;
     return life.name === 'ready' && (startHooks.areRunning || !databaseHooks.isOpen);
   }
 
   /** Whether this daemon belongs to a cluster, or is about to: a bootstrap or a join has begun. */
   get isMember(): boolean {
-    return this.parts.life.name !== 'not-initialised';
+    return this.deps.life.name !== 'not-initialised';
   }
 
   isShuttingDown(): boolean {
@@ -107,35 +107,35 @@ export class Daemon implements DaemonView {
   }
 
   databaseStatus(): DatabaseStatus {
-    return this.parts.life.databaseStatus();
+    return this.deps.life.databaseStatus();
   }
 
   address(): string {
-    return this.parts.identity.address;
+    return this.deps.identity.address;
   }
 
   trustedMember(fingerprint: string): { name: string; address: string } | undefined {
-    return this.parts.trust.byFingerprint(fingerprint);
+    return this.deps.trust.byFingerprint(fingerprint);
   }
 
   preInitTrustsEverybody(): boolean {
     // A bootstrap or join has begun, but the pre-init listener still shows the server's own certificate.
-    return !this.isMember || !this.parts.identity.hasCluster;
+    return !this.isMember || !this.deps.identity.hasCluster;
   }
 
   /** Applies an event of the life cycle. @throws MicroclusterError 503 when it is not possible now */
   transition(event: LifeCycleEvent): void {
-    this.parts.life.transition(event);
+    this.deps.life.transition(event);
   }
 
   /** Calls `listener` with the present state, and with each that follows. */
   onTransition(listener: (state: LifeCycleState) => void): void {
-    this.parts.life.onTransition(listener);
+    this.deps.life.onTransition(listener);
   }
 
   /** Whether `event` would be accepted now. */
   accepts(event: LifeCycleEvent): boolean {
-    return this.parts.life.accepts(event);
+    return this.deps.life.accepts(event);
   }
 
   /**
@@ -143,9 +143,9 @@ export class Daemon implements DaemonView {
    * socket may bootstrap or join at once, so it opens when that is possible, or known not to be.
    */
   async start(): Promise<void> {
-    const { hooks, startHooks } = this.parts;
+    const { hooks, startHooks } = this.deps;
     try {
-      if (await this.parts.isInitialised()) {
+      if (await this.deps.isInitialised()) {
         await this.openControlSocket();
         await this.bringUp();
         if (this.databaseStatus().open) await this.startApplication();
@@ -169,7 +169,7 @@ export class Daemon implements DaemonView {
    * A hook that fails ends the process.
    */
   async startApplication(): Promise<void> {
-    const { life, startHooks, databaseHooks } = this.parts;
+    const { life, startHooks, databaseHooks } = this.deps;
     // The member can be stopped or removed during each step.
     if (life.name === 'ready') await startHooks.letIn();
     if (life.name !== 'ready') return;
@@ -180,16 +180,16 @@ export class Daemon implements DaemonView {
   }
 
   private async openControlSocket(): Promise<void> {
-    const { args, state, listeners } = this.parts;
+    const { args, state, listeners } = this.deps;
     await listeners.openUnix({ path: state.controlSocketPath, group: args.socketGroup });
   }
 
   /** Brings a member up; one that the cluster removes meanwhile, as it may while it waits for an upgrade, is reset. */
   private async bringUp(): Promise<void> {
     const { signal: forgotten } = this.forgotten;
-    const { failed } = this.parts.startHooks;
+    const { failed } = this.deps.startHooks;
     try {
-      const outcome = await this.parts.restart(
+      const outcome = await this.deps.restart(
         AbortSignal.any([this.signal, forgotten, failed]),
         (blockedBy, failure) => {
           if (forgotten.aborted) return;
@@ -211,23 +211,23 @@ export class Daemon implements DaemonView {
     if (!this.startFinished) return;
     const { cause } = failure;
     const stack = cause instanceof Error ? cause.stack : failure.stack;
-    this.parts.logger.error({ event: 'application-not-started', error: failure, stack });
+    this.deps.logger.error({ event: 'application-not-started', error: failure, stack });
     this.requestExit(failure);
   }
 
   /** Checks an address that the Core API is to have against those of the servers. @throws MicroclusterError */
   checkCoreAddress(address: string): void {
-    this.parts.servers.checkCoreAddress(address);
+    this.deps.servers.checkCoreAddress(address);
   }
 
   /** Opens what listens before initialisation: the pre-init listener and servers that are `preInit`. */
   async openPreInitListener(): Promise<void> {
-    await this.parts.servers.openBeforeInit();
+    await this.deps.servers.openBeforeInit();
   }
 
   /** Stops accepting on the pre-init listener for good; requests in flight on it finish. */
   retirePreInitListener(): void {
-    this.parts.servers.retirePreInit();
+    this.deps.servers.retirePreInit();
   }
 
   /**
@@ -272,10 +272,10 @@ export class Daemon implements DaemonView {
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
     }
-    this.parts.startHooks.dispose();
-    await this.parts.listeners.closeAll({ drainMs: this.parts.args.drainConnectionsTimeout });
-    await this.parts.trust.close();
-    await this.parts.state.close();
+    this.deps.startHooks.dispose();
+    await this.deps.listeners.closeAll({ drainMs: this.deps.args.drainConnectionsTimeout });
+    await this.deps.trust.close();
+    await this.deps.state.close();
   }
 
   /**
@@ -289,8 +289,8 @@ export class Daemon implements DaemonView {
     this.transition({ type: 'reset' });
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
-      await this.parts.databaseHooks.close();
-      this.parts.startHooks.closeDatabase();
+      await this.deps.databaseHooks.close();
+      this.deps.startHooks.closeDatabase();
       await forget();
       this.transition({ type: 'wiped' });
       await this.openPreInitListener();
@@ -324,20 +324,20 @@ export class Daemon implements DaemonView {
     try {
       await this.drain(options);
     } finally {
-      this.parts.startHooks.closeDatabase();
-      await this.parts.runtime.closeDatabase().finally(() => {
+      this.deps.startHooks.closeDatabase();
+      await this.deps.runtime.closeDatabase().finally(() => {
         this.transition({ type: 'stopped' });
       });
     }
   }
 
   private async runDrain(options: { readonly handover: boolean }): Promise<void> {
-    const { args, runtime, databaseHooks } = this.parts;
+    const { args, runtime, databaseHooks } = this.deps;
     const drainMs = args.drainConnectionsTimeout;
     const reason = new MicroclusterError('SHUTTING_DOWN', {});
     this.transition({ type: 'stop' });
     this.context.abort(reason);
-    this.parts.startHooks.stop(reason);
+    this.deps.startHooks.stop(reason);
     if (drainMs === 0) this.drainOver.abort(reason);
     if (options.handover) await runtime.handOver();
     try {
@@ -354,7 +354,7 @@ export class Daemon implements DaemonView {
 
   /** Requests on the control socket need the database as much as those on the network do. */
   private async settleControlSocket(drainMs: number): Promise<void> {
-    const { listeners, logger } = this.parts;
+    const { listeners, logger } = this.deps;
     const connections = await listeners.settle(UNIX_LISTENER, drainMs);
     if (connections > 0) {
       logger.warn({ event: 'connections-cut', listener: UNIX_LISTENER, connections });

@@ -9,7 +9,7 @@ import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
 
 /** What forgetting a member works on. */
-export interface ForgetParts {
+export interface ForgetDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
@@ -23,7 +23,7 @@ export interface ForgetParts {
  * @param keepAs directory below the state directory where the state is kept instead of being deleted
  */
 export async function forgetMember(
-  { state, identity, trust, runtime, failpoints }: ForgetParts,
+  { state, identity, trust, runtime, failpoints }: ForgetDeps,
   keepAs?: string,
 ): Promise<void> {
   await failpoints.reach('reset:begun');

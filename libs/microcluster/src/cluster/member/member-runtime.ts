@@ -19,7 +19,7 @@ import { isLost } from '../../state/trust/lost-member.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 
 /** What it works on. */
-export interface RuntimeParts {
+export interface RuntimeDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -40,8 +40,8 @@ export class MemberRuntime {
   private readonly removalListeners = new Set<() => void>();
   private readonly roundListeners = new Set<(round: EngineRound) => Promise<void>>();
 
-  constructor(private readonly parts: RuntimeParts) {
-    parts.listeners.onDqliteSocket((socket, head) => {
+  constructor(private readonly deps: RuntimeDeps) {
+    deps.listeners.onDqliteSocket((socket, head) => {
       this.acceptRaw(socket, head);
     });
   }
@@ -82,31 +82,31 @@ export class MemberRuntime {
 
   /** The listeners open before the engine: peers must be able to reach the node while it looks for a leader. */
   async openListener(): Promise<void> {
-    const { cluster } = this.parts.identity;
-    await this.parts.listeners.openTls({
+    const { cluster } = this.deps.identity;
+    await this.deps.listeners.openTls({
       name: CORE_LISTENER,
-      address: this.parts.identity.address,
+      address: this.deps.identity.address,
       keyPair: cluster,
-      drainTimeoutMs: this.parts.args.drainConnectionsTimeout,
+      drainTimeoutMs: this.deps.args.drainConnectionsTimeout,
     });
-    await this.parts.servers.openAsMember();
+    await this.deps.servers.openAsMember();
   }
 
   /** Starts the engine by `plan` and connects the data source to it. */
   async openDatabase(plan: OpenPlan, signal: AbortSignal): Promise<void> {
-    const config = await this.parts.state.readDaemonConfig();
-    const failureDomain = config?.['failure-domain'] ?? this.parts.args.failureDomain;
+    const config = await this.deps.state.readDaemonConfig();
+    const failureDomain = config?.['failure-domain'] ?? this.deps.args.failureDomain;
     const engine = await openEngine(
-      { ...this.parts.args, failureDomain },
+      { ...this.deps.args, failureDomain },
       {
         plan,
-        address: this.parts.identity.address,
-        directory: this.parts.state.databasePath,
+        address: this.deps.identity.address,
+        directory: this.deps.state.databasePath,
         trust: this.tunnelTrust(),
         signal,
       },
       async (round) => {
-        if (this.engine !== undefined && this.parts.dataSource.isInitialized) {
+        if (this.engine !== undefined && this.deps.dataSource.isInitialized) {
           await Promise.all([...this.roundListeners].map((listener) => listener(round)));
         }
       },
@@ -117,15 +117,15 @@ export class MemberRuntime {
       if (this.engine !== engine) return;
       for (const listener of this.removalListeners) listener();
     });
-    this.unfollowTrust = this.parts.trust.onChange(() => {
+    this.unfollowTrust = this.deps.trust.onChange(() => {
       this.pushTrust();
     });
     await engine.updateTrust(this.tunnelTrust());
     await engine.ready(signal);
-    this.parts.slot.set(engine.sql);
+    this.deps.slot.set(engine.sql);
     // Whoever has led until now may be gone: the first statement gets as long as the database got to be ready.
-    const limits = { signal, deadlineMs: this.parts.args.timeouts.ready };
-    await this.parts.dataSource.withOptions(limits, () => this.parts.dataSource.initialize());
+    const limits = { signal, deadlineMs: this.deps.args.timeouts.ready };
+    await this.deps.dataSource.withOptions(limits, () => this.deps.dataSource.initialize());
   }
 
   /** The failure domain by which the open database has started. */
@@ -141,21 +141,21 @@ export class MemberRuntime {
   async useFailureDomain(domain: bigint): Promise<void> {
     if (domain === this.domainInForce) return;
     try {
-      await this.opened.useFailureDomain(domain, timeLimit(this.parts.args.timeouts.ready));
+      await this.opened.useFailureDomain(domain, timeLimit(this.deps.args.timeouts.ready));
     } catch (cause) {
       const problem = errorMessage(cause);
       const reason = `The database could not be restarted with failure domain ${domain}, and keeps ${this.domainInForce}: ${problem}`;
       throw new MicroclusterError('FAILED', { reason }, { cause });
     }
     this.domainInForce = domain;
-    this.parts.logger.log({ event: 'database-restarted', failureDomain: String(domain) });
+    this.deps.logger.log({ event: 'database-restarted', failureDomain: String(domain) });
   }
 
   /** Lets other members take over, as far as there are any. A failure is logged and nothing more. */
   async handOver(): Promise<void> {
-    const limit = timeLimit(this.parts.args.timeouts.handover);
+    const limit = timeLimit(this.deps.args.timeouts.handover);
     await this.engine?.handover(limit).catch((error: unknown) => {
-      this.parts.logger.warn({ event: 'handover-failed', error });
+      this.deps.logger.warn({ event: 'handover-failed', error });
     });
   }
 
@@ -170,8 +170,8 @@ export class MemberRuntime {
     readonly awaitServers: boolean;
   }): Promise<void> {
     await Promise.all([
-      this.parts.listeners.close(CORE_LISTENER, { drainMs: options.drainMs }),
-      options.awaitServers ? this.parts.servers.close() : this.parts.servers.retire(),
+      this.deps.listeners.close(CORE_LISTENER, { drainMs: options.drainMs }),
+      options.awaitServers ? this.deps.servers.close() : this.deps.servers.retire(),
     ]);
   }
 
@@ -181,11 +181,11 @@ export class MemberRuntime {
     this.engine = undefined;
     this.unfollowTrust?.();
     this.unfollowTrust = undefined;
-    await this.parts.application.shut();
-    if (this.parts.dataSource.isInitialized) {
-      await this.parts.dataSource.destroy();
+    await this.deps.application.shut();
+    if (this.deps.dataSource.isInitialized) {
+      await this.deps.dataSource.destroy();
     }
-    this.parts.slot.set(undefined);
+    this.deps.slot.set(undefined);
     await engine?.close();
   }
 
@@ -203,18 +203,18 @@ export class MemberRuntime {
   /** As {@link refreshTrust}, in the background. */
   pushTrust(): void {
     this.refreshTrust().catch((error: unknown) => {
-      this.parts.logger.error({ event: 'trust-update-failed', error });
+      this.deps.logger.error({ event: 'trust-update-failed', error });
     });
   }
 
   private tunnelTrust(): TunnelTrust {
-    const { cluster } = this.parts.identity;
+    const { cluster } = this.deps.identity;
     return {
-      identity: this.parts.identity.dialling,
+      identity: this.deps.identity.dialling,
       serving: { certificate: cluster.certificate, privateKey: cluster.privateKey },
-      trustedServers: [...this.parts.identity.trustedCluster],
-      trustedPeers: this.parts.trust.certificates(),
-      strangers: this.parts.trust
+      trustedServers: [...this.deps.identity.trustedCluster],
+      trustedPeers: this.deps.trust.certificates(),
+      strangers: this.deps.trust
         .list()
         .filter(isLost)
         .map(({ address }) => address),

@@ -13,7 +13,7 @@ export interface Step {
 }
 
 /** What the steps of any operation pass. */
-export interface StepRunParts {
+export interface StepRunDeps {
   readonly failpoints: Pick<Failpoints, 'reach'>;
   readonly logger: Pick<LoggerService, 'debug' | 'error'>;
 }
@@ -23,11 +23,11 @@ export class StepRun {
   private readonly begun: Step[] = [];
   private readonly over = new Set<Failpoint>();
 
-  constructor(private readonly parts: StepRunParts) {}
+  constructor(private readonly deps: StepRunDeps) {}
 
   /** Runs the steps in order. @throws the error of the first that fails, after which none is begun */
   async run(steps: readonly Step[]): Promise<void> {
-    const { failpoints, logger } = this.parts;
+    const { failpoints, logger } = this.deps;
     for (const step of steps) {
       const since = performance.now();
       this.begun.push(step);
@@ -50,7 +50,7 @@ export class StepRun {
       try {
         await step.undo?.();
       } catch (error) {
-        this.parts.logger.error({ event: 'rollback-failed', step: step.done, error });
+        this.deps.logger.error({ event: 'rollback-failed', step: step.done, error });
       }
     }
   }

@@ -13,7 +13,7 @@ import { compareRecords } from './compare-records.js';
 const LIMIT = 5_000;
 const PAUSE = 200;
 
-export interface ConsistencyParts {
+export interface ConsistencyDeps {
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly runtime: Pick<MemberRuntime, 'opened'>;
@@ -22,7 +22,7 @@ export interface ConsistencyParts {
 
 /** Looks at the three records until they agree. */
 export class ConsistencyCheck {
-  constructor(private readonly parts: ConsistencyParts) {}
+  constructor(private readonly deps: ConsistencyDeps) {}
 
   /**
    * Resolves when the records agree. A trust store that has not heard of the latest change is brought up
@@ -42,7 +42,7 @@ export class ConsistencyCheck {
   }
 
   private async difference(signal: AbortSignal, leaving?: string): Promise<string | undefined> {
-    const { trust, runtime, records, identity } = this.parts;
+    const { trust, runtime, records, identity } = this.deps;
     const nodes = await runtime.opened.members(signal);
     const rows = await records.read(({ members }) => members.list());
     const comparison = compareRecords({ rows, trusted: trust.list(), nodes }, leaving);

@@ -5,10 +5,10 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { Failpoints } from '../member/failpoints.js';
 import { MembershipQueue } from '../records/membership-queue.js';
 import { at, type FixtureTables } from '../records/tables.fixture.js';
-import { NetworkEffects, type NetworkEffectsParts } from './removal-effects.js';
+import { NetworkEffects, type NetworkEffectsDeps } from './removal-effects.js';
 
 /** What differs from test to test. */
-type Surroundings = Pick<NetworkEffectsParts, 'peers' | 'hooks'> & {
+type Surroundings = Pick<NetworkEffectsDeps, 'peers' | 'hooks'> & {
   /** The members `c<host>` that are nodes. */
   readonly hosts: readonly number[];
   /** Limit of a request, milliseconds. */

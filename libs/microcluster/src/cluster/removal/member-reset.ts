@@ -3,11 +3,11 @@ import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { Daemon } from '../member/daemon.js';
-import { forgetMember, type ForgetParts } from '../member/forget-member.js';
+import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { PendingAnswers } from './pending-answers.js';
 
-export interface ResetParts extends ForgetParts {
+export interface ResetDeps extends ForgetDeps {
   readonly daemon: Pick<Daemon, 'accepts' | 'databaseStatus' | 'reset'>;
   readonly runtime: Pick<MemberRuntime, 'close' | 'onRemoved'>;
   readonly answers: PendingAnswers;
@@ -20,8 +20,8 @@ export class MemberReset {
   /** The cluster has asked for the reset that is running, or is about to run. */
   private isTold = false;
 
-  constructor(private readonly parts: ResetParts) {
-    parts.runtime.onRemoved(() => {
+  constructor(private readonly deps: ResetDeps) {
+    deps.runtime.onRemoved(() => {
       void this.abandon();
     });
   }
@@ -37,7 +37,7 @@ export class MemberReset {
    * somebody wants to look at it. One that has asked for its own removal waits for the answer, and is told until then.
    */
   private async abandon(): Promise<void> {
-    const { daemon, logger } = this.parts;
+    const { daemon, logger } = this.deps;
     // A member that is only starting finds out by itself, and a joiner undoes its join.
     if (!daemon.databaseStatus().transactions) return;
     try {
@@ -56,11 +56,11 @@ export class MemberReset {
   }
 
   private async reset(): Promise<void> {
-    const { daemon, state, logger, answers } = this.parts;
+    const { daemon, state, logger, answers } = this.deps;
     await answers.wait();
     if (!daemon.accepts({ type: 'reset' })) return;
     const keepAs = this.isTold ? undefined : asideName(currentDate());
-    await daemon.reset(() => forgetMember(this.parts, keepAs));
+    await daemon.reset(() => forgetMember(this.deps, keepAs));
     const kept = keepAs === undefined ? {} : { stateKeptIn: path.join(state.path, keepAs) };
     logger.warn({ event: 'member-reset', ...kept });
   }

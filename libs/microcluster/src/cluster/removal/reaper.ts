@@ -12,8 +12,8 @@ import {
   type ReapingLimits,
   type Suspect,
 } from './decide-reaping.js';
-import type { NetworkEffectsParts } from './removal-effects.js';
-import { removeOtherMember, type RemovalParts } from './removal-steps.js';
+import type { NetworkEffectsDeps } from './removal-effects.js';
+import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
 /** Rounds that a suspect gets; at least so long, milliseconds. */
 const ABSENT_ROUNDS = 6;
@@ -23,12 +23,12 @@ const UNFINISHED_LEAST = 60_000;
 /** Looks in a row at which a suspect must be silent: a machine that has too much to do answers late. */
 const SILENT_LOOKS = 3;
 
-export interface ReaperParts extends Pick<
-  NetworkEffectsParts,
+export interface ReaperDeps extends Pick<
+  NetworkEffectsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
-  readonly effects: RemovalParts['effects'];
-  readonly failpoints: RemovalParts['failpoints'];
+  readonly effects: RemovalDeps['effects'];
+  readonly failpoints: RemovalDeps['failpoints'];
   readonly args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts'>;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly logger: LoggerService;
@@ -46,9 +46,9 @@ export class Reaper {
   private readonly limits: ReapingLimits;
   private readonly now: () => number;
 
-  constructor(private readonly parts: ReaperParts) {
-    this.now = parts.now ?? (() => performance.now());
-    const interval = parts.args.heartbeatIntervalMs;
+  constructor(private readonly deps: ReaperDeps) {
+    this.now = deps.now ?? (() => performance.now());
+    const interval = deps.args.heartbeatIntervalMs;
     this.limits = {
       absentMs: Math.max(ABSENT_LEAST, ABSENT_ROUNDS * interval),
       unfinishedMs: Math.max(UNFINISHED_LEAST, UNFINISHED_ROUNDS * interval),
@@ -64,7 +64,7 @@ export class Reaper {
   look(round: EngineRound, signal: AbortSignal): Promise<void> {
     this.running ??= this.reap(round, signal)
       .catch((error: unknown) => {
-        if (!signal.aborted) this.parts.logger.warn({ event: 'reaping-failed', error });
+        if (!signal.aborted) this.deps.logger.warn({ event: 'reaping-failed', error });
       })
       .finally(() => {
         this.running = undefined;
@@ -73,7 +73,7 @@ export class Reaper {
   }
 
   private async reap(round: EngineRound, signal: AbortSignal): Promise<void> {
-    const { records, identity } = this.parts;
+    const { records, identity } = this.deps;
     const rows = await records.read(({ members }) => members.list());
     const now = this.now();
     const { since, due, early } = decideReaping({
@@ -119,7 +119,7 @@ export class Reaper {
 
   /** Why a joiner does not answer, which serves its listener with the cluster's certificate while it is under way. */
   private async failureOf(address: string, signal: AbortSignal): Promise<unknown> {
-    const { peers, args } = this.parts;
+    const { peers, args } = this.deps;
     try {
       await peers.with(address, (client) =>
         client.serverInfo({ signal, timeoutMs: args.timeouts.probe }),
@@ -131,7 +131,7 @@ export class Reaper {
   }
 
   private async remove(suspect: Suspect, signal: AbortSignal): Promise<void> {
-    const { queue, runtime, logger } = this.parts;
+    const { queue, runtime, logger } = this.deps;
     const { name, address, nodeId } = suspect;
     await queue.run(async () => {
       // Asking it and queueing took time, in which it may have begun a new join under the same name.
@@ -139,13 +139,13 @@ export class Reaper {
       logger.warn({ event: 'member-reaped', member: name, address, node: nodeId });
       if (name !== undefined) {
         const target = { name, address, nodeId, isRepeated: true };
-        await removeOtherMember(this.parts, target, true, signal);
+        await removeOtherMember(this.deps, target, true, signal);
       } else if (nodeId !== undefined) await runtime.opened.removeMember(nodeId, signal);
     }, signal);
   }
 
   private async currentRecords(signal: AbortSignal) {
-    const { records, identity, runtime } = this.parts;
+    const { records, identity, runtime } = this.deps;
     const rows = await records.read(({ members }) => members.list());
     return { self: identity.address, rows, nodes: await runtime.opened.members(signal) };
   }

@@ -26,7 +26,7 @@ export interface RemovalEffects {
   runPostRemove(name: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>;
 }
 
-export interface NetworkEffectsParts {
+export interface NetworkEffectsDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly identity: MemberIdentity;
   readonly runtime: { readonly opened: ReplicationMembers };
@@ -39,10 +39,10 @@ export interface NetworkEffectsParts {
 
 /** The effects on a real cluster. */
 export class NetworkEffects implements RemovalEffects {
-  constructor(private readonly parts: NetworkEffectsParts) {}
+  constructor(private readonly deps: NetworkEffectsDeps) {}
 
   async reach({ address }: RemovalTarget, signal: AbortSignal): Promise<void> {
-    const { peers, args } = this.parts;
+    const { peers, args } = this.deps;
     try {
       await peers.with(address, (client) =>
         client.ready({ signal, timeoutMs: args.timeouts.probe }),
@@ -58,21 +58,21 @@ export class NetworkEffects implements RemovalEffects {
     signal: AbortSignal,
   ): Promise<void> {
     const options = { signal, target: name, notification: true };
-    await this.parts.peers.with(address, (client) =>
+    await this.deps.peers.with(address, (client) =>
       client.runHook('pre-remove', { force }, options),
     );
   }
 
   removeNode(id: bigint, signal: AbortSignal): Promise<void> {
-    return this.parts.runtime.opened.removeMember(id, signal);
+    return this.deps.runtime.opened.removeMember(id, signal);
   }
 
   distrust(name: string): Promise<void> {
-    return this.parts.propagation.forget(name);
+    return this.deps.propagation.forget(name);
   }
 
   reset(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<string | undefined> {
-    return resetMember(this.parts.peers, target, force, signal);
+    return resetMember(this.deps.peers, target, force, signal);
   }
 
   /** Who cannot be reached, or is not ready, does not hold up a removal; each hook has the time of one request. */
@@ -81,7 +81,7 @@ export class NetworkEffects implements RemovalEffects {
     force: boolean,
     signal: AbortSignal,
   ): Promise<readonly string[]> {
-    const { hooks, peers, identity, args, isOpen } = this.parts;
+    const { hooks, peers, identity, args, isOpen } = this.deps;
     const missed: string[] = [];
     if (isOpen()) {
       const limit = { hook: 'postRemove', limitMs: args.timeouts.request, signal } as const;

@@ -87,14 +87,14 @@ class FakeCluster implements RemovalEffects {
   }
 
   removeTarget(target: RemovalTarget, force: boolean) {
-    const parts = {
+    const deps = {
       effects: this,
       records: database.records,
       failpoints: this.failpoints,
       identity,
       logger: silentLogger,
     };
-    return removeOtherMember(parts, target, force, new AbortController().signal);
+    return removeOtherMember(deps, target, force, new AbortController().signal);
   }
 
   async records() {

@@ -6,13 +6,13 @@ import type { SkippedStep } from '../../protocol/schemas.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { Failpoint } from '../member/failpoints.js';
-import { StepRun, type Step, type StepRunParts } from '../member/steps.js';
+import { StepRun, type Step, type StepRunDeps } from '../member/steps.js';
 import type { Tables } from '../records/cluster-records.js';
 import type { RemovalTarget } from './decide-removal.js';
 import type { RemovalEffects } from './removal-effects.js';
 
 /** What the removal of another member works on. */
-export interface RemovalParts extends StepRunParts {
+export interface RemovalDeps extends StepRunDeps {
   readonly effects: RemovalEffects;
   /** Transactions on the framework's tables. */
   readonly records: { write<T>(work: (tables: Tables) => Promise<T>): Promise<T> };
@@ -39,13 +39,13 @@ interface RemovalStep {
  * @throws MicroclusterError naming the step that failed; the steps before it stay done
  */
 export async function removeOtherMember(
-  parts: RemovalParts,
+  deps: RemovalDeps,
   target: RemovalTarget,
   force: boolean,
   signal: AbortSignal,
 ): Promise<SkippedStep[]> {
   const skipped: SkippedStep[] = [];
-  const steps = removalSteps(parts, target, force, signal).map(({ done, name, run }): Step => ({
+  const steps = removalSteps(deps, target, force, signal).map(({ done, name, run }): Step => ({
     done,
     async run() {
       try {
@@ -58,12 +58,12 @@ export async function removeOtherMember(
       }
     },
   }));
-  await new StepRun(parts).run(steps);
+  await new StepRun(deps).run(steps);
   return skipped;
 }
 
 function removalSteps(
-  { effects, records, identity }: RemovalParts,
+  { effects, records, identity }: RemovalDeps,
   target: RemovalTarget,
   force: boolean,
   signal: AbortSignal,

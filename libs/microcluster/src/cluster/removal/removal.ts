@@ -17,8 +17,8 @@ import { decideRemoval, type RemovalDecision, type RemovalTarget } from './decid
 import { refuseWaitingRemoval } from './decide-waiting-removal.js';
 import { askWhoLeads, isSameMember, leaderAfter } from './next-leader.js';
 import type { PendingAnswers } from './pending-answers.js';
-import type { NetworkEffectsParts } from './removal-effects.js';
-import { removeOtherMember, type RemovalParts } from './removal-steps.js';
+import type { NetworkEffectsDeps } from './removal-effects.js';
+import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
 /** A request to remove a member. */
 export interface RemovalRequest {
@@ -37,12 +37,12 @@ export interface RemovalRequest {
   readonly afterReply: (action: () => void) => void;
 }
 
-export interface RemovalServiceParts extends Pick<
-  NetworkEffectsParts,
+export interface RemovalServiceDeps extends Pick<
+  NetworkEffectsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
   readonly peers: Pick<Peers, 'ask' | 'others' | 'tell' | 'with'>;
-  readonly effects: RemovalParts['effects'];
+  readonly effects: RemovalDeps['effects'];
   readonly failpoints: Failpoints;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly logger: LoggerService;
@@ -58,7 +58,7 @@ export interface RemovalServiceParts extends Pick<
 
 /** The one entrance to removals on this member. */
 export class Removal {
-  constructor(private readonly parts: RemovalServiceParts) {}
+  constructor(private readonly deps: RemovalServiceDeps) {}
 
   /**
    * Removes a member. Resolves when all remaining members know.
@@ -68,11 +68,11 @@ export class Removal {
    *   the request's signal when that aborts before the removal has begun
    */
   async remove(request: RemovalRequest): Promise<readonly SkippedStep[]> {
-    const { identity, runtime } = this.parts;
+    const { identity, runtime } = this.deps;
     const { opened } = runtime;
     let leader = await this.leader(request.signal);
     if (isSameMember(leader, identity.address)) {
-      const outcome = await this.parts.queue.run(() => this.lead(request), request.signal);
+      const outcome = await this.deps.queue.run(() => this.lead(request), request.signal);
       if (outcome !== 'stepped-down') return outcome;
       // Outside of the queue: a successor that gives the leadership back sends the request back, too.
       leader = await leaderAfter(leader, (limit) => opened.leader(limit), request.signal);
@@ -86,7 +86,7 @@ export class Removal {
 
   /** @returns the skipped steps, or `stepped-down` when another member leads now, which has to do it */
   private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | 'stepped-down'> {
-    const { logger, daemon, consistency, runtime, identity } = this.parts;
+    const { logger, daemon, consistency, runtime, identity } = this.deps;
     const { name, force, isWithdrawal = false } = request;
     // Whoever had the turn before may have had another member lead, which would remove this one at the same time.
     if (!isSameMember(await this.leader(request.signal), identity.address)) return 'stepped-down';
@@ -114,7 +114,7 @@ export class Removal {
           await consistency.require(request.signal, decision.target.address);
         }
         const target = { ...decision.target, isWithdrawal };
-        const skipped = await removeOtherMember(this.parts, target, force, daemon.signal);
+        const skipped = await removeOtherMember(this.deps, target, force, daemon.signal);
         const { address } = target;
         logger.log({ event: 'member-removed', member: name, address, force, skipped });
         if (isWaiting) await this.wakeWaiting(request.signal);
@@ -128,7 +128,7 @@ export class Removal {
     target: RemovalTarget,
     { name, force, isWithdrawal, signal }: RemovalRequest,
   ): Promise<void> {
-    const { records, schema, effects } = this.parts;
+    const { records, schema, effects } = this.deps;
     const rows = await records.read(({ members }) => members.list());
     const reason = refuseWaitingRemoval({
       name,
@@ -149,7 +149,7 @@ export class Removal {
 
   /** The one that was removed may have been the last that everybody waited for. */
   private async wakeWaiting(signal: AbortSignal): Promise<void> {
-    const { notices, peers, args } = this.parts;
+    const { notices, peers, args } = this.deps;
     notices.give();
     const timeoutMs = args.timeouts.probe;
     await peers.tell('upgrade-notice', (client) =>
@@ -158,7 +158,7 @@ export class Removal {
   }
 
   private async decide({ name, address, signal }: RemovalRequest): Promise<RemovalDecision> {
-    const { records, runtime, trust, identity } = this.parts;
+    const { records, runtime, trust, identity } = this.deps;
     const nodes = await runtime.opened.members(signal);
     const { rows, record } = await records.read(async ({ members, removals }) => ({
       rows: await members.list(),
@@ -177,7 +177,7 @@ export class Removal {
 
   /** The leader will reset us when we are the one to go; our own answer must be out before. */
   private async forward(leader: string, request: RemovalRequest): Promise<readonly SkippedStep[]> {
-    const { peers, answers, identity } = this.parts;
+    const { peers, answers, identity } = this.deps;
     const { name, address, force, isWithdrawal, signal } = request;
     if (name === identity.name) request.afterReply(answers.expect());
     return peers.with(leader, (client) =>
@@ -192,7 +192,7 @@ export class Removal {
   }
 
   private async leader(signal: AbortSignal): Promise<string> {
-    const leader = await this.parts.runtime.opened.leader(signal);
+    const leader = await this.deps.runtime.opened.leader(signal);
     if (leader === undefined) {
       throw noLeader(
         'If a majority is lost for good, nobody can be removed: see "microctl cluster edit --help"',

@@ -12,7 +12,7 @@ import type { Peers } from '../peers/peers.js';
 
 const BETWEEN_MEMBERS: ReadonlySet<string> = new Set(['server', 'cluster']);
 
-export interface CertificateFaultsParts {
+export interface CertificateFaultsDeps {
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: MemberIdentity;
   readonly peers: Pick<Peers, 'others' | 'ask'>;
@@ -22,17 +22,17 @@ export interface CertificateFaultsParts {
 
 /** The first kind of fault that there is, each with the way out. Never rejects. */
 export async function certificateFaults(
-  parts: CertificateFaultsParts,
+  deps: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   for (const look of [datesOutOfForce, unusablePairs, otherCertificate]) {
-    const faults = await look(parts, signal);
+    const faults = await look(deps, signal);
     if (faults.length > 0) return faults;
   }
   return [];
 }
 
-async function datesOutOfForce({ identity, state }: CertificateFaultsParts): Promise<string[]> {
+async function datesOutOfForce({ identity, state }: CertificateFaultsDeps): Promise<string[]> {
   const shown = await shownCertificates(identity, state).catch(() => []);
   return dateFaults(shown, currentDate())
     .filter(({ name }) => BETWEEN_MEMBERS.has(name))
@@ -40,7 +40,7 @@ async function datesOutOfForce({ identity, state }: CertificateFaultsParts): Pro
 }
 
 /** Somebody may have put them there by hand, which no check of ours has seen. */
-async function unusablePairs({ identity, state }: CertificateFaultsParts): Promise<string[]> {
+async function unusablePairs({ identity, state }: CertificateFaultsDeps): Promise<string[]> {
   const faults: string[] = [];
   for (const name of ['server', 'cluster'] as const) {
     await requireUsable(state.path, name, identity[name]).catch((error: unknown) =>
@@ -51,7 +51,7 @@ async function unusablePairs({ identity, state }: CertificateFaultsParts): Promi
 }
 
 async function otherCertificate(
-  { state, peers, probeMs }: CertificateFaultsParts,
+  { state, peers, probeMs }: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
   const replies = await peers.ask(peers.others(), (client) =>

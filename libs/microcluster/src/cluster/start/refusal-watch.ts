@@ -13,7 +13,7 @@ import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
 const LOOKS = 3;
 const PAUSE = 2_000;
 
-export interface RefusalWatchParts {
+export interface RefusalWatchDeps {
   readonly identity: Pick<MemberIdentity, 'server'>;
   readonly peers: Pick<Peers, 'others' | 'ask'>;
   /** Limit of each question, milliseconds. */
@@ -21,16 +21,16 @@ export interface RefusalWatchParts {
 }
 
 /** Resolves once the others have removed this member beyond doubt; rejects when `signal` aborts. */
-export async function untilRefused(parts: RefusalWatchParts, signal: AbortSignal): Promise<void> {
+export async function untilRefused(deps: RefusalWatchDeps, signal: AbortSignal): Promise<void> {
   for (let agreed = 0; agreed < LOOKS;) {
     await pause(PAUSE, undefined, { signal });
-    agreed = (await isRefused(parts, signal)) ? agreed + 1 : 0;
+    agreed = (await isRefused(deps, signal)) ? agreed + 1 : 0;
   }
 }
 
 /** Asks every member that we know once. An expired certificate of our own is refused by everybody, and says nothing. */
 export async function isRefused(
-  { identity, peers, probeMs }: RefusalWatchParts,
+  { identity, peers, probeMs }: RefusalWatchDeps,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!isWithinValidity(identity.server.certificate, currentDate())) return false;
@@ -42,7 +42,7 @@ export async function isRefused(
 
 /** Whether any member that we know accepts us at this moment. */
 export async function isAccepted(
-  { peers, probeMs }: Pick<RefusalWatchParts, 'peers' | 'probeMs'>,
+  { peers, probeMs }: Pick<RefusalWatchDeps, 'peers' | 'probeMs'>,
   signal: AbortSignal,
 ): Promise<boolean> {
   const replies = await peers.ask(peers.others(), (client, member) =>

@@ -34,7 +34,7 @@ import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRefused } from './refusal-watch.js';
 
 /** What a restart needs. */
-export interface RestartParts {
+export interface RestartDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -56,47 +56,47 @@ export interface RestartParts {
  *   should exit and be restarted
  */
 export async function restartMember(
-  parts: RestartParts,
+  deps: RestartDeps,
   signal: AbortSignal,
   waiting: Waiting,
 ): Promise<'member' | 'removed'> {
-  const { identity, logger, state } = parts;
+  const { identity, logger, state } = deps;
   try {
-    await new StepRun(parts).run(restartSteps(parts, signal, waiting));
+    await new StepRun(deps).run(restartSteps(deps, signal, waiting));
     return 'member';
   } catch (error) {
     if (!saysRemoved(error)) throw error;
-    requireSameIdentity(state.path, identity, parts.trust);
+    requireSameIdentity(state.path, identity, deps.trust);
     const aside = asideName(currentDate());
     const { name } = identity;
-    await forgetMember(parts, aside);
+    await forgetMember(deps, aside);
     logger.warn({ event: 'removed-while-away', name, stateKeptIn: path.join(state.path, aside) });
     return 'removed';
   }
 }
 
 /** None has an undo: a start that fails closes what is open, and the next one finds on disk what this one has found. */
-function restartSteps(parts: RestartParts, signal: AbortSignal, waiting: Waiting): readonly Step[] {
+function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting): readonly Step[] {
   return [
-    { done: 'restart:identified', run: () => identify(parts, signal) },
-    { done: 'restart:listening', run: () => parts.runtime.openListener() },
+    { done: 'restart:identified', run: () => identify(deps, signal) },
+    { done: 'restart:listening', run: () => deps.runtime.openListener() },
     {
       done: 'restart:database-opened',
       run: () =>
-        openUnlessRefused(parts, signal).catch(async (error: unknown) =>
+        openUnlessRefused(deps, signal).catch(async (error: unknown) =>
           failedWith('Failed to re-establish cluster connection')(
-            await withCertificateFaults(parts, error, signal),
+            await withCertificateFaults(deps, error, signal),
           ),
         ),
     },
-    { done: 'restart:row-found', run: () => requireOwnRow(parts, signal) },
-    { done: 'restart:schema-passed', run: () => passGate(parts, signal, waiting) },
+    { done: 'restart:row-found', run: () => requireOwnRow(deps, signal) },
+    { done: 'restart:schema-passed', run: () => passGate(deps, signal, waiting) },
   ];
 }
 
 /** Reads from the state directory who this member is. */
-async function identify(parts: RestartParts, signal: AbortSignal): Promise<void> {
-  const { args, state, identity } = parts;
+async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const { args, state, identity } = deps;
   const config = await state.readDaemonConfig();
   const cluster = await loadKeyPair(state.path, 'cluster');
   if (cluster === undefined) await requireKeyPair(state.path, 'cluster');
@@ -106,19 +106,19 @@ async function identify(parts: RestartParts, signal: AbortSignal): Promise<void>
       reason: 'it is missing although this member has a database; restore it from a backup',
     });
   }
-  requireCompleteConfig(state.daemonConfigPath, config, parts.trust);
+  requireCompleteConfig(state.daemonConfigPath, config, deps.trust);
   identity.name = config.name;
   identity.address = config.address;
   identity.cluster = cluster;
-  await guessIdentity(parts, () => isAccepted({ ...parts, probeMs: args.timeouts.probe }, signal));
+  await guessIdentity(deps, () => isAccepted({ ...deps, probeMs: args.timeouts.probe }, signal));
 }
 
 /** Opens the database; the others may say meanwhile that they have removed this member. */
-async function openUnlessRefused(parts: RestartParts, signal: AbortSignal): Promise<void> {
-  const { identity, runtime } = parts;
+async function openUnlessRefused(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const { identity, runtime } = deps;
   const watching = new AbortController();
   const opening = new AbortController();
-  const refusal = untilRemoved(parts, AbortSignal.any([signal, watching.signal])).then(
+  const refusal = untilRemoved(deps, AbortSignal.any([signal, watching.signal])).then(
     () => opening.abort(new MicroclusterError('MEMBER_REMOVED', { name: identity.name })),
     // The watch ends when the database is open, or the daemon stops.
     () => undefined,
@@ -139,8 +139,8 @@ async function openUnlessRefused(parts: RestartParts, signal: AbortSignal): Prom
  * Resolves once the others refuse this member, by both of its key pairs where a replacement was interrupted: while nobody
  * was there, it could not find out which one they believe.
  */
-async function untilRemoved(parts: RestartParts, signal: AbortSignal): Promise<void> {
-  const { args, identity, peers, runtime, state } = parts;
+async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const { args, identity, peers, runtime, state } = deps;
   const watch = { identity, peers, probeMs: args.timeouts.probe };
   await untilRefused(watch, signal);
   const present = identity.server;
@@ -154,13 +154,13 @@ async function untilRemoved(parts: RestartParts, signal: AbortSignal): Promise<v
 
 /** The same failure, and what is wrong with the certificates by which members recognise each other. */
 async function withCertificateFaults(
-  { args, identity, peers, state }: RestartParts,
+  { args, identity, peers, state }: RestartDeps,
   error: unknown,
   signal: AbortSignal,
 ): Promise<unknown> {
   if (peers.others().length === 0) return error;
-  const parts = { identity, peers, state, probeMs: args.timeouts.probe };
-  const faults = await certificateFaults(parts, signal);
+  const deps = { identity, peers, state, probeMs: args.timeouts.probe };
+  const faults = await certificateFaults(deps, signal);
   if (faults.length === 0) return error;
   return new MicroclusterError(
     'FAILED',
@@ -170,12 +170,12 @@ async function withCertificateFaults(
 }
 
 /** A member that still reaches the database may have left the table, or its name may belong to another one now. */
-async function requireOwnRow(parts: RestartParts, signal: AbortSignal): Promise<void> {
-  const { identity, records, trust } = parts;
+async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+  const { identity, records, trust } = deps;
   const rows = await records
     .writeEarly(async ({ members, exposedKeys }) => {
       const found = await members.list();
-      if (found.length === 0) await refillTable(members, trust.list(), parts.schema, currentDate());
+      if (found.length === 0) await refillTable(members, trust.list(), deps.schema, currentDate());
       const all = found.length === 0 ? await members.list() : found;
       // Earlier releases stored a file as it was, with its private key.
       for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
@@ -189,18 +189,18 @@ async function requireOwnRow(parts: RestartParts, signal: AbortSignal): Promise<
   // A database that is older than the table has its say in the version check.
   if (rows === undefined) return;
   const own = rows.find((row) => row.name === identity.name);
-  if (await settleIdentity(parts, own?.certificate)) await parts.runtime.refreshTrust();
+  if (await settleIdentity(deps, own?.certificate)) await deps.runtime.refreshTrust();
   if (!own || !isSameCertificate(own.certificate, identity.server.certificate)) {
     throw new MicroclusterError('MEMBER_REMOVED', { name: identity.name });
   }
   // A recovery says there whom nobody trusts any more; its trust store says so already, and the table will.
-  if (await parts.schema.hasPatch()) return;
-  await trustFromTable(identity.name, await withNewAddresses(parts, rows, signal), trust);
+  if (await deps.schema.hasPatch()) return;
+  await trustFromTable(identity.name, await withNewAddresses(deps, rows, signal), trust);
 }
 
 /** Brings the table up where a recovery has moved members; its rows would take the new addresses out of the trust store. */
 async function withNewAddresses(
-  { records, runtime, trust }: RestartParts,
+  { records, runtime, trust }: RestartDeps,
   rows: readonly MemberRow[],
   signal: AbortSignal,
 ): Promise<readonly MemberRow[]> {
@@ -219,7 +219,7 @@ async function withNewAddresses(
 
 /** Members that wait already look again when this one has the new release, and when it has updated the schema. */
 async function passGate(
-  { args, identity, schema, peers }: RestartParts,
+  { args, identity, schema, peers }: RestartDeps,
   signal: AbortSignal,
   waiting: Waiting,
 ): Promise<void> {

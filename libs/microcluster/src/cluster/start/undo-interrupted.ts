@@ -5,38 +5,38 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { interruptedInitialisation, type InitialisationNote } from '../join/initialisation-note.js';
 import { putBackKeys, settleKeys, undoInitialisation } from '../join/undo-initialisation.js';
 import { withdraw } from '../join/withdraw.js';
-import type { ForgetParts } from '../member/forget-member.js';
+import type { ForgetDeps } from '../member/forget-member.js';
 import { isInitialised } from './holds-member.js';
 
 /** How long a start may wait for the cluster to forget an interrupted join, milliseconds. */
 const WITHDRAWAL_LIMIT = 15_000;
 
-interface UndoParts extends ForgetParts {
+interface UndoDeps extends ForgetDeps {
   readonly args: ParsedDaemonArgs;
   readonly logger: LoggerService;
 }
 
 /** It was never acknowledged; afterwards it can simply be repeated. Does nothing where none was cut short. */
-export async function undoInterrupted(parts: UndoParts): Promise<void> {
-  const { state, logger } = parts;
+export async function undoInterrupted(deps: UndoDeps): Promise<void> {
+  const { state, logger } = deps;
   const interrupted = await interruptedInitialisation(state.path);
   if (interrupted === undefined) {
     // The wipe takes the note with it, and the keys that were found come back after that.
-    if (!(await isInitialised(state))) await putBackKeys(parts);
-    return settleKeys(parts);
+    if (!(await isInitialised(state))) await putBackKeys(deps);
+    return settleKeys(deps);
   }
   const { operation, name } = interrupted;
   logger.warn({ event: 'interrupted-initialisation-undone', operation, name });
-  if (operation === 'join') await withdrawInterrupted(parts, interrupted);
-  await undoInitialisation(parts);
+  if (operation === 'join') await withdrawInterrupted(deps, interrupted);
+  await undoInitialisation(deps);
 }
 
 /** A joiner that the cluster may have admitted says that it is not coming; else the leader reaps it after a while. */
 async function withdrawInterrupted(
-  parts: UndoParts,
+  deps: UndoDeps,
   { name, asked }: InitialisationNote,
 ): Promise<void> {
-  const { identity, trust } = parts;
+  const { identity, trust } = deps;
   const certificates = new Map<string, string>();
   for (const address of asked?.addresses ?? []) certificates.set(address, asked?.certificate ?? '');
   if (identity.hasCluster) {
@@ -45,5 +45,5 @@ async function withdrawInterrupted(
   certificates.delete(trust.byName(name)?.address ?? '');
   const addressees = [...certificates].map(([address, certificate]) => ({ address, certificate }));
   if (addressees.length === 0) return;
-  await withdraw(parts, addressees, name, timeLimit(WITHDRAWAL_LIMIT));
+  await withdraw(deps, addressees, name, timeLimit(WITHDRAWAL_LIMIT));
 }

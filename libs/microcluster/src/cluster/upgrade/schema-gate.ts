@@ -206,8 +206,8 @@ export class SchemaGate implements Release {
   private async tryUpdates(signal: AbortSignal): Promise<void> {
     const { stateDir, minimumFreeBytes, updateTrialTimeout: limitMs, logger } = this.args;
     const apply = (copy: SqlEngine, limit: AbortSignal) => this.applyOn(copy, limit);
-    const parts = { stateDir, minimumFreeBytes, limitMs, logger, apply };
-    await tryOnCopy(parts, this.dataSource, signal);
+    const deps = { stateDir, minimumFreeBytes, limitMs, logger, apply };
+    await tryOnCopy(deps, this.dataSource, signal);
   }
 
   private async applyUnlessRefused(): Promise<boolean> {

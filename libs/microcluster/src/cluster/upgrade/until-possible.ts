@@ -9,7 +9,7 @@ import type { UpgradeNotices } from './upgrade-notices.js';
 /** An update that has failed is tried again after a pause that doubles, up to this, milliseconds. */
 const LONGEST_PAUSE = 10 * 60_000;
 
-export interface UntilPossibleParts {
+export interface UntilPossibleDeps {
   /** The versions of our release. */
   readonly release: SchemaVersions;
   readonly failed: Pick<FailedUpdates, 'areOf' | 'remember' | 'forget'>;
@@ -27,7 +27,7 @@ export interface UntilPossibleParts {
  * @throws SchemaUpdateError the first failure; whatever else `upgrade` rejects with; the reason of `signal`
  */
 export async function untilPossible(
-  { release, failed, notices, logger }: UntilPossibleParts,
+  { release, failed, notices, logger }: UntilPossibleDeps,
   upgrade: (hasFailed: boolean) => Promise<void>,
   signal: AbortSignal,
   waiting: (failure: string) => void,

@@ -17,7 +17,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
 
 /** What the door stands between, and whom it asks. */
-export interface DoorParts {
+export interface DoorDeps {
   /** The engine that the daemon has opened. */
   readonly engine: () => SqlEngine;
   /** Whether whoever asks may pass an open door; a start hook waits until it may. */
@@ -42,11 +42,11 @@ export class DatabaseDoor implements SqlEngine {
   readonly isOpen = true;
   private behind: SqlEngine | undefined;
 
-  constructor(private readonly parts: DoorParts) {}
+  constructor(private readonly deps: DoorDeps) {}
 
   /** Lets statements pass to the engine that is open now. */
   unlock(): void {
-    this.behind = this.parts.engine();
+    this.behind = this.deps.engine();
   }
 
   lock(): void {
@@ -75,7 +75,7 @@ export class DatabaseDoor implements SqlEngine {
     options: Options | undefined,
     use: (engine: SqlEngine, options: Options | undefined) => T | Promise<T>,
   ): Promise<T> {
-    const isAdmitted = await this.parts.admits(options?.signal);
+    const isAdmitted = await this.deps.admits(options?.signal);
     if (isAdmitted && this.behind !== undefined) return use(this.behind, options);
     const startedAt = performance.now();
     const done = await this.waitInBackground(options);
@@ -128,8 +128,8 @@ export class DatabaseDoor implements SqlEngine {
     const limits = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
     const limit = AbortSignal.any(limits.filter((given) => given !== undefined));
     try {
-      const reason = this.behind === undefined ? this.parts.reason() : notStarted().message;
-      return await this.parts.waitInBackground(reason, limit);
+      const reason = this.behind === undefined ? this.deps.reason() : notStarted().message;
+      return await this.deps.waitInBackground(reason, limit);
     } catch (error) {
       if (!limit.aborted) throw error;
       return undefined;
@@ -138,7 +138,7 @@ export class DatabaseDoor implements SqlEngine {
 
   /** The error of every data source that is not open, with the reason. */
   private notOpen(): DqliteError {
-    const reason = this.parts.reason();
+    const reason = this.deps.reason();
     const cause = new MicroclusterError('DATABASE_NOT_OPEN', { reason });
     return new DqliteError('NOT_OPEN', { what: `The database (${reason})` }, { cause });
   }

@@ -13,7 +13,7 @@ const MEBIBYTE = 1024 * 1024;
 const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
-export interface MemoryGuardParts {
+export interface MemoryGuardDeps {
   /** The database process, while there is one. */
   readonly processId: () => number | undefined;
   readonly sql: Pick<SqlExecutor, 'run'>;
@@ -29,7 +29,7 @@ export class MemoryGuard {
   private readonly closing = new AbortController();
   private running: Promise<void>;
 
-  constructor(private readonly parts: MemoryGuardParts) {
+  constructor(private readonly deps: MemoryGuardDeps) {
     this.running = this.look();
   }
 
@@ -69,12 +69,12 @@ export class MemoryGuard {
     if (this.closing.signal.aborted) return;
     this.timer = setTimeout(() => {
       this.running = this.look();
-    }, this.parts.intervalMs ?? INTERVAL).unref();
+    }, this.deps.intervalMs ?? INTERVAL).unref();
   }
 
   /** Undefined where there is no doubt. */
   private async measure(): Promise<MemoryUse | undefined> {
-    const { processId, sql, read = processMemory } = this.parts;
+    const { processId, sql, read = processMemory } = this.deps;
     const pid = processId();
     if (pid === undefined) return undefined;
     const { used, available } = await read(pid);
@@ -88,7 +88,7 @@ export class MemoryGuard {
   }
 
   private tell(isShort: boolean, use: MemoryUse | undefined): void {
-    if (isShort) this.parts.logger.error({ event: 'memory-short', ...use });
-    else this.parts.logger.log({ event: 'memory-regained', ...use });
+    if (isShort) this.deps.logger.error({ event: 'memory-short', ...use });
+    else this.deps.logger.log({ event: 'memory-regained', ...use });
   }
 }

@@ -9,7 +9,7 @@ import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decid
 const INTERVAL = 250;
 const MEBIBYTE = 1024 * 1024;
 
-export interface SpaceGuardParts {
+export interface SpaceGuardDeps {
   /** The database directory. */
   readonly directory: string;
   /** Bytes to keep free; 0 switches the guard off. */
@@ -30,8 +30,8 @@ export class SpaceGuard {
   private readonly exhaustedListeners = new Set<() => void>();
   private readonly regainedListeners = new Set<() => void>();
 
-  constructor(private readonly parts: SpaceGuardParts) {
-    this.running = parts.minimumFreeBytes > 0 ? this.look() : Promise.resolve();
+  constructor(private readonly deps: SpaceGuardDeps) {
+    this.running = deps.minimumFreeBytes > 0 ? this.look() : Promise.resolve();
   }
 
   /** Calls `listener` when the space has become low, once each time. */
@@ -55,7 +55,7 @@ export class SpaceGuard {
    */
   requireSpace(cause?: unknown): void {
     if (this.state === 'enough') return;
-    const { directory, minimumFreeBytes } = this.parts;
+    const { directory, minimumFreeBytes } = this.deps;
     const free = Math.floor(this.space.free / MEBIBYTE);
     const minimum = Math.ceil(reserveOf(this.space, minimumFreeBytes) / MEBIBYTE);
     throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { cause });
@@ -69,7 +69,7 @@ export class SpaceGuard {
   }
 
   private async look(): Promise<void> {
-    const { directory, minimumFreeBytes, logger, read = readSpace } = this.parts;
+    const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
       this.space = await read(directory);
       const next = decideSpace(this.state, this.space, minimumFreeBytes);
@@ -82,11 +82,11 @@ export class SpaceGuard {
     if (this.closed) return;
     this.timer = setTimeout(() => {
       this.running = this.look();
-    }, this.parts.intervalMs ?? INTERVAL).unref();
+    }, this.deps.intervalMs ?? INTERVAL).unref();
   }
 
   private enter(next: SpaceState): void {
-    const { directory, logger } = this.parts;
+    const { directory, logger } = this.deps;
     const before = this.state;
     this.state = next;
     const { free } = this.space;

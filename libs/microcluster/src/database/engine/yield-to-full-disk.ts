@@ -9,7 +9,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteApp, DqliteProcess } from '@microcluster/dqlite';
 import type { SpaceGuard } from './space-guard.js';
 
-export interface YieldParts {
+export interface YieldDeps {
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
   readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
@@ -22,20 +22,20 @@ export interface YieldParts {
  * Follows the guard for as long as it looks. A leader without another voter goes on: it alone takes back what it cannot
  * write, and nobody else could serve reads.
  */
-export function yieldToFullDisk(parts: YieldParts): void {
-  const { guard, host, logger } = parts;
+export function yieldToFullDisk(deps: YieldDeps): void {
+  const { guard, host, logger } = deps;
   let isExhausted = false;
   let isSuspended = false;
   let running: Promise<void> | undefined;
   const stopFollowing = async (): Promise<void> => {
-    const isLeading = await handOverLeadership(parts);
+    const isLeading = await handOverLeadership(deps);
     // There may be space again by now.
     if (isLeading || !isExhausted) return;
     isSuspended = true;
     host.suspend();
     logger.error({ event: 'database-suspended-on-full-disk' });
   };
-  guard.onLow(() => void handOverLeadership(parts));
+  guard.onLow(() => void handOverLeadership(deps));
   guard.onExhausted(() => {
     isExhausted = true;
     if (isSuspended) return;
@@ -53,7 +53,7 @@ export function yieldToFullDisk(parts: YieldParts): void {
 }
 
 /** @returns whether this node leads all the same; never rejects */
-async function handOverLeadership({ app, logger, handoverMs }: YieldParts): Promise<boolean> {
+async function handOverLeadership({ app, logger, handoverMs }: YieldDeps): Promise<boolean> {
   const limit = timeLimit(handoverMs);
   try {
     if ((await app.leader(limit))?.id !== app.id) return false;

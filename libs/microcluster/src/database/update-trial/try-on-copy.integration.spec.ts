@@ -63,9 +63,9 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
         .withOptions({ signal }, () => migrate({ dataSource }, [createNotes, update]))
         .finally(() => dataSource.destroy());
     };
-    const parts = { stateDir, limitMs: 60_000, minimumFreeBytes: 0, ...limits, apply };
+    const deps = { stateDir, limitMs: 60_000, minimumFreeBytes: 0, ...limits, apply };
     return tryOnCopy(
-      { ...parts, logger: { log: keep, warn: keep } },
+      { ...deps, logger: { log: keep, warn: keep } },
       database.dataSource,
       new AbortController().signal,
     );

@@ -13,7 +13,7 @@ import { withCopy } from './copy-of-data.js';
 import { lackingRoom, roomIn } from './room-for-copy.js';
 
 /** What a trial works with. */
-export interface TrialParts {
+export interface TrialDeps {
   /** Where the copy is made, and deleted. */
   readonly stateDir: string;
   /** Of the whole trial, milliseconds; 0 for none at all. */
@@ -32,11 +32,11 @@ export interface TrialParts {
  * @throws SchemaUpdateError when one cannot; the reason of `signal`
  */
 export async function tryOnCopy(
-  parts: TrialParts,
+  deps: TrialDeps,
   source: DqliteDataSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const { stateDir, limitMs, minimumFreeBytes, logger } = parts;
+  const { stateDir, limitMs, minimumFreeBytes, logger } = deps;
   if (limitMs === 0) return;
   const began = performance.now();
   const options = {
@@ -53,7 +53,7 @@ export async function tryOnCopy(
       return;
     }
     const applied = await source.retrying(
-      () => copyAndApply(parts, engine, options.signal),
+      () => copyAndApply(deps, engine, options.signal),
       options,
     );
     logger.log({ event: 'schema-tried', ...applied, ms: Math.round(performance.now() - began) });
@@ -66,7 +66,7 @@ export async function tryOnCopy(
 }
 
 async function copyAndApply(
-  { stateDir, limitMs, apply }: TrialParts,
+  { stateDir, limitMs, apply }: TrialDeps,
   sql: SqlEngine,
   signal: AbortSignal,
 ): Promise<AppliedUpdates> {

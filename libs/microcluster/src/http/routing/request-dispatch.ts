@@ -38,7 +38,7 @@ export type Routing = (request: IncomingMessage, response: ServerResponse) => vo
 type Refusal = (response: ServerResponse, error: unknown) => unknown;
 
 /** Between whom requests are divided. */
-export interface DispatchParts {
+export interface DispatchDeps {
   readonly core: CoreRouter;
   /** The application's routes. */
   readonly routes: Pick<RouteRegistry, 'hasPath' | 'matches'>;
@@ -68,11 +68,11 @@ export class RequestDispatch implements OrdinaryRequests {
   /** Requests that a gateway could have answered, and left to the application if they come again. */
   private readonly offered = new WeakSet<IncomingMessage>();
 
-  constructor(private readonly parts: DispatchParts) {}
+  constructor(private readonly deps: DispatchDeps) {}
 
   /** Whether a test may listen on the application's own server, as tests of any Nest application do. */
   get mayListen(): boolean {
-    return this.parts.publicServer() !== undefined && this.parts.trustsOwnServer();
+    return this.deps.publicServer() !== undefined && this.deps.trustsOwnServer();
   }
 
   get isWaiting(): boolean {
@@ -105,7 +105,7 @@ export class RequestDispatch implements OrdinaryRequests {
       answerError(response, new MicroclusterError('NOT_FOUND', {}));
       return;
     }
-    if (listener.draining.aborted || this.parts.view().isShuttingDown()) {
+    if (listener.draining.aborted || this.deps.view().isShuttingDown()) {
       response.setHeader('Connection', 'close');
     }
     if (this.observer) observeRequest(request, response, listener.name, this.observer);
@@ -113,7 +113,7 @@ export class RequestDispatch implements OrdinaryRequests {
       this.handlePublic(request, response, listener);
       return;
     }
-    const { core, routes, gateways, view } = this.parts;
+    const { core, routes, gateways, view } = this.deps;
     const target = requestTarget(request);
     const context = establishContext(request, target, listener, view());
     setRequestContext(request, context);
@@ -137,14 +137,14 @@ export class RequestDispatch implements OrdinaryRequests {
     const listener = listenerOf(request);
     if (listener === undefined) return 404;
     setRequestContext(request, plainContext(listener, false));
-    const { gateways, isOpenTo } = this.parts;
+    const { gateways, isOpenTo } = this.deps;
     if (gateways.isElsewhere(request, listener)) return 404;
     return this.isReady && isOpenTo(listener.name) ? undefined : 503;
   }
 
   /** See {@link ApplicationServer.dispatch}. */
   dispatchPublic(request: IncomingMessage, response: ServerResponse): void {
-    const { gateways, isOpenTo, ownServer } = this.parts;
+    const { gateways, isOpenTo, ownServer } = this.deps;
     const listener = listenerOf(request);
     if (listener !== undefined && gateways.isElsewhere(request, listener)) {
       this.handle(request, response);
@@ -185,7 +185,7 @@ export class RequestDispatch implements OrdinaryRequests {
     }
     const isUpgrade = request instanceof UpgradableRequest && request.upgrade;
     if (isUpgrade && response.socket !== null) endAfterAnswer(response, response.socket);
-    this.parts.routing(request, response);
+    this.deps.routing(request, response);
   }
 
   /** Socket.IO listens for the requests of that server, too, and passes on what it does not answer. */
@@ -194,13 +194,13 @@ export class RequestDispatch implements OrdinaryRequests {
     request: IncomingMessage,
     response: ServerResponse,
   ): void {
-    const refusal = refusalOfGateway(gateway, request, this.parts.viewOfRoutes());
+    const refusal = refusalOfGateway(gateway, request, this.deps.viewOfRoutes());
     if (refusal !== undefined) {
       answerError(response, refusal);
       return;
     }
     this.offered.add(request);
-    this.parts.ownServer.emit('request', request, response);
+    this.deps.ownServer.emit('request', request, response);
   }
 
   /**
@@ -228,12 +228,12 @@ export class RequestDispatch implements OrdinaryRequests {
     refuse: Refusal = answerError,
   ): void {
     if (this.isReady) {
-      this.parts.routing(request, response);
+      this.deps.routing(request, response);
     } else if (this.routesComplete) {
       void this.onceReady(
         response,
         () => {
-          this.parts.routing(request, response);
+          this.deps.routing(request, response);
         },
         refuse,
       );
@@ -267,7 +267,7 @@ export class RequestDispatch implements OrdinaryRequests {
 
   private async loadPlugins(): Promise<void> {
     try {
-      await this.parts.instance.ready();
+      await this.deps.instance.ready();
     } catch (cause) {
       this.logger.error(cause);
       throw new MicroclusterError('APPLICATION_INCOMPLETE', {}, { cause });
@@ -276,7 +276,7 @@ export class RequestDispatch implements OrdinaryRequests {
 
   /** Connections to Fastify's own server, which only a test listens on. */
   private ownListener(request: IncomingMessage): ListenerIdentity | undefined {
-    const { ownServer, trustsOwnServer } = this.parts;
+    const { ownServer, trustsOwnServer } = this.deps;
     const isOwn = Reflect.get(request.socket, 'server') === ownServer;
     if (!isOwn || !trustsOwnServer() || !isLoopback(request.socket)) return undefined;
     const listener = this.listenerOfTests(request);
@@ -285,7 +285,7 @@ export class RequestDispatch implements OrdinaryRequests {
   }
 
   private listenerOfTests(request: IncomingMessage): ListenerIdentity {
-    const { routes, publicServer } = this.parts;
+    const { routes, publicServer } = this.deps;
     const server = publicServer();
     const { path } = requestTarget(request);
     return server === undefined || isCorePath(path) || routes.matches(path, UNIX_LISTENER)

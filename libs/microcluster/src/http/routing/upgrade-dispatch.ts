@@ -43,7 +43,7 @@ export interface OrdinaryRequests {
 }
 
 /** Between whom upgrades are divided. */
-export interface UpgradeParts {
+export interface UpgradeDeps {
   readonly core: CoreRouter;
   readonly upgrades: CoreUpgrades;
   readonly gateways: Gateways;
@@ -61,7 +61,7 @@ export class UpgradeDispatch {
   /** Serves `?target=` on gateways. */
   passWebSocket: PassWebSocket = () => Promise.resolve(false);
 
-  constructor(private readonly parts: UpgradeParts) {}
+  constructor(private readonly deps: UpgradeDeps) {}
 
   /** Hands accepted tunnels to `onTunnel`. @returns whether somebody took them before */
   takeTunnels(onTunnel: OnTunnel): boolean {
@@ -72,7 +72,7 @@ export class UpgradeDispatch {
 
   /** A request whose socket the parser has handed over. */
   handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { core, upgrades, view } = this.parts;
+    const { core, upgrades, view } = this.deps;
     const listener = listenerOf(request);
     const target = requestTarget(request);
     const isTunnel = isTunnelRequest(request, target);
@@ -108,7 +108,7 @@ export class UpgradeDispatch {
    * one that comes when the plugin listens no more.
    */
   private handleOther(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { instance, ownServer, gateways, view, requests } = this.parts;
+    const { instance, ownServer, gateways, view, requests } = this.deps;
     const listener = listenerOf(request);
     const target = requestTarget(request);
     const isOfUser = listener !== undefined && !isCorePath(target.path);
@@ -140,7 +140,7 @@ export class UpgradeDispatch {
     listener: ListenerIdentity,
   ): void {
     const { request, socket, head } = upgrade;
-    const view = this.parts.viewOfRoutes();
+    const view = this.deps.viewOfRoutes();
     setRequestContext(request, establishContext(request, requestTarget(request), listener, view));
     const refusal = refusalOfGateway(gateway, request, view);
     if (refusal !== undefined) {
@@ -151,7 +151,7 @@ export class UpgradeDispatch {
     }
     const { trusted } = requestContext({ raw: request });
     const target = gateway.rule.proxyTarget && trusted ? targetOf(request) : '';
-    if (target === '') this.parts.ownServer.emit('upgrade', request, socket, head);
+    if (target === '') this.deps.ownServer.emit('upgrade', request, socket, head);
     else void this.connectAt(target, upgrade);
   }
 
@@ -168,7 +168,7 @@ export class UpgradeDispatch {
       });
       return;
     }
-    this.parts.ownServer.emit('upgrade', request, socket, head);
+    this.deps.ownServer.emit('upgrade', request, socket, head);
   }
 
   /** The first request of all may be an upgrade; the plugin that serves it is there once the router is complete. */
@@ -181,7 +181,7 @@ export class UpgradeDispatch {
       // The client went away meanwhile, which whoever is given the socket finds out.
     });
     try {
-      await this.parts.requests.ready();
+      await this.deps.requests.ready();
     } catch (error) {
       answerDetached(request, socket, (response) => {
         answerError(response, error);

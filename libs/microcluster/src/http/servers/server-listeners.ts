@@ -20,7 +20,7 @@ import {
 import { chooseCertificate } from './server-certificate.js';
 
 /** What the listeners are made of. */
-export interface ServerListenersParts {
+export interface ServerListenersDeps {
   readonly args: ParsedDaemonArgs;
   readonly declared: DeclaredServers;
   readonly state: StateDirectory;
@@ -35,7 +35,7 @@ export class ServerListeners {
   private readonly queue = new SerialQueue();
   private initialised = false;
 
-  constructor(private readonly parts: ServerListenersParts) {}
+  constructor(private readonly deps: ServerListenersDeps) {}
 
   /** The servers that listen now, at a declared or a configured address. */
   get listening(): ServerConfigs {
@@ -44,7 +44,7 @@ export class ServerListeners {
 
   /** @throws MicroclusterError `SERVER_SETTINGS` when a declared address is also that of the Core API */
   checkCoreAddress(address: string): void {
-    this.parts.declared.checkAddresses(address);
+    this.deps.declared.checkAddresses(address);
   }
 
   /**
@@ -52,7 +52,7 @@ export class ServerListeners {
    * that exist already now. Also after a failed initialisation and after a reset.
    */
   async openBeforeInit(): Promise<void> {
-    const { args, identity, listeners } = this.parts;
+    const { args, identity, listeners } = this.deps;
     this.initialised = false;
     const address = args.preInitListenAddress;
     if (address !== undefined) {
@@ -73,7 +73,7 @@ export class ServerListeners {
 
   /** Stops accepting on the pre-init listener for good; requests in flight on it finish. */
   retirePreInit(): void {
-    const { args, listeners } = this.parts;
+    const { args, listeners } = this.deps;
     listeners.retire(PRE_INIT_LISTENER, { drainMs: args.timeouts.ready });
   }
 
@@ -81,7 +81,7 @@ export class ServerListeners {
   async openAsMember(): Promise<void> {
     this.initialised = true;
     this.retirePreInit();
-    const config = await this.parts.state.readDaemonConfig();
+    const config = await this.deps.state.readDaemonConfig();
     await this.reconcile(config?.servers ?? {});
   }
 
@@ -105,12 +105,12 @@ export class ServerListeners {
    * that others wait for is done by then, and is none of its business.
    */
   async refreshCertificates(): Promise<void> {
-    const { listeners, identity, logger } = this.parts;
+    const { listeners, identity, logger } = this.deps;
     if (listeners.has(PRE_INIT_LISTENER)) {
       listeners.setKeyPair(PRE_INIT_LISTENER, identity.server);
     }
     for (const [name, address] of this.open) {
-      const server = this.parts.declared.additionalNamed(name);
+      const server = this.deps.declared.additionalNamed(name);
       if (server === undefined || !hasCertificate(server, address) || !listeners.has(name))
         continue;
       try {
@@ -126,7 +126,7 @@ export class ServerListeners {
    * be exchanging the files at this moment.
    */
   async followRenewals(): Promise<void> {
-    const { listeners, state, declared, logger } = this.parts;
+    const { listeners, state, declared, logger } = this.deps;
     for (const [name, address] of this.open) {
       const server = declared.additionalNamed(name);
       if (server === undefined || !hasCertificate(server, address)) continue;
@@ -144,7 +144,7 @@ export class ServerListeners {
    * of its server, and cuts the rest.
    */
   async close(): Promise<void> {
-    const { listeners, logger } = this.parts;
+    const { listeners, logger } = this.deps;
     const names = [PRE_INIT_LISTENER, ...this.open.keys()];
     this.open.clear();
     const cut = await Promise.all(
@@ -157,21 +157,21 @@ export class ServerListeners {
 
   /** As {@link close}, without waiting: for a reset, which a request on one of them may have caused. */
   retire(): void {
-    for (const name of this.open.keys()) this.parts.listeners.retire(name, this.longDrain());
+    for (const name of this.open.keys()) this.deps.listeners.retire(name, this.longDrain());
     this.open.clear();
   }
 
   private planned(configured: ServerConfigs): ListenerAddresses {
     return planListeners({
-      servers: this.parts.declared.all,
+      servers: this.deps.declared.all,
       configured,
       initialised: this.initialised,
-      coreAddress: this.parts.identity.address,
+      coreAddress: this.deps.identity.address,
     });
   }
 
   private async change(wanted: ListenerAddresses, commit: () => Promise<void>): Promise<void> {
-    const { listeners } = this.parts;
+    const { listeners } = this.deps;
     const changes = changesBetween(this.open, wanted);
     const before = new Map(this.open);
     for (const address of independentAddresses(changes)) await listeners.requireFree(address);
@@ -193,13 +193,13 @@ export class ServerListeners {
     for (const name of [...removed.keys(), ...moved.keys()]) this.retireOne(name, {});
     for (const [name, address] of opened) {
       await this.openOne(name, address).catch((error: unknown) => {
-        this.parts.logger.error({ event: 'listener-not-restored', listener: name, address, error });
+        this.deps.logger.error({ event: 'listener-not-restored', listener: name, address, error });
       });
     }
   }
 
   private async openOne(name: string, address: string): Promise<void> {
-    const { declared, listeners, logger } = this.parts;
+    const { declared, listeners, logger } = this.deps;
     const server = declared.additionalNamed(name);
     if (server === undefined) return;
     const { drainTimeoutMs } = server;
@@ -217,7 +217,7 @@ export class ServerListeners {
   }
 
   private retireOne(name: string, options: { readonly drainMs?: number }): void {
-    const { listeners, logger } = this.parts;
+    const { listeners, logger } = this.deps;
     logger.log({ event: 'listener-closed', listener: name, address: this.open.get(name) ?? '' });
     this.open.delete(name);
     listeners.retire(name, options);
@@ -225,11 +225,11 @@ export class ServerListeners {
 
   /** For a listener that only moves: its requests in flight are not cut. */
   private longDrain(): { readonly drainMs: number } {
-    return { drainMs: this.parts.args.timeouts.request };
+    return { drainMs: this.deps.args.timeouts.request };
   }
 
   private async keyPairOf(server: DeclaredServer, address: string): Promise<KeyPair> {
-    const { state, identity, logger } = this.parts;
+    const { state, identity, logger } = this.deps;
     const core = identity.hasCluster && this.initialised ? identity.cluster : identity.server;
     const chosen = await chooseCertificate(server, address, state.certificatesPath, core);
     if (chosen.unused !== undefined) {

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import type { LoggerService } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ScheduledBackups, type ScheduledBackupsParts } from './scheduled-backups.js';
+import { ScheduledBackups, type ScheduledBackupsDeps } from './scheduled-backups.js';
 import { textBackup } from './text-backup.fixture.js';
 
 let root: string;
@@ -37,14 +37,14 @@ async function intact(): Promise<Readable> {
   return Readable.from([textBackup(header, [])]);
 }
 
-function start(parts: Partial<ScheduledBackupsParts> = {}): void {
+function start(deps: Partial<ScheduledBackupsDeps> = {}): void {
   running = new ScheduledBackups({
     settings: { directory, intervalMs: 50, keep: 2 },
     state: { path: root },
     isOpen: () => true,
     take: intact,
     logger,
-    ...parts,
+    ...deps,
   });
   running.onApplicationBootstrap();
 }
@@ -71,7 +71,7 @@ describe('scheduled backups', () => {
 
   it('go on with their files after a restart, and leave those of a cluster before', async () => {
     let taken = 0;
-    const parts = {
+    const deps = {
       now: () => new Date(Date.UTC(2026, 0, 1, 0, taken)),
       take: () => {
         taken += 1;
@@ -80,7 +80,7 @@ describe('scheduled backups', () => {
     };
     const run = async (): Promise<string[]> => {
       const enough = taken + 3;
-      start(parts);
+      start(deps);
       await expect.poll(() => taken).toBeGreaterThanOrEqual(enough);
       await running?.beforeApplicationShutdown();
       return readdir(directory);

@@ -31,7 +31,7 @@ const MARK_FILE = 'backups.mark';
 /** How often, how many, and where. */
 type BackupSchedule = ScheduleSettings & { readonly directory: string };
 
-export interface ScheduledBackupsParts {
+export interface ScheduledBackupsDeps {
   /** None: no backup is taken. */
   readonly settings: BackupSchedule | undefined;
   readonly state: Pick<StateDirectory, 'path'>;
@@ -48,10 +48,10 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   private timer: NodeJS.Timeout | undefined;
   private running: Promise<void> = Promise.resolve();
 
-  constructor(private readonly parts: ScheduledBackupsParts) {}
+  constructor(private readonly deps: ScheduledBackupsDeps) {}
 
   onApplicationBootstrap(): void {
-    const { settings } = this.parts;
+    const { settings } = this.deps;
     if (settings !== undefined) this.wait(settings, 0);
   }
 
@@ -73,10 +73,10 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   }
 
   private async round(settings: BackupSchedule): Promise<void> {
-    const { logger } = this.parts;
+    const { logger } = this.deps;
     const retry = Math.min(RETRY, settings.intervalMs);
     try {
-      this.wait(settings, this.parts.isOpen() ? await this.takeIfDue(settings) : retry);
+      this.wait(settings, this.deps.isOpen() ? await this.takeIfDue(settings) : retry);
     } catch (error) {
       if (this.closing.signal.aborted) return;
       logger.error({ event: 'scheduled-backup-failed', directory: settings.directory, error });
@@ -86,11 +86,11 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
 
   /** @returns milliseconds until there is something to do again */
   private async takeIfDue(settings: BackupSchedule): Promise<number> {
-    const { take, logger } = this.parts;
+    const { take, logger } = this.deps;
     const { directory } = settings;
-    const now = this.parts.now?.() ?? currentDate();
+    const now = this.deps.now?.() ?? currentDate();
     await createDirectory(directory, 0o700);
-    const schedule = { ...settings, mark: await markOf(this.parts.state.path) };
+    const schedule = { ...settings, mark: await markOf(this.deps.state.path) };
     const left = dueIn(await readdir(directory), now.getTime(), schedule);
     if (left > 0) return left;
     // Another member may be writing its own there, or an operator.

@@ -1,13 +1,13 @@
 /** When a member looks at its cluster, and what it does with looks that fail. */
 import { describe, expect, it } from 'vitest';
-import { ClusterObserver, type ObserverDependencies } from './cluster-observer.js';
+import { ClusterObserver, type ObserverDeps } from './cluster-observer.js';
 import type { ObservedRow } from './decide-events.js';
 import { EventLog } from './event-log.js';
 
 /** A cluster that tests can turn, and an observer of it. */
-function observed(differences: Partial<ObserverDependencies> = {}) {
+function observed(differences: Partial<ObserverDeps> = {}) {
   const cluster = {
-    state: 'open' as ReturnType<ObserverDependencies['state']>,
+    state: 'open' as ReturnType<ObserverDeps['state']>,
     leader: '10.0.0.1:1' as string | undefined,
     names: ['m1', 'm2'],
     looks: 0,

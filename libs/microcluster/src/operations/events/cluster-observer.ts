@@ -18,7 +18,7 @@ export interface ReplicationView {
 }
 
 /** What an observer looks at. */
-export interface ObserverDependencies {
+export interface ObserverDeps {
   /** Time between two rounds of heartbeats, milliseconds. */
   readonly intervalMs: number;
   /** Name of this member. */
@@ -45,7 +45,7 @@ export class ClusterObserver {
   private timer: NodeJS.Timeout | undefined;
   private lookedAt = 0;
 
-  constructor(private readonly deps: ObserverDependencies) {}
+  constructor(private readonly deps: ObserverDeps) {}
 
   /**
    * Begins to look by itself: soon after the database has opened, and whenever nobody has noticed anything for

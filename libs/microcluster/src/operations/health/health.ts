@@ -11,7 +11,7 @@ import { healthReport, type HealthReport } from './health-report.js';
 const FRESH_MS = 500;
 
 /** What the service needs of the daemon. */
-export interface HealthParts {
+export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
   readonly runtime: {
     readonly isOpen: boolean;
@@ -31,11 +31,11 @@ export interface HealthParts {
 export class Health {
   private asked: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
 
-  constructor(private readonly parts: HealthParts) {}
+  constructor(private readonly deps: HealthDeps) {}
 
   /** Whether the daemon works; what fails here, a restart of the daemon may repair. */
   live(): HealthReport {
-    const { runtime, eventLoop } = this.parts;
+    const { runtime, eventLoop } = this.deps;
     return healthReport(
       decideLive({
         databaseProcess: runtime.isOpen ? runtime.opened.nodeStatus : undefined,
@@ -55,7 +55,7 @@ export class Health {
   }
 
   private async examine(): Promise<HealthReport> {
-    const { daemon, isListening, certificates } = this.parts;
+    const { daemon, isListening, certificates } = this.deps;
     const [leader, query, shown] = await Promise.all([
       this.leader(),
       this.query(),
@@ -88,9 +88,9 @@ export class Health {
   }
 
   private async ask<T>(
-    question: (engine: HealthParts['runtime']['opened'], signal: AbortSignal) => Promise<T>,
+    question: (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>,
   ): Promise<Outcome<T>> {
-    const { daemon, runtime, limitMs } = this.parts;
+    const { daemon, runtime, limitMs } = this.deps;
     if (!runtime.isOpen || !daemon.databaseStatus().open) return { kind: 'not-asked' };
     const limit = timeLimit(limitMs);
     const outcome = await outcomeOf(question(runtime.opened, limit));
