@@ -141,6 +141,10 @@ export const MICROCLUSTER_ERRORS = {
     500,
     'The cluster removed the member "{name}" while it was away; it can join again with a new token',
   ),
+  INCOMPATIBLE_DEPENDENCY: entry(
+    500,
+    'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',
+  ),
   STATE_FILE_UNREADABLE: entry(500, '{file} cannot be read: {reason}'),
   DISK_FULL: entry(
     507,
