@@ -2,9 +2,9 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
-const FUZZ_SPECS = 'libs/*/src/**/*.fuzz.spec.ts';
+const FUZZ_SPECS = 'libs/*/{src,test}/**/*.fuzz.spec.ts';
 /** Tests that take seconds each, since they start real processes or clusters and kill or cut them off. */
-const INTEGRATION_SPECS = '{libs/*/src,scripts,test/faults}/**/*.integration.spec.ts';
+const INTEGRATION_SPECS = '{libs/*/src,libs/*/test,scripts,test/faults}/**/*.integration.spec.ts';
 /** One way through every capability on real daemons: what `npm test` runs beside the unit tests. */
 const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
 /** Tests that need the machine for themselves: they run after all others, one by one. */
@@ -41,13 +41,13 @@ export default defineConfig({
           name: 'unit',
           alias: FAKEABLE_CLOCK,
           include: [
-            'libs/*/src/**/*.spec.ts',
+            'libs/*/{src,test}/**/*.spec.ts',
             'src/**/*.spec.ts',
             'scripts/**/*.spec.ts',
             'test/faults/**/*.spec.ts',
           ],
           exclude: [FUZZ_SPECS, INTEGRATION_SPECS],
-          setupFiles: ['libs/dqlite/src/fuzz/seed.fixture.ts'],
+          setupFiles: ['libs/dqlite/test/fuzz/seed.fixture.ts'],
           // Files share their process and what it has loaded: a spec leaves both as it found them.
           isolate: false,
           testTimeout: 3 * PATIENCE_MS,
@@ -60,7 +60,7 @@ export default defineConfig({
           name: 'fuzz',
           include: [FUZZ_SPECS],
           isolate: false,
-          setupFiles: ['libs/dqlite/src/fuzz/setup.fixture.ts'],
+          setupFiles: ['libs/dqlite/test/fuzz/setup.fixture.ts'],
           // As many times as many cases take as many times as long.
           testTimeout: 3 * PATIENCE_MS * FUZZ_RUNS,
           hookTimeout: 3 * PATIENCE_MS,

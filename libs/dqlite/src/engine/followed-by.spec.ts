@@ -1,6 +1,6 @@
 /** Statements that follow a write atomically, on both engines. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { databasesOn, ENGINES } from '../typeorm/contract/engines.fixture.js';
+import { databasesOn, ENGINES } from '../../test/typeorm-contract/engines.fixture.js';
 import type { SqlEngine } from './engine.js';
 
 const INSERT = 'INSERT INTO t (k) VALUES (?)';

@@ -1,7 +1,7 @@
 /** The data source on three nodes, of which the leading one stops. */
 import { afterEach, expect, it } from 'vitest';
 import { startCluster, type TestCluster } from '../client/node.fixture.js';
-import { Item } from './contract/entities.fixture.js';
+import { Item } from '../../test/typeorm-contract/entities.fixture.js';
 import { DqliteDataSource } from './data-source.js';
 import { DqliteEngine } from '../engine/dqlite/dqlite-engine.js';
 

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { casesOf } from '../../../dqlite/src/fuzz/cases.fixture.js';
-import { mutatedText } from '../../../dqlite/src/fuzz/mutated.fixture.js';
+import { casesOf } from '../../../dqlite/test/fuzz/cases.fixture.js';
+import { mutatedText } from '../../../dqlite/test/fuzz/mutated.fixture.js';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
 import { SAMPLE_CERTIFICATE } from './certificate.fixture.js';
 import { faultOf } from './fault-of.fixture.js';

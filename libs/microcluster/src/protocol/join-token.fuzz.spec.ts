@@ -1,7 +1,7 @@
 /** Join tokens as a person may have damaged them, or a stranger may have made them. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mutated, mutatedText } from '../../../dqlite/src/fuzz/mutated.fixture.js';
+import { mutated, mutatedText } from '../../../dqlite/test/fuzz/mutated.fixture.js';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
 import { faultOf } from './fault-of.fixture.js';
 import { decodeJoinToken, encodeJoinToken } from './join-token.js';

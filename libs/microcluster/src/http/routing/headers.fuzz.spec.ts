@@ -3,7 +3,7 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mutatedText } from '../../../../dqlite/src/fuzz/mutated.fixture.js';
+import { mutatedText } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { retryDelay } from '../../client/read-envelope.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mutated, mutatedText } from '../../../../dqlite/src/fuzz/mutated.fixture.js';
+import { mutated, mutatedText } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { checkKeyPair } from '../../cluster/certificates/check-key-pair.js';
 import { daysLeft } from '../../cluster/certificates/expiry.js';
 import { isInvalidValueError } from '../../errors/invalid-value-error.js';

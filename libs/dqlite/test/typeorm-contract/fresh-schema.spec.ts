@@ -1,0 +1,107 @@
+/** Contract: work on the schema knows the schema as it is, whichever connection made or changed it. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { Table, TableColumn, type MigrationInterface, type QueryRunner } from 'typeorm';
+import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import { databasesOn, ENGINES } from './engines.fixture.js';
+import { Author, Book, Item, Tag } from './entities.fixture.js';
+
+const POOL_SIZE = 4;
+const id = { name: 'id', type: 'integer', isPrimary: true };
+
+describe.each(ENGINES)('the schema on $name', (engine) => {
+  const databases = databasesOn(engine);
+  let database: string;
+  let dataSource: DqliteDataSource;
+
+  beforeEach(async () => {
+    database = databases.fresh();
+    dataSource = await databases.open({
+      database,
+      entities: [],
+      poolSize: POOL_SIZE,
+      synchronize: false,
+    });
+  });
+
+  /** Lets every connection of the pool remember the schema as it is now. */
+  async function warmUp(source: DqliteDataSource = dataSource): Promise<void> {
+    const reads = Array.from({ length: 3 * POOL_SIZE }, () =>
+      source.query('SELECT count(*) FROM sqlite_master'),
+    );
+    await Promise.all(reads);
+  }
+
+  it('keeps the constraints of tables that are made and changed one after the other', async () => {
+    await warmUp();
+    const runner = dataSource.createQueryRunner();
+    await runner.createTable(new Table({ name: 'parent', columns: [id] }));
+    await runner.addColumn(
+      'parent',
+      new TableColumn({ name: 'a', type: 'text', isNullable: true }),
+    );
+    await runner.createTable(
+      new Table({
+        name: 'child',
+        columns: [id, { name: 'parentId', type: 'integer' }, { name: 'b', type: 'text' }],
+        foreignKeys: [
+          {
+            columnNames: ['parentId'],
+            referencedTableName: 'parent',
+            referencedColumnNames: ['id'],
+          },
+        ],
+        uniques: [{ columnNames: ['b'] }],
+      }),
+    );
+    await runner.addColumn('child', new TableColumn({ name: 'c', type: 'text', isNullable: true }));
+    await runner.release();
+
+    const insert = 'INSERT INTO child (id, parentId, b) VALUES';
+    await expect(dataSource.query(`${insert} (1, 7, 'x')`)).rejects.toThrow('FOREIGN KEY');
+    await dataSource.query('INSERT INTO parent (id) VALUES (1)');
+    await dataSource.query(`${insert} (1, 1, 'x')`);
+    await expect(dataSource.query(`${insert} (2, 1, 'x')`)).rejects.toThrow('UNIQUE');
+  });
+
+  it('is what migrations have made, for whoever compares it with the entities', async () => {
+    const entities = [Author, Book, Tag, Item];
+    const made = await databases.open({ entities });
+    const { upQueries } = await made.driver.createSchemaBuilder().log();
+    expect(upQueries).toEqual([]);
+    const statements: { sql: string }[] = await made.query(
+      "SELECT sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite_%'",
+    );
+    class MakeAll1700000000000 implements MigrationInterface {
+      async up(runner: QueryRunner): Promise<void> {
+        for (const { sql } of statements) await runner.query(sql);
+      }
+      async down(): Promise<void> {}
+    }
+    const migrated = await databases.open({
+      entities,
+      migrations: [MakeAll1700000000000],
+      poolSize: POOL_SIZE,
+      synchronize: false,
+    });
+    await warmUp(migrated);
+    await migrated.runMigrations();
+    expect((await migrated.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
+  });
+
+  it('has names free again that another connection or another client has dropped', async () => {
+    const other = await databases.open({ database, entities: [], synchronize: false });
+    await dataSource.query('CREATE TABLE t (x)');
+    await dataSource.query('CREATE INDEX i ON t (x)');
+    await Promise.all([warmUp(), warmUp(other)]);
+    await other.query('DROP INDEX i');
+    await other.query('CREATE TABLE u (x)');
+    await other.query('DROP TABLE u');
+    for (let round = 0; round < 2 * POOL_SIZE; round += 1) {
+      await dataSource.query('CREATE INDEX i ON t (x)');
+      await dataSource.query('DROP INDEX i');
+      await dataSource.query('ALTER TABLE t RENAME TO u');
+      await other.query('ALTER TABLE u RENAME TO t');
+    }
+    expect(await dataSource.query('PRAGMA index_list(t)')).toEqual([]);
+  });
+});

@@ -1,0 +1,213 @@
+/**
+ * Contract: what runs within a transaction takes part in it, also through a repository of its own, as on TypeORM's own
+ * SQLite driver. Beside it, it would wait for the right to write, which the transaction has.
+ */
+import 'reflect-metadata';
+import { once } from 'node:events';
+import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  Column,
+  Entity,
+  type EntitySubscriberInterface,
+  type InsertEvent,
+  PrimaryGeneratedColumn,
+  type Repository,
+  type TransactionStartEvent,
+} from 'typeorm';
+import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
+import { databasesOn, ENGINES } from './engines.fixture.js';
+import { Item } from './entities.fixture.js';
+
+@Entity()
+class Trace {
+  @PrimaryGeneratedColumn()
+  id!: number;
+
+  @Column()
+  text!: string;
+}
+
+/** Writes through a repository that it had before, as an application's audit log does. */
+class Tracer implements EntitySubscriberInterface<Item> {
+  traces: Repository<Trace> | undefined;
+
+  listenTo(): typeof Item {
+    return Item;
+  }
+
+  async afterInsert({ entity }: InsertEvent<Item>): Promise<void> {
+    await this.traces?.save({ text: entity.name });
+  }
+}
+
+/** Far below the time that a statement may wait for another writer. */
+const DEADLINE_MS = 5_000;
+
+describe.each(ENGINES)('within a transaction on $name', (engine) => {
+  const databases = databasesOn(engine);
+  let dataSource: DqliteDataSource;
+  let items: Repository<Item>;
+  let traces: Repository<Trace>;
+
+  beforeEach(async () => {
+    dataSource = await databases.open({
+      entities: [Item, Trace],
+      poolSize: 1,
+      deadlineMs: DEADLINE_MS,
+    });
+    items = dataSource.getRepository(Item);
+    traces = dataSource.getRepository(Trace);
+  });
+
+  const names = async (): Promise<string[]> => {
+    const found = await items.find({ order: { id: 'ASC' } });
+    return found.map(({ name }) => name);
+  };
+
+  it('a repository of its own sees and writes what the transaction does', async () => {
+    await dataSource.transaction(async (manager) => {
+      await manager.save(Item, { name: 'a' });
+      expect(await names()).toEqual(['a']);
+      await items.save({ name: 'b' });
+      await dataSource.query("INSERT INTO item (name) VALUES ('c')");
+      await items.createQueryBuilder().insert().values({ name: 'd' }).execute();
+    });
+    expect(await names()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('whatever took part is undone with it', async () => {
+    const failing = dataSource.transaction(async () => {
+      await items.save({ name: 'a' });
+      await Promise.all([items.save({ name: 'b' }), traces.save({ text: 'b' })]);
+      throw new Error('undo all');
+    });
+    await expect(failing).rejects.toThrow('undo all');
+    expect(await names()).toEqual([]);
+    expect(await traces.count()).toBe(0);
+  });
+
+  it('a transaction is nested, and can be undone alone', async () => {
+    await dataSource.transaction(async (manager) => {
+      await manager.save(Item, { name: 'a' });
+      const nested = dataSource.transaction(async (inner) => {
+        await inner.save(Item, { name: 'b' });
+        await dataSource.transaction((third) => third.save(Item, { name: 'c' }));
+        expect(await names()).toEqual(['a', 'b', 'c']);
+        throw new Error('undo this');
+      });
+      await expect(nested).rejects.toThrow('undo this');
+      await dataSource.transaction(() => items.save({ name: 'd' }));
+    });
+    expect(await names()).toEqual(['a', 'd']);
+  });
+
+  it('what goes on behind a nested transaction takes part in the one around it', async () => {
+    await dataSource.transaction(async () => {
+      const over = new AbortController();
+      let late: Promise<unknown> | undefined;
+      await dataSource.transaction(async () => {
+        late = once(over.signal, 'abort').then(() => items.save({ name: 'a' }));
+      });
+      over.abort();
+      await late;
+      expect(await names()).toEqual(['a']);
+    });
+  });
+
+  it('a subscriber is told of a transaction that is active, from before its start to before its end', async () => {
+    const seen: boolean[] = [];
+    const see = ({ queryRunner }: TransactionStartEvent): void => {
+      seen.push(queryRunner.isTransactionActive);
+    };
+    dataSource.subscribers.push({
+      beforeTransactionStart: see,
+      afterTransactionStart: see,
+      beforeTransactionCommit: see,
+      afterTransactionCommit: see,
+    });
+    await dataSource.transaction(async () => undefined);
+    expect(seen).toEqual([true, true, true, false]);
+  });
+
+  it('a subscriber that fails before the start leaves a query runner that can begin another', async () => {
+    const failure = new Error('not now');
+    const subscriber = { beforeTransactionStart: () => Promise.reject(failure) };
+    dataSource.subscribers.push(subscriber);
+    const runner = dataSource.createQueryRunner();
+    await expect(runner.startTransaction()).rejects.toBe(failure);
+    expect(runner.isTransactionActive).toBe(false);
+    dataSource.subscribers.splice(0);
+    await runner.startTransaction();
+    await runner.rollbackTransaction();
+    await runner.release();
+  });
+
+  it('a subscriber writes into the transaction that save() has begun', async () => {
+    const tracer = new Tracer();
+    tracer.traces = traces;
+    dataSource.subscribers.push(tracer);
+    await items.save([{ name: 'a' }, { name: 'b' }]);
+    await expect(items.save([{ name: 'c' }, { name: 'a' }])).rejects.toMatchObject({
+      driverError: { code: 'CONSTRAINT' },
+    });
+    expect((await traces.find()).map(({ text }) => text)).toEqual(['a', 'b']);
+  });
+
+  it('what was begun and not waited for is finished before the end, as it was given', async () => {
+    const unawaited: Promise<unknown>[] = [];
+    await dataSource.transaction(async (manager) => {
+      await manager.save(Item, { name: 'a' });
+      unawaited.push(items.save([{ name: 'b' }, { name: 'c' }, { name: 'd' }]));
+      unawaited.push(dataSource.transaction((inner) => inner.save(Item, { name: 'e' })));
+    });
+    const failing = dataSource.transaction(async () => {
+      unawaited.push(items.save([{ name: 'f' }, { name: 'g' }]));
+      throw new Error('undo all');
+    });
+    await expect(failing).rejects.toThrow('undo all');
+    const outcomes = await Promise.allSettled(unawaited);
+    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'fulfilled']);
+    expect((await names()).toSorted()).toEqual(['a', 'b', 'c', 'd', 'e']);
+  });
+
+  it('a reading transaction still sees what is committed, and nothing else', async () => {
+    dataSource = await databases.open({ entities: [Item], deadlineMs: DEADLINE_MS });
+    items = dataSource.getRepository(Item);
+    await dataSource.transaction(async () => {
+      await items.save({ name: 'a' });
+      await dataSource.readTransaction(async (manager) => {
+        expect(await manager.count(Item)).toBe(0);
+        await items.save({ name: 'b' });
+      });
+    });
+    expect(await names()).toEqual(['a', 'b']);
+  });
+
+  it('nobody else can end it', async () => {
+    const attempt = dataSource.transaction(async () => {
+      await items.save({ name: 'a' });
+      await dataSource.query('COMMIT');
+    });
+    await expect(attempt).rejects.toMatchObject({ driverError: { code: 'STATEMENT_REFUSED' } });
+    const runner = await dataSource.transaction(async () => dataSource.createQueryRunner());
+    await expect(runner.commitTransaction()).rejects.toThrow('Transaction is not started');
+    await runner.release();
+    expect(await names()).toEqual([]);
+  });
+
+  it('what outlives it is on its own', async () => {
+    const over = new AbortController();
+    let late: Promise<unknown> | undefined;
+    const kept = await dataSource.transaction(async () => {
+      late = once(over.signal, 'abort').then(() => items.save({ name: 'late' }));
+      return dataSource.createQueryRunner();
+    });
+    over.abort();
+    await late;
+    await expect(kept.query('SELECT 1')).rejects.toMatchObject({
+      driverError: { code: 'TRANSACTION_ENDED' },
+    });
+    await kept.release();
+    expect(await names()).toEqual(['late']);
+  });
+});
