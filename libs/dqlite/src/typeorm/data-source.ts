@@ -11,16 +11,16 @@ import {
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
 import { MigrationExecutor } from 'typeorm/migration/MigrationExecutor.js';
 import { DqliteError } from '../errors/index.js';
-import { allowBigintKeys } from './bigint-json.js';
+import { allowBigintKeys } from './compat/bigint-json.js';
 import { adaptEntity } from './dialects/types.js';
 import { warnOfIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
-import { KnowingSelectQueryBuilder } from './select-query-builder.js';
-import { PooledDriver } from './pooled-driver.js';
+import { KnowingSelectQueryBuilder } from './compat/select-query-builder.js';
+import { PooledDriver } from './compat/pooled-driver.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
-import { retryingCalls, type RetryCallOptions } from './retrying-calls.js';
-import { SurroundingEntityManager } from './surrounding-transaction.js';
+import { retryingCalls, type RetryCallOptions } from './retry-calls.js';
+import { SurroundingEntityManager } from './ambient-transaction-manager.js';
 import { outsideOfTransactions, surroundingLevel } from './transaction-scope.js';
 
 /** TypeORM's common options, and the engine instead of a type and connection settings. */

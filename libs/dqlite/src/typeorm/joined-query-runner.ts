@@ -1,6 +1,6 @@
 /** A query runner that takes part in the transaction of another one, and ends with it. */
 import { DqliteError } from '../errors/index.js';
-import type { PooledDriver } from './pooled-driver.js';
+import type { PooledDriver } from './compat/pooled-driver.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';

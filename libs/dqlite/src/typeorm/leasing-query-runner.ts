@@ -1,10 +1,10 @@
 /** The part of a query runner that takes a connection from the engine and gives it back. */
 import { QueryRunnerAlreadyReleasedError, type ReplicationMode } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
-import { ImpatientConnection } from './impatient-connection.js';
-import type { PooledDriver } from './pooled-driver.js';
+import { ImpatientConnection } from './idle-timeout-connection.js';
+import type { PooledDriver } from './compat/pooled-driver.js';
 import { currentOptions } from './query-options.js';
-import { SchemaQueryRunner } from './schema-query-runner.js';
+import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 
 /** Rebuilding a large table takes longer than a query may; used when the caller sets no deadline, in milliseconds. */
 const MIGRATION_DEADLINE_MS = 600_000;

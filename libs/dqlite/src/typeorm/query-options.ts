@@ -1,7 +1,7 @@
 /** Options of everything that runs within a function: carried by the asynchronous context, as TypeORM has no place for them. */
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
-import { PassingScopes } from './passing-scopes.js';
+import { PassingScopes } from './on-demand-async-storage.js';
 
 interface Scope {
   readonly signal: AbortSignal | undefined;

@@ -5,8 +5,8 @@
  */
 import type { DataSource, Driver } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
-import { notPersisting } from './converted.js';
-import { PassingScopes } from './passing-scopes.js';
+import { notPersisting } from './compat/hydrated-values.js';
+import { PassingScopes } from './on-demand-async-storage.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionalQueryRunner } from './transactional-query-runner.js';
 

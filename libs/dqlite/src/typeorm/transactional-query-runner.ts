@@ -14,8 +14,8 @@ import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { isDqliteError } from '../errors/index.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
-import { failed, observed } from './observed.js';
-import type { PooledDriver } from './pooled-driver.js';
+import { failed, observed } from './compat/query-events.js';
+import type { PooledDriver } from './compat/pooled-driver.js';
 import {
   type LevelOwner,
   transactionEnded,

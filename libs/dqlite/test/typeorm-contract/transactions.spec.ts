@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { LONGEST_PAUSE_MS } from '../../src/typeorm/impatient-connection.js';
+import { LONGEST_PAUSE_MS } from '../../src/typeorm/idle-timeout-connection.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Audited, Author, Book, Item, Tag } from './entities.fixture.js';
 

@@ -5,7 +5,7 @@
 import type { DataSource, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
-import { PassingScopes } from './passing-scopes.js';
+import { PassingScopes } from '../on-demand-async-storage.js';
 
 const persisting = new PassingScopes<true>();
 /** Whether any entity among them has such a column. Others need no scope, which every promise would pay for. */

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { PassingScopes } from './passing-scopes.js';
+import { PassingScopes } from './on-demand-async-storage.js';
 
 describe('PassingScopes', () => {
   it('carries the innermost value until the promise of the function has settled', async () => {

@@ -11,7 +11,7 @@ import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSql
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
 import { OrmUtils } from 'typeorm/util/OrmUtils.js';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError } from '../../errors/index.js';
 import { adjustWrite } from './built-writes.js';
 import {
   declaredType,
@@ -20,10 +20,10 @@ import {
   NOW,
   safeDeclaration,
   wasDeclaredAs,
-} from './column-types.js';
-import { alreadyConverted } from './converted.js';
-import type { DqliteDataSource } from './data-source.js';
-import { translateDefault } from './dialects/defaults.js';
+} from '../column-types.js';
+import { alreadyConverted } from './hydrated-values.js';
+import type { DqliteDataSource } from '../data-source.js';
+import { translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
   ENUM_TYPE,
@@ -31,15 +31,15 @@ import {
   mappedType,
   requireSupportedType,
   sqliteCollation,
-} from './dialects/types.js';
-import { codecOf, decodeValue, encodeValue } from './dialects/values.js';
-import type { SqlEngine } from '../engine/engine.js';
-import { JoinedQueryRunner } from './joined-query-runner.js';
-import { PooledQueryRunner } from './pooled-query-runner.js';
-import { currentOptions } from './query-options.js';
-import { surroundingLevel } from './transaction-scope.js';
-import { shownText } from './shown-texts.js';
-import { isSameSql } from './table-definition.js';
+} from '../dialects/types.js';
+import { codecOf, decodeValue, encodeValue } from '../dialects/values.js';
+import type { SqlEngine } from '../../engine/engine.js';
+import { JoinedQueryRunner } from '../joined-query-runner.js';
+import { PooledQueryRunner } from '../pooled-query-runner.js';
+import { currentOptions } from '../query-options.js';
+import { surroundingLevel } from '../transaction-scope.js';
+import { shownText } from '../shown-texts.js';
+import { isSameSql } from '../table-definition.js';
 
 /** How TypeORM sets the update and delete date columns of an UPDATE, which a comment or a WITH may precede. */
 const TYPEORM_NOW =

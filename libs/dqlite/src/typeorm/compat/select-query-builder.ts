@@ -10,9 +10,9 @@ import {
 import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialEntity.js';
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError } from '../../errors/index.js';
 import { KnowingDeleteQueryBuilder } from './delete-query-builder.js';
-import { storedCondition } from './dialects/conditions.js';
+import { storedCondition } from './find-conditions.js';
 import { KnowingInsertQueryBuilder } from './insert-query-builder.js';
 import {
   KnowingSoftDeleteQueryBuilder,

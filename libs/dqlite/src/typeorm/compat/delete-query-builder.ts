@@ -1,7 +1,7 @@
 /** The DELETE builder of the data source. */
 import { DeleteQueryBuilder, type ObjectLiteral } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { storedCondition } from './dialects/conditions.js';
+import { storedCondition } from './find-conditions.js';
 
 /** Compares columns with values in their stored form. */
 export class KnowingDeleteQueryBuilder<

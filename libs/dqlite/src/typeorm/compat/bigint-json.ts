@@ -1,6 +1,6 @@
 /** TypeORM makes JSON of keys, and of rows for its cache. JSON has no form for a bigint; here it gets its digits. */
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
-import type { SqlRow } from '../engine/engine.js';
+import type { SqlRow } from '../../engine/engine.js';
 
 const METHOD = 'hashEntityIds';
 let isDone = false;

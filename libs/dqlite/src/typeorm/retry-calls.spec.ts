@@ -2,7 +2,7 @@ import { QueryFailedError } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { DqliteError } from '../errors/index.js';
 import { currentOptions } from './query-options.js';
-import { retryingCalls } from './retrying-calls.js';
+import { retryingCalls } from './retry-calls.js';
 
 const DEADLINE_MS = 10_000;
 const busy = new DqliteError('BUSY', { address: 'a:1', reason: 'database is locked' });

@@ -1,7 +1,7 @@
 /** What TypeORM wants around every statement: its log, its subscribers, and its error class. */
 import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
-import { performance } from '../timers.js';
+import { performance } from '../../timers.js';
 
 /**
  * Runs a statement; what it throws becomes the `driverError` of a `QueryFailedError`.

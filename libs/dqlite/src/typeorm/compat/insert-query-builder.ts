@@ -8,10 +8,10 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { signConverted } from './converted.js';
-import { type BuiltInsert, insertAndRead, type Inserted } from './insert-and-read.js';
-import { hasComputedValues } from './insert-raw.js';
-import { type InsertedRow, type InsertedValue, keyOf } from './inserted-keys.js';
+import { signConverted } from './hydrated-values.js';
+import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
+import { hasComputedValues } from '../insert-raw.js';
+import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
 import {
   asksForReturning,
   type BuiltQuery,
@@ -20,7 +20,7 @@ import {
   intercepting,
   restoreRaw,
   withKeyColumns,
-} from './read-back.js';
+} from '../read-back.js';
 
 /**
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert updated a

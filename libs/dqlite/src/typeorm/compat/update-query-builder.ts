@@ -12,9 +12,9 @@ import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { signConverted } from './converted.js';
-import { storedCondition } from './dialects/conditions.js';
-import { isSetOnUpdate } from './dialects/defaults.js';
+import { signConverted } from './hydrated-values.js';
+import { storedCondition } from './find-conditions.js';
+import { isSetOnUpdate } from '../dialects/defaults.js';
 import {
   asksForReturning,
   type BuiltQuery,
@@ -25,7 +25,7 @@ import {
   selectRows,
   toEntityRows,
   withKeyColumns,
-} from './read-back.js';
+} from '../read-back.js';
 
 export class KnowingUpdateQueryBuilder<
   Entity extends ObjectLiteral,

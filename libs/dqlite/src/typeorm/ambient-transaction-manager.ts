@@ -11,9 +11,9 @@ import {
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { QueryRunnerProviderAlreadyReleasedError } from 'typeorm/error/QueryRunnerProviderAlreadyReleasedError.js';
 import { DqliteError } from '../errors/index.js';
-import { whilePersisting } from './converted.js';
-import { knowing } from './select-query-builder.js';
-import { sparingTransaction } from './one-statement.js';
+import { whilePersisting } from './compat/hydrated-values.js';
+import { knowing } from './compat/select-query-builder.js';
+import { sparingTransaction } from './compat/single-statement-save.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
