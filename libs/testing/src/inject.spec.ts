@@ -44,7 +44,7 @@ describe('inject', () => {
     });
   });
 
-  it.each([{}, { peer: 'stranger' }] as const)(
+  it.each([{}, { peer: 'untrusted' }, { peer: 'stranger' }] as const)(
     'meets 403 on the Core API as %j, but where strangers are allowed',
     async (origin) => {
       const core = { listener: 'core', ...origin };
@@ -71,7 +71,7 @@ describe('inject', () => {
 
   it('reaches the Core API by the same rules', async () => {
     const members = { url: '/core/1.0/cluster', listener: 'core' };
-    expect(await answer({ ...members, peer: 'stranger' })).toMatchObject({ status: 403 });
+    expect(await answer({ ...members, peer: 'untrusted' })).toMatchObject({ status: 403 });
     expect(await answer({ ...members, peer: 'trusted' })).toMatchObject({
       body: { metadata: [{ name: 'n1' }] },
     });

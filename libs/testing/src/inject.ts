@@ -11,10 +11,13 @@ import { injectAs, listenerNames, type AssumedOrigin } from '@microcluster/nest/
 import type { InjectOptions, LightMyRequestResponse } from 'fastify';
 
 /**
- * Who calls on a network listener: a member, a caller without a certificate, or the member of that name.
- * A name that no trusted member has is a member of this one request.
+ * The caller to simulate on a network listener.
+ *
+ * - `'trusted'`: any cluster member.
+ * - `'untrusted'`: a client without a certificate. `'stranger'` is an alias.
+ * - `{ name }`: the member with that name. A name that is not in the trust store is trusted for this request only.
  */
-export type AssumedPeer = 'trusted' | 'stranger' | { readonly name: string };
+export type AssumedPeer = 'trusted' | 'untrusted' | 'stranger' | { readonly name: string };
 
 /** A request as Fastify's `inject` takes it, and where it comes from. */
 export interface InjectRequest extends InjectOptions {
@@ -35,7 +38,7 @@ const PASSING_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64) 
  * same checks decide, and guards and decorators see the same context.
  *
  * @example
- * const answer = await inject(app, { listener: 'core', peer: 'stranger', url: '/1.0/items' });
+ * const answer = await inject(app, { listener: 'core', peer: 'untrusted', url: '/1.0/items' });
  * expect(answer.statusCode).toBe(403);
  * @throws TypeError for a listener that the application cannot have, and for a peer on the control socket
  */
@@ -70,7 +73,7 @@ function originOf(
   peer: AssumedPeer | undefined,
 ): AssumedOrigin {
   if (peer === undefined) return { listener };
-  if (peer === 'stranger') return { listener, caller: { trusted: false } };
+  if (peer === 'untrusted' || peer === 'stranger') return { listener, caller: { trusted: false } };
   const { trustedMembers } = app.get(ClusterState, { strict: false });
   const member =
     peer === 'trusted'

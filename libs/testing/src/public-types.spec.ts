@@ -31,7 +31,7 @@ describe('a testing module', () => {
       [app: INestApplication, request: InjectRequest]
     >();
     expectTypeOf(inject).returns.resolves.toEqualTypeOf<LightMyRequestResponse>();
-    expectTypeOf<'trusted' | 'stranger' | { readonly name: string }>().toEqualTypeOf<AssumedPeer>();
+    expectTypeOf<'trusted' | 'untrusted' | 'stranger' | { readonly name: string }>().toEqualTypeOf<AssumedPeer>();
   });
 });
 
