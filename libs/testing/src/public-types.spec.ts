@@ -31,7 +31,9 @@ describe('a testing module', () => {
       [app: INestApplication, request: InjectRequest]
     >();
     expectTypeOf(inject).returns.resolves.toEqualTypeOf<LightMyRequestResponse>();
-    expectTypeOf<'trusted' | 'untrusted' | 'stranger' | { readonly name: string }>().toEqualTypeOf<AssumedPeer>();
+    expectTypeOf<
+      'trusted' | 'untrusted' | 'stranger' | { readonly name: string }
+    >().toEqualTypeOf<AssumedPeer>();
   });
 });
 

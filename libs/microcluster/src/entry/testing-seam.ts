@@ -1,8 +1,8 @@
 /** What `@microcluster/testing` needs of a daemon and applications do not; no part of the public interface. */
 export { DAEMON_ARGS_ADJUSTMENT, type DaemonArgsAdjustment } from '../module/adjust-daemon-args.js';
 export type { Routes } from '../settings/network-routes.js';
-export { crashMember, databaseProcessOf, stopRequests } from '../module/crash-member.js';
-export { injectAs, listenerNames, type AssumedOrigin } from '../module/inject-as.js';
+export { crashMember, databaseProcessOf, stopRequests } from '../test-support/crash-member.js';
+export { injectAs, listenerNames, type AssumedOrigin } from '../test-support/inject-as.js';
 export {
   FAILPOINT_ACTION,
   FAILPOINTS,

@@ -12,7 +12,7 @@ import {
 import type { InjectOptions } from 'fastify';
 import { afterEach, describe, expect, expectTypeOf, it } from 'vitest';
 import { APP_FILTER } from '@nestjs/core';
-import { injectAs, type AssumedOrigin } from '../../module/inject-as.js';
+import { injectAs, type AssumedOrigin } from '../../test-support/inject-as.js';
 import { AccessHandler } from '../access/access-handler.js';
 import {
   AllowUntrusted,

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { injectAs } from '../../module/inject-as.js';
+import { injectAs } from '../../test-support/inject-as.js';
 import { AllowUntrusted, CoreApi } from '../access/decorators.js';
 import { TestDaemon } from './daemon.fixture.js';
 import { EnvelopeExceptionFilter } from './envelope-exception-filter.js';

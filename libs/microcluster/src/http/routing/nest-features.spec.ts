@@ -34,7 +34,7 @@ import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE, REQUEST, Reflector } 
 import type { FastifyReply, FastifyRequest, InjectOptions } from 'fastify';
 import { map } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { injectAs, type AssumedOrigin } from '../../module/inject-as.js';
+import { injectAs, type AssumedOrigin } from '../../test-support/inject-as.js';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
 import { callerOf } from '../access/parameter-decorators.js';
 import { requestContext } from '../access/request-context.js';
