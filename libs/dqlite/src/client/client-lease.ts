@@ -2,21 +2,21 @@
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
-import { BEGIN_BRIEF } from './brief-transaction.js';
-import type { DqliteConnection } from './connection.js';
+import { BEGIN_BRIEF } from './connection/brief-transaction.js';
+import type { DqliteConnection } from './connection/connection.js';
 import type { Deadline } from './deadline.js';
-import type { QueryResult } from './exchanges.js';
+import type { QueryResult } from './connection/exchanges.js';
 import type { FifoLock } from './fifo-lock.js';
-import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
-import { judgeLostRead } from './lost-reads.js';
-import type { Consistency, ReadBarrier } from './read-barrier.js';
-import { retrying } from './retry.js';
-import { rowsOf } from './result-stream.js';
-import type { StreamedRow } from './row-buffer.js';
-import { sequenceOf, type SequenceResult, type SqlStatement } from './sequence.js';
-import type { SqlSession } from './sql-session.js';
-import type { ExecResult } from './statement-runner.js';
-import { classify, type Statement } from './statement.js';
+import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
+import { judgeLostRead } from './leader/lost-reads.js';
+import type { Consistency, ReadBarrier } from './leader/read-barrier.js';
+import { retrying } from './leader/retry.js';
+import { rowsOf } from './connection/result-stream.js';
+import type { StreamedRow } from './connection/row-buffer.js';
+import { sequenceOf, type SequenceResult, type SqlStatement } from './connection/sequence.js';
+import type { SqlSession } from './connection/sql-session.js';
+import type { ExecResult } from './connection/statement-runner.js';
+import { classify, type Statement } from './sql/statement.js';
 
 /** Options of each statement. */
 export interface StatementOptions {

@@ -1,5 +1,5 @@
 /** Tells how long transactions take, for metrics: a wrapper around an engine that knows nothing of who listens. */
-import { classify } from '../client/statement.js';
+import { classify } from '../client/sql/statement.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import type {

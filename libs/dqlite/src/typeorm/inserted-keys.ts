@@ -2,7 +2,7 @@
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import { isWord, type Token, tokens } from '../client/sql-tokens.js';
+import { isWord, type Token, tokens } from '../client/sql/sql-tokens.js';
 import type { SqlRow } from '../engine/engine.js';
 import { type BuiltQuery, LAST_ROWID } from './read-back.js';
 

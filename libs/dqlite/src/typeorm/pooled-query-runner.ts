@@ -1,7 +1,7 @@
 /** TypeORM's abstract SQLite query runner: single statements on any connection, everything else on one of its own. */
 import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
-import type { SqlStatement } from '../client/sequence.js';
-import { classify, type Statement } from '../client/statement.js';
+import type { SqlStatement } from '../client/connection/sequence.js';
+import { classify, type Statement } from '../client/sql/statement.js';
 import { DqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
 import { cacheable } from './compat/bigint-json.js';

@@ -2,7 +2,7 @@
 import type { ObjectLiteral, QueryResult, QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
-import { classify } from '../client/statement.js';
+import { classify } from '../client/sql/statement.js';
 import type { SqlRow } from '../engine/engine.js';
 
 /** A statement as a query builder produces it. */

@@ -1,6 +1,6 @@
 /** Repeats what TypeORM calls once: work on the database that failed without an effect. */
 import { Deadline } from '../client/deadline.js';
-import { retrying } from '../client/retry.js';
+import { retrying } from '../client/leader/retry.js';
 import { isDqliteError, type DqliteError } from '../errors/index.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { withSqlOptions } from './query-options.js';

@@ -4,7 +4,7 @@
  * SQLite reads `a OR b OR c` as `(a OR b) OR c`, and refuses what is more than 1000 deep: to remove a thousand entities is
  * one such chain in TypeORM. Parentheses around a part of it change neither the value nor the way SQLite finds the rows.
  */
-import { isPunctuation, isWord, tokens, type Token } from '../client/sql-tokens.js';
+import { isPunctuation, isWord, tokens, type Token } from '../client/sql/sql-tokens.js';
 
 /** Operands that are left side by side. */
 const LENGTH = 100;

@@ -1,6 +1,6 @@
 /** Splits the text of schema statements into their parts. */
-import { outsideParentheses, splitAtCommas, unquoteString } from '../client/sql-lists.js';
-import { isPunctuation, isWord, type Token, tokens } from '../client/sql-tokens.js';
+import { outsideParentheses, splitAtCommas, unquoteString } from '../client/sql/sql-lists.js';
+import { isPunctuation, isWord, type Token, tokens } from '../client/sql/sql-tokens.js';
 
 /** The tokens between the first opening parenthesis at or after `from` and the one that closes it. */
 export function parenthesized(all: readonly Token[], from = 0): readonly Token[] {

@@ -1,6 +1,6 @@
 /** Contract: `{ consistency: 'linearizable' }` works in every place where a statement can be given options. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { BARRIER_DATABASE } from '../../src/client/read-barrier.js';
+import { BARRIER_DATABASE } from '../../src/client/leader/read-barrier.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 

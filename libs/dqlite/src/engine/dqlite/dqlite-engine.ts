@@ -1,6 +1,6 @@
 /** The replicated engine: one database of a dqlite cluster, through its client. */
 import type { ClientLease, DqliteClient } from '../../client/index.js';
-import { classify } from '../../client/statement.js';
+import { classify } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { StoredText, type SqlParameter, type SqlValue } from '../../values.js';
 import { MAX_NARROW_PARAMETERS } from '../../wire/index.js';

@@ -5,9 +5,9 @@
  * a value of another class ends the server (dqlite-protocol.md, "Values"). An expression has no declared type. So whatever reads
  * from a table with such a column is sent as a statement that selects `+column` for each column of its result.
  */
-import { classify, type Statement } from '../../client/statement.js';
-import { splitAtCommas } from '../../client/sql-lists.js';
-import { isPunctuation, isWord, tokens, type Token } from '../../client/sql-tokens.js';
+import { classify, type Statement } from '../../client/sql/statement.js';
+import { splitAtCommas } from '../../client/sql/sql-lists.js';
+import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
 import { writtenNames } from './wide-results.js';

@@ -2,8 +2,8 @@
  * Reads results whose column names are too long for dqlite, which sends them in front of each part of a result and has
  * room for 4 KB. TypeORM's names are long: a few joined entities reach that.
  */
-import { isPunctuation, isWord, tokens, type Token } from '../../client/sql-tokens.js';
-import { classify } from '../../client/statement.js';
+import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
+import { classify } from '../../client/sql/statement.js';
 
 /** Bytes of a part before its rows; with as many or more, a server never gets to the rows (rule 12). */
 const HEADER_LIMIT = 4096;

@@ -7,8 +7,8 @@ import {
   runSteps,
   type Sequence,
   sequenceOf,
-} from '../../client/sequence.js';
-import { classify, type Statement } from '../../client/statement.js';
+} from '../../client/connection/sequence.js';
+import { classify, type Statement } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import type {

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DEFAULT_DEADLINE_MS, Deadline } from '../../client/deadline.js';
 import { FifoLock } from '../../client/fifo-lock.js';
-import { INTERNAL_CONNECTIONS } from '../../client/leader-pool.js';
-import { classify } from '../../client/statement.js';
+import { INTERNAL_CONNECTIONS } from '../../client/leader/leader-pool.js';
+import { classify } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import type {

@@ -1,5 +1,5 @@
 /** Errors of sqlite3 as errors of this library, the same as dqlite gives for the same mistake. */
-import { outcomeUnknown } from '../../client/server-failure.js';
+import { outcomeUnknown } from '../../client/connection/server-failure.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Error } from './binding.js';
 

@@ -1,8 +1,8 @@
 /** One open sqlite3 database handle: single statements, one at a time, each with a limit that interrupts it. */
 import { isUtf8 } from 'node:buffer';
 import { Deadline } from '../../client/deadline.js';
-import { outcomeUnknown } from '../../client/server-failure.js';
-import { classify } from '../../client/statement.js';
+import { outcomeUnknown } from '../../client/connection/server-failure.js';
+import { classify } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';

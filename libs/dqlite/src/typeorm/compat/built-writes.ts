@@ -6,8 +6,8 @@
  * A SELECT needs no change: TypeORM qualifies all its columns, and a qualified name is never a string either.
  */
 import type { EntityMetadata } from 'typeorm';
-import { outsideParentheses } from '../../client/sql-lists.js';
-import { isWord, type Token, tokens } from '../../client/sql-tokens.js';
+import { outsideParentheses } from '../../client/sql/sql-lists.js';
+import { isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 

@@ -5,8 +5,8 @@
  * unchanged, because SQLite stores their text and TypeORM parses it. Instead, a query that names the same columns in
  * backticks runs first, and fails with "no such column".
  */
-import { splitAtCommas } from '../../client/sql-lists.js';
-import { isPunctuation, isWord, type Token, tokens } from '../../client/sql-tokens.js';
+import { splitAtCommas } from '../../client/sql/sql-lists.js';
+import { isPunctuation, isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
 import { strictName } from './built-writes.js';
 import { parenthesized, tableDefinitions } from '../table-definition.js';
 

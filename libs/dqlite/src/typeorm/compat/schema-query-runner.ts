@@ -1,7 +1,7 @@
 /** The part of the query runner that reads and writes table definitions. */
 import type { Table, TableColumn } from 'typeorm';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
-import type { Token } from '../../client/sql-tokens.js';
+import type { Token } from '../../client/sql/sql-tokens.js';
 import type { SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';

@@ -1,0 +1,93 @@
+/** Finds out whether a transaction was committed when the answer to its COMMIT was lost, by a number that it has written. */
+import { randomInt } from 'node:crypto';
+import { encodeRequest } from '../../wire/index.js';
+import type { SqlParameter } from '../../values.js';
+import type { Deadline } from '../deadline.js';
+import type { SqlSession } from '../connection/sql-session.js';
+import { classify, type Statement } from '../sql/statement.js';
+
+/** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
+const KEPT_SECONDS = 30 * 24 * 3600;
+
+/** Made where it is needed, and missing at any time: no other release or program has to know it. */
+const CREATE = classify(
+  `CREATE TABLE IF NOT EXISTS core_commits (
+  client INTEGER PRIMARY KEY NOT NULL,
+  number INTEGER NOT NULL,
+  checks INTEGER NOT NULL DEFAULT 0,
+  time   INTEGER NOT NULL
+)`,
+);
+const NOW = `CAST(strftime('%s', 'now') AS INTEGER)`;
+const WRITE = classify(
+  `INSERT INTO core_commits (client, number, time) VALUES (?, ?, ${NOW})
+  ON CONFLICT (client) DO UPDATE SET number = excluded.number, time = excluded.time`,
+);
+const FORGET = classify(`DELETE FROM core_commits WHERE time < ${NOW} - ${KEPT_SECONDS}`);
+/** Must change a row, because a write that changes nothing is not committed. Must not recreate a deleted row. */
+const CHECK = classify('UPDATE core_commits SET checks = checks + 1 WHERE client = ?');
+const READ = classify('SELECT number FROM core_commits WHERE client = ?');
+
+/** A statement with the request that runs it. */
+export interface PreparedWrite {
+  readonly statement: Statement;
+  readonly frame: Buffer;
+  /** The requests of the queries that run directly after it. */
+  readonly reads: readonly Buffer[];
+}
+
+/** For one client, whose transactions come one after the other. */
+export class CommitNumbers {
+  #client = 0;
+  #isRegistered = false;
+  #last = 0;
+
+  /** Whether {@link register} has succeeded. */
+  get isRegistered(): boolean {
+    return this.#isRegistered;
+  }
+
+  /**
+   * Commits the client's row. Without it, a first group that did not commit would look like one whose row was deleted.
+   *
+   * @throws DqliteError; it is safe to call it again
+   */
+  async register(session: SqlSession, deadline: Deadline): Promise<void> {
+    // A new id for each attempt, so that a delayed attempt can never reset the row that is in use.
+    this.#client = randomInt(1, 2 ** 48 - 1);
+    const first = [write(CREATE), write(FORGET), write(WRITE, [this.#client, 0])];
+    await session.runTogether(deadline, () => ({ first, writes: [], deadline }));
+    this.#isRegistered = true;
+  }
+
+  /** A new number, and what its transaction has to run before anything else. */
+  next(): { readonly number: number; readonly writes: readonly PreparedWrite[] } {
+    const number = ++this.#last;
+    return { number, writes: [write(CREATE), write(WRITE, [this.#client, number])] };
+  }
+
+  /**
+   * Whether the transaction with `number`, the last one, was committed. If not, it never will be: a write to the same
+   * database has to wait until the transaction has ended on its node, and once it is committed, nothing that an earlier
+   * leader has not passed on can come after it.
+   *
+   * @returns undefined if the client's row is missing: it may have been deleted after the transaction committed
+   * @throws DqliteError when that write may not have been committed; call it again, with a session on the leader
+   */
+  async isCommitted(
+    number: number,
+    session: SqlSession,
+    deadline: Deadline,
+  ): Promise<boolean | undefined> {
+    const { rowsAffected } = await session.exec(CHECK, [this.#client], deadline);
+    if (rowsAffected === 0) return undefined;
+    const [row] = (await session.query(READ, [this.#client], deadline)).rows;
+    return row === undefined ? undefined : row[0] === number;
+  }
+}
+
+function write(statement: Statement, parameters: readonly SqlParameter[] = []): PreparedWrite {
+  const { sql } = statement;
+  const frame = encodeRequest({ type: 'exec-sql', sql, parameters, schema: 0 });
+  return { statement, frame, reads: [] };
+}

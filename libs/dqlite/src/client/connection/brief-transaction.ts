@@ -1,0 +1,74 @@
+/** Transactions that the client opens by itself and that never wait for application code. */
+import { performance } from 'node:perf_hooks';
+import type { Channel } from './channel.js';
+import { Deadline } from '../deadline.js';
+import { classify } from '../sql/statement.js';
+import { CLEAN_UP_MS, type StatementRunner } from './statement-runner.js';
+import type { TransactionState } from './transaction-state.js';
+
+/**
+ * Begins a brief transaction. SQLite ignores the name. The leader's database process recognizes this exact text and may
+ * disconnect a client that goes silent inside the transaction.
+ */
+export const BEGIN_BRIEF = 'BEGIN IMMEDIATE TRANSACTION brief';
+
+/** After this many milliseconds in a transaction, the connection is checked before COMMIT. Below the leader's limit. */
+const CHECK_AFTER_MS = 1000;
+
+const BEGIN = classify(BEGIN_BRIEF);
+const COMMIT = classify('COMMIT');
+const ROLLBACK = classify('ROLLBACK');
+const PING = classify('SELECT 1');
+
+/** For the holder of the connection's turn. */
+export class BriefTransactions {
+  readonly #channel: Channel;
+  readonly #runner: StatementRunner;
+  readonly #transaction: TransactionState;
+
+  constructor(channel: Channel, runner: StatementRunner, transaction: TransactionState) {
+    this.#channel = channel;
+    this.#runner = runner;
+    this.#transaction = transaction;
+  }
+
+  /**
+   * Calls `work` in a new transaction and commits it.
+   *
+   * @throws DqliteError with an unknown outcome only if COMMIT was sent
+   */
+  async run<T>(
+    deadline: Deadline,
+    work: () => Promise<T>,
+    deadlineOfCommit = (): Deadline => deadline,
+  ): Promise<T> {
+    const startedAt = performance.now();
+    this.#transaction.enterBrief();
+    try {
+      await this.#runner.command(BEGIN, [], deadline);
+      const result = await work();
+      // A process that was paused reads its last response before it sees the disconnect. A lost ping can be retried,
+      // whereas a lost COMMIT has an unknown outcome.
+      if (performance.now() - startedAt >= CHECK_AFTER_MS) {
+        await this.#runner.rows(PING, [], deadlineOfCommit());
+      }
+      await this.#runner.command(COMMIT, [], deadlineOfCommit());
+      return result;
+    } catch (error) {
+      await this.rollBackQuietly(new Deadline({ deadlineMs: CLEAN_UP_MS }));
+      throw error;
+    } finally {
+      this.#transaction.leaveBrief();
+    }
+  }
+
+  /** Rolls back any open transaction, and closes the connection if that fails. Never throws. */
+  async rollBackQuietly(deadline: Deadline): Promise<void> {
+    if (this.#channel.ended !== undefined || this.#transaction.status === 'none') return;
+    try {
+      await this.#runner.command(ROLLBACK, [], deadline);
+    } catch (error) {
+      this.#channel.destroy(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+}

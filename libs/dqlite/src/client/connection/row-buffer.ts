@@ -1,0 +1,103 @@
+/** Stands between a result that arrives and the loop that reads it, with a bound on what waits in between. */
+import { DqliteError } from '../../errors/index.js';
+import { StoredText, type SqlValue } from '../../values.js';
+import type { RowsPart } from '../../wire/index.js';
+
+/** A row of a streamed result with the names of its columns. */
+export interface StreamedRow {
+  readonly columns: readonly string[];
+  readonly row: SqlValue[];
+}
+
+/** A row counts once for each of these bytes that it has, and at least once. */
+const USUAL_ROW_BYTES = 2048;
+
+/**
+ * The server must not be kept waiting in the middle of a result (rule 13), so rows are taken off its hands eagerly
+ * and the sender is asked to pause only when many wait here.
+ */
+export class RowBuffer {
+  #arrived: RowsPart[] = [];
+  /** The next one last: taking the first of a long array would move all others. */
+  #leaving: RowsPart[] = [];
+  #waitingRows = 0;
+  #done = false;
+  #error: DqliteError | undefined;
+  #wake: (() => void) | undefined;
+  readonly #highWaterRows: number;
+  readonly #onFull: () => void;
+  readonly #onDrained: () => void;
+  readonly #onArrived: () => void;
+
+  constructor(options: {
+    readonly highWaterRows: number;
+    readonly onFull: () => void;
+    readonly onDrained: () => void;
+    readonly onArrived: () => void;
+  }) {
+    this.#highWaterRows = options.highWaterRows;
+    this.#onFull = options.onFull;
+    this.#onDrained = options.onDrained;
+    this.#onArrived = options.onArrived;
+  }
+
+  /** Whether the whole result has arrived, or never will. */
+  get isComplete(): boolean {
+    return this.#done || this.#error !== undefined;
+  }
+
+  part(part: RowsPart): void {
+    this.#arrived.push(part);
+    this.#waitingRows += usualRowsOf(part);
+    this.#done = part.done;
+    if (this.#done) this.#onArrived();
+    else if (this.#waitingRows >= this.#highWaterRows) this.#onFull();
+    this.#wake?.();
+  }
+
+  fail(error: DqliteError): void {
+    this.#error ??= error;
+    this.#wake?.();
+  }
+
+  /** Throws away what waits and what still comes. */
+  discard(): void {
+    this.#arrived = [];
+    this.#leaving = [];
+    this.#waitingRows = 0;
+  }
+
+  /** The next part; undefined at the end of the result. */
+  async take(): Promise<RowsPart | undefined> {
+    for (;;) {
+      if (this.#leaving.length === 0) {
+        this.#leaving = this.#arrived.toReversed();
+        this.#arrived = [];
+      }
+      const part = this.#leaving.pop();
+      if (part !== undefined) {
+        const wasFull = this.#waitingRows >= this.#highWaterRows;
+        this.#waitingRows -= usualRowsOf(part);
+        if (wasFull && this.#waitingRows < this.#highWaterRows) this.#onDrained();
+        return part;
+      }
+      if (this.#error !== undefined) throw this.#error;
+      if (this.#done) return undefined;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+}
+
+/** As many rows as the part has, or more when they are long: all of one part are about as long as its first. */
+function usualRowsOf({ rows }: RowsPart): number {
+  let bytes = 0;
+  for (const value of rows[0] ?? []) bytes += lengthOf(value);
+  return rows.length * Math.max(1, bytes / USUAL_ROW_BYTES);
+}
+
+function lengthOf(value: SqlValue | StoredText): number {
+  if (value instanceof StoredText) return value.bytes.length;
+  return typeof value === 'string' || Buffer.isBuffer(value) ? value.length : 0;
+}

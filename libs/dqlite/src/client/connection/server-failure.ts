@@ -1,0 +1,163 @@
+/** Turns what a server answers, or the loss of a connection, into an error that says what may be repeated (dqlite-protocol.md, "Error codes"). */
+import { DqliteError, isDqliteError } from '../../errors/index.js';
+
+/**
+ * What a request could have changed when its answer does not arrive.
+ *
+ * - `none`: nothing outlives the connection (a read, BEGIN, a preparation).
+ * - `transaction`: it belongs to an open transaction, which ends with the connection.
+ * - `durable`: it commits something.
+ */
+export type Effect = 'none' | 'transaction' | 'durable';
+
+/** Result codes of SQLite and of the dqlite server. */
+const ABORT = 4;
+const BUSY = 5;
+const NO_MEMORY = 7;
+const INTERRUPTED = 9;
+const INPUT_OUTPUT = 10;
+const NOT_FOUND = 12;
+const CONSTRAINT = 19;
+const BUSY_SNAPSHOT = 517;
+const SPILL_FAILED = 522;
+const NO_DISK_SPACE = 778;
+const NOT_LEADER = new Set([10250, 8202]);
+const LEADERSHIP_LOST = new Set([10506, 8458]);
+
+/** A cached statement is gone, while the connection is good. */
+export const NO_STATEMENT = 'no statement with the given id';
+
+const SQLITE_ERROR = 1;
+/** How servers say that a statement sent without a wish for rows has some: 1.11 by the code, 1.18 by the text. */
+const SQLITE_ROW = 100;
+const ROWS_YIELDED = 'rows yielded when none expected for EXEC request';
+
+/** Whether the server failed a statement because it yielded a row. */
+export function hasRows(error: unknown): boolean {
+  if (!isDqliteError(error, 'SQL')) return false;
+  const { sqliteCode, serverMessage } = error;
+  return (
+    sqliteCode === SQLITE_ROW || (sqliteCode === SQLITE_ERROR && serverMessage === ROWS_YIELDED)
+  );
+}
+
+/** A FAILURE response. */
+export interface ServerFailure {
+  readonly code: number;
+  readonly message: string;
+}
+
+/** An error for `failure`, and whether the connection is of no further use. */
+export function failureError(
+  failure: ServerFailure,
+  address: string,
+  effect: Effect,
+): { error: DqliteError; broken: boolean } {
+  const { code, message } = failure;
+  const details = { sqliteCode: code, serverMessage: message } as const;
+  if (isNotLeader(failure)) {
+    const retry = effect === 'transaction' ? 'transaction' : 'other-node';
+    return {
+      error: new DqliteError('NOT_LEADER', { address }, { ...details, retry }),
+      broken: true,
+    };
+  }
+  // libcowsql passes Raft's code 7 on with this text during a leadership transfer.
+  const isRaftError = code === NO_MEMORY && message === 'not an error';
+  // 1.18.7 reports this for a query whose barrier failed. Our queries have no tail.
+  const isFailedBarrier = code === SQLITE_ERROR && message === 'nonempty statement tail';
+  const isDeposed =
+    code === 0 || code === ABORT || code === INTERRUPTED || LEADERSHIP_LOST.has(code);
+  if (isDeposed || isRaftError || isFailedBarrier) {
+    return { error: leadershipLost(failure, address, effect), broken: true };
+  }
+  if (code === BUSY_SNAPSHOT) {
+    return { error: new DqliteError('BUSY_SNAPSHOT', { address }, details), broken: false };
+  }
+  const primary = code & 0xff;
+  if (primary === BUSY && code < 1000) {
+    const error = new DqliteError('BUSY', { address, reason: message }, details);
+    return { error, broken: false };
+  }
+  if (primary === CONSTRAINT && code < 65_536) {
+    return {
+      error: new DqliteError('CONSTRAINT', { reason: message }, details),
+      broken: false,
+    };
+  }
+  if (primary === INPUT_OUTPUT && !isLocal(code, effect)) {
+    return { error: leadershipLost(failure, address, effect), broken: true };
+  }
+  const reason = `${message} (code ${code})`;
+  const error = new DqliteError('SQL', { address, reason }, details);
+  return { error, broken: code === NOT_FOUND && message !== NO_STATEMENT };
+}
+
+/** Besides the proper code: the database was closed by a leadership change, or Raft's own code 7 leaked. */
+function isNotLeader({ code, message }: ServerFailure): boolean {
+  return (
+    NOT_LEADER.has(code) ||
+    (code === NOT_FOUND && message === 'no database opened') ||
+    (code === NO_MEMORY && message === 'no more rows available')
+  );
+}
+
+/**
+ * Whether an input or output error stayed on the node that answers, with nothing of the request on any other. A leader
+ * sends a commit to its followers while it writes it to its own disk: where that is full, they may have it, and the
+ * next leader may commit it.
+ */
+function isLocal(code: number, effect: Effect): boolean {
+  return code === SPILL_FAILED || (code === NO_DISK_SPACE && effect !== 'durable');
+}
+
+function leadershipLost(
+  { code, message }: ServerFailure,
+  address: string,
+  effect: Effect,
+): DqliteError {
+  const details = { sqliteCode: code, serverMessage: message };
+  if (effect === 'durable') {
+    // SQLite's text for these codes is "disk I/O error", which would send the operator to the wrong place.
+    const reason = LEADERSHIP_LOST.has(code)
+      ? `the node lost its leadership, code ${code}`
+      : `the node answered '${message}', code ${code}`;
+    return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, details);
+  }
+  const retry = effect === 'transaction' ? 'transaction' : 'other-node';
+  return new DqliteError('LEADERSHIP_LOST', { address }, { ...details, retry });
+}
+
+/**
+ * The error of a request whose connection ended before its answer.
+ *
+ * @param sent whether the server may have seen the request
+ * @param cause why the connection ended
+ */
+export function lostError(
+  cause: Error,
+  address: string,
+  effect: Effect,
+  sent: boolean,
+): DqliteError {
+  if (sent && effect === 'durable') return outcomeUnknown(cause, address);
+  const reason = cause.message;
+  if (isDqliteError(cause, 'CLOSED', 'SNAPSHOT_TOO_OLD')) return cause;
+  const retry = effect === 'transaction' ? 'transaction' : 'other-node';
+  return new DqliteError('CONNECTION_LOST', { address, reason }, { cause, retry });
+}
+
+/**
+ * The error of the very request for whose sake the connection was ended: it was cancelled, took too long, or got an
+ * answer that is not the protocol.
+ */
+export function endedError(cause: DqliteError, address: string, effect: Effect): DqliteError {
+  if (effect === 'durable') return outcomeUnknown(cause, address);
+  if (cause.code !== 'ABORTED') return cause;
+  return new DqliteError('ABORTED', { what: 'A request to the database' }, { cause: cause.cause });
+}
+
+/** The error of a write that may have been committed, whatever `cause` kept its answer from arriving. */
+export function outcomeUnknown(cause: Error, address: string): DqliteError {
+  return new DqliteError('OUTCOME_UNKNOWN', { address, reason: cause.message }, { cause });
+}

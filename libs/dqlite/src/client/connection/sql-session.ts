@@ -1,0 +1,407 @@
+/** Runs statements on one connection with an open database, and keeps the sixteen rules while doing so. */
+import { DqliteError, isDqliteError } from '../../errors/index.js';
+import type { SqlParameter } from '../../values.js';
+import { BriefTransactions } from './brief-transaction.js';
+import type { Channel } from './channel.js';
+import type { PreparedWrite } from '../batching/commit-markers.js';
+import { Deadline } from '../deadline.js';
+import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
+import { fly, type Landing } from './write-batch.js';
+import { streamResult } from './result-stream.js';
+import {
+  hasSeveralWrites,
+  inSavepoint,
+  runSteps,
+  type SavepointHost,
+  type Sequence,
+  type SequenceResult,
+  type Step,
+  type StepResult,
+} from './sequence.js';
+import { SessionTurn } from './session-lock.js';
+import { classify, type Statement } from '../sql/statement.js';
+import type { SchemaGeneration } from './statement-cache.js';
+import { StatementFrames } from './statement-frames.js';
+import {
+  CLEAN_UP_MS,
+  isGone,
+  NO_RESULT,
+  StatementRunner,
+  type ExecResult,
+} from './statement-runner.js';
+import { TransactionState, type TransactionStatus } from './transaction-state.js';
+
+/** Writes that share a transaction. */
+export interface Boarded {
+  /** What has to succeed, or the transaction is rolled back. */
+  readonly first: readonly PreparedWrite[];
+  /** From {@link SqlSession.shareable}, just now. */
+  readonly writes: readonly PreparedWrite[];
+  /** Of all of them, and of COMMIT. */
+  readonly deadline: Deadline;
+}
+
+/** What became of them. */
+export interface Landed {
+  /** One for each, in their order. */
+  readonly landings: readonly Landing[];
+  /** Why the answer to COMMIT did not come; undefined when it did. */
+  readonly doubt?: DqliteError;
+}
+
+const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
+
+export class SqlSession {
+  readonly #channel: Channel;
+  readonly #frames: StatementFrames;
+  readonly #transaction = new TransactionState();
+  readonly #runner: StatementRunner;
+  readonly #turn: SessionTurn;
+  readonly #brief: BriefTransactions;
+
+  constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
+    this.#channel = channel;
+    this.#frames = new StatementFrames(channel, schema, preparedStatements);
+    this.#runner = new StatementRunner(channel, this.#frames, schema, this.#transaction);
+    this.#turn = new SessionTurn(channel, this.#transaction);
+    this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
+  }
+
+  get address(): string {
+    return this.#channel.address;
+  }
+
+  get transactionStatus(): TransactionStatus {
+    return this.#transaction.callerStatus;
+  }
+
+  /** Tells the transaction on the connection from all others; undefined when there is none. */
+  get transaction(): symbol | undefined {
+    return this.#transaction.current;
+  }
+
+  /** Whether no statement has its turn or waits for it. */
+  get isIdle(): boolean {
+    return this.#turn.isFree;
+  }
+
+  /** Whether settings or temporary tables were left on the connection. */
+  get isTainted(): boolean {
+    return this.#runner.isTainted;
+  }
+
+  /** Identifies the read transaction or the query that holds a snapshot now; undefined when there is none. */
+  get snapshot(): unknown {
+    if (this.#transaction.hasWritten) return undefined;
+    if (this.#transaction.status === 'open') return this.#transaction.current;
+    const { outstanding } = this.#channel;
+    return outstanding?.effect === 'none' ? outstanding : undefined;
+  }
+
+  /** Makes a fresh connection safe to use (rule 3). */
+  async warmUp(deadline: Deadline): Promise<void> {
+    // The write buffer of the server grows once, here, and no longer overflows under wide rows.
+    await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
+    // Large transactions fail when pages spill into the log.
+    await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
+    this.#runner.settle();
+  }
+
+  exec(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<ExecResult> {
+    return this.#turn.during(deadline, async () => {
+      await this.#check(statement, parameters, deadline);
+      if (!statement.useQuery) return this.#runner.command(statement, parameters, deadline);
+      if (!statement.returning) {
+        await this.#guarded(statement, parameters, deadline);
+        return NO_RESULT;
+      }
+      return this.#inOwnTransaction(statement, deadline, async () => {
+        await this.#runner.rows(statement, parameters, deadline);
+        const change = (await this.#runner.rows(LAST_CHANGE, [], deadline)).rows[0];
+        const [id, count] = [change?.[0], change?.[1]];
+        return {
+          lastInsertId: typeof id === 'number' || typeof id === 'bigint' ? id : 0,
+          rowsAffected: Number(count ?? 0),
+        };
+      });
+    });
+  }
+
+  query(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<QueryResult> {
+    return this.#turn.during(deadline, async () => {
+      await this.#check(statement, parameters, deadline);
+      if (statement.useQuery) return this.#guarded(statement, parameters, deadline);
+      await this.#runner.command(statement, parameters, deadline);
+      return { columns: [], rows: [] };
+    });
+  }
+
+  /** Runs the steps with no other statement between them, in a brief transaction unless one is open. */
+  sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult> {
+    return this.#turn.during(deadline, async () => {
+      for (const { statement, parameters } of steps)
+        await this.#check(statement, parameters, deadline);
+      const run = (): Promise<SequenceResult> =>
+        runSteps(steps, (step) => this.#step(step, deadline));
+      if (this.#transaction.status === 'none') return this.#brief.run(deadline, run);
+      return hasSeveralWrites(steps) ? inSavepoint(this.#savepointHost(deadline), run) : run();
+    });
+  }
+
+  async #step({ statement, parameters }: Step, deadline: Deadline): Promise<StepResult> {
+    if (!statement.useQuery) {
+      const result = await this.#runner.command(statement, parameters, deadline);
+      return { columns: [], rows: [], ...result };
+    }
+    const { columns, rows } = await this.#runner.rows(statement, parameters, deadline);
+    return { columns, rows, lastInsertId: 0, rowsAffected: statement.returning ? rows.length : 0 };
+  }
+
+  #savepointHost(deadline: Deadline): SavepointHost {
+    return {
+      run: (sql) => this.#runner.command(classify(sql), [], deadline),
+      cleanUp: async (sql) => {
+        if (this.#transaction.status !== 'open') return;
+        await this.#runner.command(classify(sql), [], new Deadline({ deadlineMs: CLEAN_UP_MS }));
+      },
+      abandon: (error) => this.#abandon(error),
+    };
+  }
+
+  /**
+   * {@link exec} of a plain write outside of a transaction, sent at once and answered without a pause.
+   *
+   * @returns false when that cannot be done now; nothing was sent then
+   * @throws DqliteError INVALID_PARAMETER
+   */
+  tryExec(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+    receiver: Receiver<ExecResult>,
+  ): boolean {
+    if (statement.kind !== 'write' || statement.useQuery) return false;
+    const frame = this.#tryTurn('exec', statement, parameters);
+    if (frame === undefined) return false;
+    const again = (): Promise<ExecResult> => this.exec(statement, parameters, deadline);
+    const { done, failed } = this.#leaving(statement, receiver, again);
+    sendForOne(this.#channel, 'result', frame, 'durable', deadline, {
+      done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
+      failed,
+    });
+    return true;
+  }
+
+  /** Whether nobody uses the connection, and no transaction is open on it. */
+  get isFree(): boolean {
+    return this.#turn.isFree && this.#transaction.status === 'none';
+  }
+
+  /**
+   * The request of a plain write that may share a transaction with others; undefined when it has to be run by itself,
+   * as is every statement that the connection has not prepared yet.
+   *
+   * @throws DqliteError INVALID_PARAMETER
+   */
+  shareable(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    reads: readonly Step[] = [],
+  ): PreparedWrite | undefined {
+    const frame = this.#frames.prepared('exec', statement, parameters);
+    if (frame === undefined) return undefined;
+    const frames = reads.map((read) =>
+      this.#frames.prepared('query', read.statement, read.parameters),
+    );
+    return frames.every((read) => read !== undefined)
+      ? { statement, frame, reads: frames }
+      : undefined;
+  }
+
+  /**
+   * Runs writes in one transaction, each with its own answer.
+   *
+   * @param deadline of BEGIN
+   * @param board called when the transaction is open: says what is sent, at once
+   * @throws DqliteError when none of the writes has had an effect; OUTCOME_UNKNOWN when one may have had it by itself
+   */
+  async runTogether(deadline: Deadline, board: () => Boarded): Promise<Landed> {
+    const landings: Landing[] = [];
+    let boarded: Boarded | undefined;
+    try {
+      await this.#turn.during(deadline, () =>
+        this.#brief.run(
+          deadline,
+          async () => {
+            boarded = board();
+            landings.push(...(await this.#fly(boarded)));
+          },
+          () => boarded?.deadline ?? deadline,
+        ),
+      );
+      return { landings };
+    } catch (error) {
+      const isCommitting = landings.length > 0;
+      if (!isCommitting || !isDqliteError(error) || error.outcome !== 'unknown') throw error;
+      return { landings, doubt: error };
+    }
+  }
+
+  async #fly({ first, writes, deadline }: Boarded): Promise<readonly Landing[]> {
+    const all = [...first, ...writes];
+    for (const { statement } of all) this.#transaction.sending(statement);
+    const landings = await fly(this.#channel, all, deadline);
+    for (const { answer } of landings.slice(0, first.length)) {
+      if (isDqliteError(answer)) throw answer;
+    }
+    return landings.slice(first.length);
+  }
+
+  /** {@link query} of a plain read outside of a transaction; as {@link tryExec}. */
+  tryQuery(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+    receiver: Receiver<QueryResult>,
+  ): boolean {
+    if (statement.kind !== 'read') return false;
+    const frame = this.#tryTurn('query', statement, parameters);
+    if (frame === undefined) return false;
+    const again = (): Promise<QueryResult> => this.query(statement, parameters, deadline);
+    const leaving = this.#leaving(statement, receiver, again);
+    sendForRows(this.#channel, frame, 'none', deadline, leaving);
+    return true;
+  }
+
+  /**
+   * Yields the result as it arrives. Leaving the loop early closes the connection, unless a transaction is open on it:
+   * then the rest is read and thrown away.
+   *
+   * @param deadline bounds each wait for rows, not the whole
+   */
+  async *stream(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): AsyncGenerator<QueryResult, void, undefined> {
+    if (!statement.useQuery || statement.writes) {
+      yield await this.query(statement, parameters, deadline);
+      return;
+    }
+    await this.#turn.take(deadline);
+    let hasTurn = true;
+    const leave = (): void => {
+      if (hasTurn) this.#turn.release();
+      hasTurn = false;
+    };
+    try {
+      await this.#check(statement, parameters, deadline);
+      const effect = this.#transaction.effectOf(statement);
+      const frame = await this.#frames.make('query', statement, parameters, effect, deadline);
+      yield* streamResult({
+        channel: this.#channel,
+        frame,
+        effect,
+        deadline,
+        hasWaiters: () => this.#turn.isAwaited,
+        // The loop that reads may want to use the connection itself.
+        onArrived: leave,
+        keepConnection: () => this.#transaction.status === 'open',
+      });
+    } catch (error) {
+      await this.#runner.failed(statement, error);
+      throw error;
+    } finally {
+      leave();
+    }
+  }
+
+  /** Takes the connection if it is free, in no transaction, and `statement` can be sent as it is; returns its frame. */
+  #tryTurn(
+    type: 'exec' | 'query',
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+  ): Buffer | undefined {
+    if (!this.#turn.isFree || this.#transaction.status !== 'none') return undefined;
+    const frame = this.#frames.ready(type, statement, parameters);
+    return frame !== undefined && this.#turn.tryTake() ? frame : undefined;
+  }
+
+  /** Leaves the connection to the next statement before it tells `receiver`. */
+  #leaving<T>(statement: Statement, receiver: Receiver<T>, again: () => Promise<T>): Receiver<T> {
+    return {
+      done: (answer) => {
+        this.#runner.succeeded(statement);
+        this.#turn.release();
+        receiver.done(answer);
+      },
+      failed: (reason) => {
+        this.#turn.release();
+        if (!isGone(reason)) return receiver.failed(reason);
+        this.#frames.forget();
+        again().then(receiver.done, receiver.failed);
+      },
+    };
+  }
+
+  /** Refuses what must not be sent now. */
+  async #check(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<void> {
+    if (this.#transaction.status === 'ended' && statement.kind !== 'rollback') {
+      throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
+    }
+    await this.#frames.check(statement, parameters, deadline);
+  }
+
+  /** A query, within a transaction of its own where it writes. */
+  #guarded(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<QueryResult> {
+    if (!statement.needsTransaction) return this.#runner.rows(statement, parameters, deadline);
+    return this.#inOwnTransaction(statement, deadline, () =>
+      this.#runner.rows(statement, parameters, deadline),
+    );
+  }
+
+  /** Outside of a transaction, a write that yields rows would not be replicated and would stop the server (rule 4). */
+  async #inOwnTransaction<T>(
+    statement: Statement,
+    deadline: Deadline,
+    run: () => Promise<T>,
+  ): Promise<T> {
+    if (!statement.needsTransaction || this.#transaction.status === 'open') return run();
+    return this.#brief.run(deadline, run);
+  }
+
+  /**
+   * Ends the use of the connection: what still waits for its turn is refused, and an open transaction is rolled back
+   * behind the statement that has the turn. A connection on which that fails is closed. Never throws.
+   */
+  async leave(): Promise<void> {
+    this.#turn.depart();
+    if (this.#transaction.status === 'none') return;
+    const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
+    try {
+      await this.#turn.during(deadline, () => this.#brief.rollBackQuietly(deadline));
+    } catch (error) {
+      this.#abandon(error);
+    }
+  }
+
+  #abandon(error: unknown): void {
+    this.#channel.destroy(error instanceof Error ? error : new Error(String(error)));
+  }
+}

@@ -1,0 +1,177 @@
+/** Runs one statement on a connection, and knows afterwards what it has changed there. */
+import { DqliteError, isDqliteError } from '../../errors/index.js';
+import type { SqlParameter } from '../../values.js';
+import { encodeRequest } from '../../wire/index.js';
+import { probeReturning, returningRefused } from './capabilities.js';
+import type { Channel } from './channel.js';
+import { Deadline } from '../deadline.js';
+import { requestOne, requestRows, type QueryResult } from './exchanges.js';
+import { hasRows, NO_STATEMENT } from './server-failure.js';
+import { classify, type Statement } from '../sql/statement.js';
+import type { SchemaGeneration } from './statement-cache.js';
+import type { StatementFrames } from './statement-frames.js';
+import type { TransactionState } from './transaction-state.js';
+
+/** What a statement that yields no rows reports. Both are 0 for anything but INSERT, REPLACE, UPDATE and DELETE. */
+export interface ExecResult {
+  readonly lastInsertId: number | bigint;
+  readonly rowsAffected: number;
+}
+
+export const NO_RESULT: ExecResult = { lastInsertId: 0, rowsAffected: 0 };
+
+/** Time for a ROLLBACK or a check after an error, when the caller's own time may be over. */
+export const CLEAN_UP_MS = 2000;
+
+/** Old servers execute nothing when a statement without columns is sent as a query. */
+const NO_COLUMNS = 'not an error';
+const SQLITE_ERROR = 1;
+
+const BEGIN = classify('BEGIN');
+const ROLLBACK = classify('ROLLBACK');
+
+/** Whoever calls it has the connection to itself. */
+export class StatementRunner {
+  readonly #channel: Channel;
+  readonly #frames: StatementFrames;
+  readonly #schema: SchemaGeneration;
+  readonly #transaction: TransactionState;
+  #isTainted = false;
+  #changedSchema = false;
+  #supportsReturning: boolean | undefined;
+
+  constructor(
+    channel: Channel,
+    frames: StatementFrames,
+    schema: SchemaGeneration,
+    transaction: TransactionState,
+  ) {
+    this.#channel = channel;
+    this.#frames = frames;
+    this.#schema = schema;
+    this.#transaction = transaction;
+  }
+
+  /** Whether settings or temporary tables were left on the connection. */
+  get isTainted(): boolean {
+    return this.#isTainted;
+  }
+
+  /** Takes the settings that the connection has now for those that it should have. */
+  settle(): void {
+    this.#isTainted = false;
+  }
+
+  /** Runs a statement whose rows, if it has any, nobody wants. */
+  async command(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<ExecResult> {
+    if (statement.kind === 'rollback' && this.#transaction.status === 'ended') {
+      this.succeeded(statement);
+      return NO_RESULT;
+    }
+    const effect = this.#transaction.effectOf(statement);
+    this.#transaction.sending(statement);
+    try {
+      const frame = await this.#frames.make('exec', statement, parameters, effect, deadline);
+      const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
+      this.succeeded(statement);
+      // After anything else these are numbers of an earlier statement.
+      if (statement.kind !== 'write') return NO_RESULT;
+      return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
+    } catch (error) {
+      if (isGone(error)) {
+        this.#frames.forget();
+        return this.command(statement, parameters, deadline);
+      }
+      if (statement.kind === 'pragma' && hasRows(error)) {
+        await this.rows(statement, parameters, deadline);
+        return NO_RESULT;
+      }
+      await this.failed(statement, error);
+      if (statement.kind === 'rollback' && this.#transaction.status === 'ended') {
+        this.succeeded(statement);
+        return NO_RESULT;
+      }
+      throw error;
+    }
+  }
+
+  /** Runs a statement that may have rows. */
+  async rows(
+    statement: Statement,
+    parameters: readonly SqlParameter[],
+    deadline: Deadline,
+  ): Promise<QueryResult> {
+    if (statement.returning) await this.#requireReturning(deadline);
+    const effect = this.#transaction.effectOf(statement);
+    this.#transaction.sending(statement);
+    try {
+      const frame = await this.#frames.make('query', statement, parameters, effect, deadline);
+      const result = await requestRows(this.#channel, frame, effect, deadline);
+      this.succeeded(statement);
+      return result;
+    } catch (error) {
+      if (isGone(error)) {
+        this.#frames.forget();
+        return this.rows(statement, parameters, deadline);
+      }
+      if (isSql(error, SQLITE_ERROR) && error.serverMessage === NO_COLUMNS) {
+        await this.command({ ...statement, useQuery: false }, parameters, deadline);
+        return { columns: [], rows: [] };
+      }
+      await this.failed(statement, error);
+      throw error;
+    }
+  }
+
+  async #requireReturning(deadline: Deadline): Promise<void> {
+    this.#supportsReturning ??= await probeReturning(this.#channel, deadline);
+    if (!this.#supportsReturning) throw returningRefused(this.#channel.address);
+  }
+
+  /** Notes what a statement that has succeeded changed. */
+  succeeded(statement: Statement): void {
+    this.#transaction.succeeded(statement);
+    if (statement.taints) this.#isTainted = true;
+    if (statement.kind === 'ddl') {
+      this.#schema.value++;
+      this.#changedSchema = true;
+    } else if (this.#changedSchema && this.#transaction.status === 'none') {
+      // Committed or taken back: either way what was prepared in between is stale.
+      this.#schema.value++;
+      this.#changedSchema = false;
+    }
+  }
+
+  /**
+   * Some errors end the transaction (ON CONFLICT ROLLBACK, a full disk), and a statement sent after that would commit
+   * by itself. BEGIN tells: within a transaction it fails and changes nothing.
+   */
+  async failed(statement: Statement, error: unknown): Promise<void> {
+    if (this.#channel.ended !== undefined || this.#transaction.status !== 'open') return;
+    if (!isDqliteError(error, 'CONSTRAINT', 'SQL')) return;
+    if (statement === BEGIN) return;
+    const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
+    const frame = encodeRequest({ type: 'exec-sql', sql: BEGIN.sql, parameters: [], schema: 0 });
+    try {
+      await requestOne(this.#channel, 'result', frame, 'none', deadline);
+    } catch {
+      return; // Still open, or the connection is gone; both are known.
+    }
+    this.#transaction.endedByError();
+    const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [], schema: 0 });
+    await requestOne(this.#channel, 'result', undo, 'none', deadline);
+  }
+}
+
+function isSql(error: unknown, code: number): error is DqliteError {
+  return isDqliteError(error, 'SQL') && error.sqliteCode === code;
+}
+
+/** Whether the server has forgotten what was prepared. */
+export function isGone(error: unknown): boolean {
+  return isDqliteError(error) && error.serverMessage === NO_STATEMENT;
+}

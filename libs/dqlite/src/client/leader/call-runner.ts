@@ -1,0 +1,155 @@
+/** Runs a client's statements on connections to the leader, and repeats what is safe to repeat. */
+import { isDqliteError, type DqliteError } from '../../errors/index.js';
+import { performance } from '../../timers.js';
+import type { StatementOptions } from '../client-lease.js';
+import type { Deadline } from '../deadline.js';
+import type { Receiver } from '../connection/exchanges.js';
+import type { LeaderConnector } from './leader-connector.js';
+import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
+import { judgeLostRead } from './lost-reads.js';
+import type { ReadBarrier } from './read-barrier.js';
+import { isRetryable, retrying } from './retry.js';
+import type { SqlSession } from '../connection/sql-session.js';
+import type { Statement } from '../sql/statement.js';
+
+/** A statement to be run, and how. */
+export interface Call<T> {
+  readonly statement: Statement;
+  readonly deadline: Deadline;
+  readonly options: StatementOptions | undefined;
+  /** Throws when it cannot be sent; otherwise tells the receiver. */
+  readonly send: (session: SqlSession, receiver: Receiver<T>) => void;
+}
+
+export interface CallRunnerDeps {
+  readonly database: string;
+  readonly pool: LeaderPool;
+  readonly connector: LeaderConnector;
+  readonly barrier: ReadBarrier;
+}
+
+export class CallRunner {
+  readonly #deps: CallRunnerDeps;
+  readonly #what: string;
+  #retries = 0;
+  #busy = 0;
+  #unknownOutcomes = 0;
+
+  constructor(deps: CallRunnerDeps) {
+    this.#deps = deps;
+    this.#what = `A request to the database '${deps.database}'`;
+  }
+
+  /** Since the client was made; `ClientStats` says what each of them is. */
+  get counts(): Readonly<Record<'retries' | 'busy' | 'unknownOutcomes', number>> {
+    const [retries, busy, unknownOutcomes] = [this.#retries, this.#busy, this.#unknownOutcomes];
+    return { retries, busy, unknownOutcomes };
+  }
+
+  /** Attempts it until it succeeds or fails for good; calls `over` before `user` hears of that. */
+  perform<T>(call: Call<T>, user: Receiver<T>, over: () => void): void {
+    this.#attempt(call, {
+      done: (answer) => {
+        // The next writer's request leaves before this one's user hears of the answer.
+        over();
+        user.done(answer);
+      },
+      failed: (reason) => {
+        this.#runAgain(call, reason).finally(over).then(user.done, user.failed);
+      },
+    });
+  }
+
+  /** Goes on after the first attempt: repeats what is safe to repeat. */
+  #runAgain<T>(call: Call<T>, firstError: unknown): Promise<T> {
+    let isFirst = true;
+    return this.attempts(call.deadline, call.options, () => {
+      if (!isFirst) {
+        return new Promise<T>((done, failed) => this.#attempt(call, { done, failed }));
+      }
+      isFirst = false;
+      return Promise.reject(firstError);
+    });
+  }
+
+  /** One attempt, on a connection that is given back before `receiver` is told. */
+  #attempt<T>(call: Call<T>, { done, failed }: Receiver<T>): void {
+    const { statement, deadline, options, send } = call;
+    const use = (pooled: PooledConnection): void => {
+      const { connection } = pooled;
+      const fail = (error: unknown): void => {
+        if (connection.closed) this.#deps.pool.evict(connection.address);
+        pooled.release();
+        failed(error);
+      };
+      const start = (): void => {
+        const sentAt = performance.now();
+        try {
+          send(connection.session, {
+            done: (answer) => {
+              pooled.release();
+              done(answer);
+            },
+            failed: (error) =>
+              fail(judgeLostRead(error, { statement, connection, sentAt, deadline })),
+          });
+        } catch (error) {
+          fail(error);
+        }
+      };
+      if (options?.consistency !== 'linearizable') start();
+      else void this.#deps.barrier.pass(connection, deadline).then(start, fail);
+    };
+    this.#deps.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
+  }
+
+  /** Calls `work` until it succeeds; whoever calls holds the ticket. */
+  onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T> {
+    const onRetry = (error: DqliteError): void => this.countRetry(error);
+    return retrying({ deadline, what: this.#what, idempotent: true, onRetry }, async () => {
+      const { connection, release } = await this.#deps.pool.acquire(deadline, 'writer');
+      try {
+        return await work(connection.session);
+      } finally {
+        if (connection.closed) this.#deps.pool.evict(connection.address);
+        release();
+      }
+    });
+  }
+
+  attempts<T>(
+    deadline: Deadline,
+    options: (StatementOptions & { mayRetry?: () => boolean }) | undefined,
+    attempt: () => Promise<T>,
+  ): Promise<T> {
+    const { idempotent, mayRetry } = options ?? {};
+    const onRetry = (error: DqliteError): void => this.countRetry(error);
+    return retrying(
+      {
+        deadline,
+        what: this.#what,
+        idempotent,
+        onRetry,
+        ...(mayRetry === undefined ? {} : { mayRetry }),
+      },
+      async () => {
+        try {
+          return await attempt();
+        } catch (error) {
+          if (isDqliteError(error, 'OUTCOME_UNKNOWN')) this.#unknownOutcomes++;
+          throw error;
+        }
+      },
+    );
+  }
+
+  countRetry(error: DqliteError): void {
+    this.#retries++;
+    if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) this.#busy++;
+    else if (isRetryable(error)) this.#deps.pool.evict(this.#deps.connector.lastLeader ?? '');
+  }
+
+  countUnknown(): void {
+    this.#unknownOutcomes++;
+  }
+}

@@ -1,0 +1,85 @@
+import { describe, expect, it } from 'vitest';
+import { dialTcp } from '../../transport/index.js';
+import type { NodeRole } from '../../values.js';
+import { response } from '../../wire/server-side.fixture.js';
+import { LeaderConnector } from './leader-connector.js';
+import { scriptedServer } from '../scripted-server.fixture.js';
+
+/** What a node answers that knows no leader. */
+const NOBODY = response.server(0n, '');
+
+describe('the search for a leader that is not there', () => {
+  it('lasts as long as its caller has, and is one round once others have searched for longer', async () => {
+    let dialled = 0;
+    const connector = new LeaderConnector({
+      servers: () => [{ address: '127.0.0.1:1', role: 'voter' }],
+      dial: async () => {
+        dialled += 1;
+        throw new Error('connection refused');
+      },
+    });
+    const wait = { deadlineMs: 1_500, joinsSearch: true };
+    await expect(connector.connect(wait)).rejects.toThrow('refused');
+    expect(dialled).toBeGreaterThan(1);
+    dialled = 0;
+    await expect(connector.connect(wait)).rejects.toThrow('refused');
+    expect(dialled).toBe(1);
+  });
+});
+
+it('finds a leader that is elected while the last one is silent', async () => {
+  await using silent = await scriptedServer(() => undefined);
+  await using voter = await scriptedServer((_type, count) =>
+    response.server(2n, count === 1 ? silent.address : voter.address),
+  );
+  const connector = new LeaderConnector({
+    dial: dialTcp,
+    servers: () => [
+      { address: silent.address, role: 'voter' },
+      { address: voter.address, role: 'voter' },
+    ],
+    staggerMs: 5,
+    attemptTimeoutMs: 600_000,
+  });
+  const found = await connector.connect({ deadlineMs: 30_000 });
+  found.close();
+  expect(found.address).toBe(voter.address);
+});
+
+describe('those who do not vote', () => {
+  /** Searches among a voter without a leader and another node, which leads if `leads`. @returns who was asked how often */
+  async function search(role: NodeRole, leads: boolean, deadlineMs: number) {
+    await using voter = await scriptedServer(() => NOBODY);
+    await using other = await scriptedServer(() =>
+      leads ? response.server(2n, other.address) : NOBODY,
+    );
+    const connector = new LeaderConnector({
+      dial: dialTcp,
+      servers: () => [
+        { address: voter.address, role: 'voter' },
+        { address: other.address, role },
+      ],
+      maxBackoffMs: 10,
+    });
+    const found = await connector.connect({ deadlineMs }).catch(() => undefined);
+    found?.close();
+    return {
+      leader: found?.address === other.address,
+      voter: voter.requests(),
+      other: other.requests(),
+    };
+  }
+
+  it.each(['stand-by', 'spare'] as const)(
+    'are rarely asked while voters answer: a %s',
+    async (role) => {
+      const asked = await search(role, false, 500);
+      expect(asked.voter).toBeGreaterThanOrEqual(4);
+      expect(asked.other).toBeLessThanOrEqual(asked.voter / 4);
+    },
+  );
+
+  it('are found all the same when they lead by now', async () => {
+    expect(await search('spare', true, 30_000)).toEqual({ leader: true, voter: 4, other: 1 });
+  });
+});

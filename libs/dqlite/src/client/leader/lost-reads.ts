@@ -1,0 +1,37 @@
+/** Decides whether a read whose connection was lost may be retried. One that brought its leader down would do so again. */
+import { performance } from 'node:perf_hooks';
+import { DqliteError, isDqliteError } from '../../errors/index.js';
+import type { DqliteConnection } from '../connection/connection.js';
+import type { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
+
+/** A read that has run for this many milliseconds may have exhausted its leader. Healthy failover takes less. */
+const SUSPICIOUS_MS = 1_000;
+/** A read that crashes a leader at once looks like an ordinary failover, until it happens again. */
+const SUSPICIOUS_LOSSES = 2;
+
+/** One attempt of a call. */
+export interface Attempt {
+  readonly statement: Statement;
+  readonly connection: DqliteConnection;
+  /** By `performance.now()`. */
+  readonly sentAt: number;
+  /** Identifies the call, across its attempts. */
+  readonly deadline: Deadline;
+}
+
+const losses = new WeakMap<Deadline, number>();
+
+/** Returns `error`, or one that is not retried if the read may have caused it. */
+export function judgeLostRead(error: unknown, attempt: Attempt): unknown {
+  const { statement, connection, sentAt, deadline } = attempt;
+  if (statement.writes || !statement.useQuery || !isDqliteError(error, 'CONNECTION_LOST')) {
+    return error;
+  }
+  // A statement cannot silence the pinned engine, so its machine or its network has failed.
+  if (connection.isAbandoned && connection.hasPinnedEngine) return error;
+  const count = (losses.get(deadline) ?? 0) + 1;
+  losses.set(deadline, count);
+  if (count < SUSPICIOUS_LOSSES && performance.now() - sentAt < SUSPICIOUS_MS) return error;
+  return new DqliteError('READ_NOT_RETRIED', { address: connection.address }, { cause: error });
+}

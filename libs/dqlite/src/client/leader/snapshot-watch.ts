@@ -1,0 +1,108 @@
+/**
+ * Ends reads that hold an old snapshot for too long. While any read is open, the leader cannot checkpoint, and keeps
+ * every page that is written in its memory.
+ */
+import { DqliteError } from '../../errors/index.js';
+import { clearTimeout, setTimeout } from '../../timers.js';
+import type { DqliteConnection } from '../connection/connection.js';
+
+const PAGE_BYTES = 4096;
+const MIB = 2 ** 20;
+const CHECK_INTERVAL_MS = 500;
+
+/** The default limit, in bytes beyond the size of the database. That size lets a large one be backed up under load. */
+export const DEFAULT_RETAINED_BYTES = 256 * MIB;
+/** Other libraries do not tell how much they retain. There, a snapshot may be idle for this many milliseconds. */
+export const IDLE_SNAPSHOT_MS = 60_000;
+
+export interface SnapshotWatchOptions {
+  readonly connections: () => Iterable<DqliteConnection>;
+  /** Returns the only value of a query on the leader. It must not wait for the application's connections. */
+  readonly ask: (sql: string) => Promise<unknown>;
+  readonly maxRetainedBytes: number;
+}
+
+/** One snapshot under observation. */
+interface Observed {
+  readonly snapshot: unknown;
+  readonly progress: number;
+  readonly idleMs: number;
+  /** What the leader retained when it was first measured during this snapshot. */
+  firstRetainedBytes?: number | undefined;
+}
+
+export class SnapshotWatch {
+  readonly #options: SnapshotWatchOptions;
+  #observed = new Map<DqliteConnection, Observed>();
+  #timer: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(options: SnapshotWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Watches until no connection is in use. Costs nothing while it already does. */
+  wake(): void {
+    if (this.#timer !== undefined || this.#isClosed) return;
+    this.#timer = setTimeout(() => void this.#check(), CHECK_INTERVAL_MS).unref();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+  }
+
+  async #check(): Promise<void> {
+    const lasting = this.#observe();
+    for (const [connection, { idleMs }] of lasting) {
+      if (connection.hasPinnedEngine || idleMs < IDLE_SNAPSHOT_MS) continue;
+      end(connection, `it was idle for ${IDLE_SNAPSHOT_MS / 1_000} s`);
+    }
+    const measurable = lasting.filter(([connection]) => connection.hasPinnedEngine);
+    // Without a leader nothing is written either. The next check measures again.
+    if (measurable.length > 0) await this.#endIfRetaining(measurable).catch(() => undefined);
+    this.#timer = undefined;
+    if ([...this.#options.connections()].length > 0) this.wake();
+  }
+
+  /** Returns the snapshots that were also open at the previous check. */
+  #observe(): (readonly [DqliteConnection, Observed])[] {
+    const previous = this.#observed;
+    const lasting: (readonly [DqliteConnection, Observed])[] = [];
+    this.#observed = new Map();
+    for (const connection of this.#options.connections()) {
+      const { snapshot, progress } = connection;
+      if (snapshot === undefined) continue;
+      const before = previous.get(connection);
+      if (before?.snapshot !== snapshot) {
+        this.#observed.set(connection, { snapshot, progress, idleMs: 0 });
+        continue;
+      }
+      const isIdle = before.progress === progress && !connection.isAwaitingResponse;
+      const now = { ...before, progress, idleMs: isIdle ? before.idleMs + CHECK_INTERVAL_MS : 0 };
+      this.#observed.set(connection, now);
+      lasting.push([connection, now]);
+    }
+    return lasting;
+  }
+
+  async #endIfRetaining(
+    lasting: readonly (readonly [DqliteConnection, Observed])[],
+  ): Promise<void> {
+    const { ask, maxRetainedBytes } = this.#options;
+    const retainedBytes = Number(await ask('PRAGMA microcluster_wal_pages')) * PAGE_BYTES;
+    for (const [, observed] of lasting) observed.firstRetainedBytes ??= retainedBytes;
+    if (!(retainedBytes > maxRetainedBytes)) return;
+    const databaseBytes = Number(await ask('PRAGMA page_count')) * PAGE_BYTES;
+    if (!(retainedBytes > databaseBytes + maxRetainedBytes)) return;
+    for (const [connection, { snapshot, firstRetainedBytes = Infinity }] of lasting) {
+      // A snapshot that has retained nothing itself is not to blame.
+      if (connection.snapshot !== snapshot || retainedBytes <= firstRetainedBytes) continue;
+      end(connection, `it made the leader retain ${Math.round(retainedBytes / MIB)} MiB of writes`);
+    }
+  }
+}
+
+function end(connection: DqliteConnection, reason: string): void {
+  connection.abandon(new DqliteError('SNAPSHOT_TOO_OLD', { reason }));
+}
