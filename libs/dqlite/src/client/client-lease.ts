@@ -4,35 +4,20 @@ import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
 import { BEGIN_BRIEF } from './connection/brief-transaction.js';
 import type { DqliteConnection } from './connection/connection.js';
-import type { Deadline } from './deadline.js';
 import type { QueryResult } from './connection/exchanges.js';
-import type { FifoLock } from './fifo-lock.js';
-import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
-import { judgeLostRead } from './leader/lost-reads.js';
-import type { Consistency, ReadBarrier } from './leader/read-barrier.js';
-import { retrying } from './leader/retry.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import { sequenceOf, type SequenceResult, type SqlStatement } from './connection/sequence.js';
 import type { SqlSession } from './connection/sql-session.js';
 import type { ExecResult } from './connection/statement-runner.js';
+import type { Deadline } from './deadline.js';
+import type { FifoLock } from './fifo-lock.js';
+import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
+import { judgeLostRead } from './leader/lost-reads.js';
+import type { ReadBarrier } from './leader/read-barrier.js';
+import { retrying } from './leader/retry.js';
+import type { StatementOptions } from './leader/statement-options.js';
 import { classify, type Statement } from './sql/statement.js';
-
-/** Options of each statement. */
-export interface StatementOptions {
-  readonly signal?: AbortSignal | undefined;
-  /** Milliseconds, waiting in queues included. Default: the client's. */
-  readonly deadlineMs?: number | undefined;
-  /** A second execution does no harm: repeat even when the outcome of the first is unknown. Default false. */
-  readonly idempotent?: boolean | undefined;
-  /** What the statement may miss, or with BEGIN the whole transaction; within one, what its BEGIN was given. Default `leader`. */
-  readonly consistency?: Consistency | undefined;
-  /**
-   * For the daemon's own short work. It uses reserved connections, and its transaction may be ended after a few seconds
-   * of silence. For a lease, this is decided when it is acquired. Default false.
-   */
-  readonly internal?: boolean | undefined;
-}
 
 /** What a lease needs of its client. */
 export interface LeaseHost {

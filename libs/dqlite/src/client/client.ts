@@ -2,16 +2,10 @@
 import { DqliteError } from '../errors/index.js';
 import type { Dial, NodeInfo, SqlParameter } from '../values.js';
 import type { DumpedFile } from '../wire/index.js';
-import { CallRunner, type Call } from './leader/call-runner.js';
-import { ClientLease, type LeaseHost, type StatementOptions } from './client-lease.js';
-import { checkDatabaseName } from './connection/database-name.js';
-import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
-import type { QueryResult } from './connection/exchanges.js';
-import { FifoLock } from './fifo-lock.js';
 import { GroupCommit } from './batching/group-commit.js';
-import { LeaderConnector, type LeaderConnectorOptions } from './leader/leader-connector.js';
-import { laneOf, LeaderPool } from './leader/leader-pool.js';
-import { ReadBarrier } from './leader/read-barrier.js';
+import { ClientLease, type LeaseHost } from './client-lease.js';
+import { checkDatabaseName } from './connection/database-name.js';
+import type { QueryResult } from './connection/exchanges.js';
 import { rowsOf } from './connection/result-stream.js';
 import type { StreamedRow } from './connection/row-buffer.js';
 import {
@@ -20,8 +14,15 @@ import {
   type SequenceResult,
   type SqlStatement,
 } from './connection/sequence.js';
-import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
 import type { ExecResult } from './connection/statement-runner.js';
+import { Deadline, DEFAULT_DEADLINE_MS, type WaitOptions } from './deadline.js';
+import { FifoLock } from './fifo-lock.js';
+import { CallRunner, type Call } from './leader/call-runner.js';
+import { LeaderConnector, type LeaderConnectorOptions } from './leader/leader-connector.js';
+import { laneOf, LeaderPool } from './leader/leader-pool.js';
+import { ReadBarrier } from './leader/read-barrier.js';
+import { DEFAULT_RETAINED_BYTES } from './leader/snapshot-watch.js';
+import type { StatementOptions } from './leader/statement-options.js';
 import { classify, classifyAll, type Statement } from './sql/statement.js';
 
 export interface DqliteClientOptions extends Pick<

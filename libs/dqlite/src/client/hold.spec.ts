@@ -1,7 +1,7 @@
 /** Clients that are held back while the leader changes, on real nodes. */
 import { afterEach, expect, it } from 'vitest';
-import { LeaderConnector } from './index.js';
 import { dialTcp } from '../transport/index.js';
+import { LeaderConnector } from './index.js';
 import { STEADY, startCluster, type TestCluster } from './node.fixture.js';
 
 let cluster: TestCluster | undefined;

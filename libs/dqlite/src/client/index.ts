@@ -6,7 +6,8 @@ export {
   type DqliteClientOptions,
   type TransactionOptions,
 } from './client.js';
-export { ClientLease, type StatementOptions } from './client-lease.js';
+export { ClientLease } from './client-lease.js';
+export type { StatementOptions } from './leader/statement-options.js';
 export { DqliteConnection, type ConnectOptions } from './connection/connection.js';
 export { checkDatabaseName } from './connection/database-name.js';
 export type { WaitOptions } from './deadline.js';

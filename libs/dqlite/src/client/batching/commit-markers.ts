@@ -1,9 +1,10 @@
 /** Finds out whether a transaction was committed when the answer to its COMMIT was lost, by a number that it has written. */
 import { randomInt } from 'node:crypto';
-import { encodeRequest } from '../../wire/index.js';
 import type { SqlParameter } from '../../values.js';
-import type { Deadline } from '../deadline.js';
+import { encodeRequest } from '../../wire/index.js';
 import type { SqlSession } from '../connection/sql-session.js';
+import type { PreparedWrite } from '../connection/write-batch.js';
+import type { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 
 /** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
@@ -27,14 +28,6 @@ const FORGET = classify(`DELETE FROM core_commits WHERE time < ${NOW} - ${KEPT_S
 /** Must change a row, because a write that changes nothing is not committed. Must not recreate a deleted row. */
 const CHECK = classify('UPDATE core_commits SET checks = checks + 1 WHERE client = ?');
 const READ = classify('SELECT number FROM core_commits WHERE client = ?');
-
-/** A statement with the request that runs it. */
-export interface PreparedWrite {
-  readonly statement: Statement;
-  readonly frame: Buffer;
-  /** The requests of the queries that run directly after it. */
-  readonly reads: readonly Buffer[];
-}
 
 /** For one client, whose transactions come one after the other. */
 export class CommitNumbers {

@@ -2,18 +2,18 @@
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import type { SqlParameter } from '../../values.js';
-import type { StatementOptions } from '../client-lease.js';
-import { CommitNumbers, type PreparedWrite } from './commit-markers.js';
-import { Deadline } from '../deadline.js';
 import type { Receiver } from '../connection/exchanges.js';
-import type { FifoLock, Waiter } from '../fifo-lock.js';
-import type { Landing, WriteResult } from '../connection/write-batch.js';
-import { finalError, isRetryable } from '../leader/retry.js';
 import type { Step } from '../connection/sequence.js';
 import { outcomeUnknown } from '../connection/server-failure.js';
-import { SlowStatements } from './slow-statements.js';
 import type { SqlSession } from '../connection/sql-session.js';
+import type { Landing, PreparedWrite, WriteResult } from '../connection/write-batch.js';
+import { Deadline } from '../deadline.js';
+import type { FifoLock, Waiter } from '../fifo-lock.js';
+import { finalError, isRetryable } from '../leader/retry.js';
+import type { StatementOptions } from '../leader/statement-options.js';
 import type { Statement } from '../sql/statement.js';
+import { CommitNumbers } from './commit-markers.js';
+import { SlowStatements } from './slow-statements.js';
 
 /** More share a round of Raft, and wait for each other: the answers come together. */
 const MAX_WRITES = 64;

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/index.js';
 import type { Dial } from '../../values.js';
-import { BEGIN_BRIEF } from './brief-transaction.js';
 import type { DqliteClient } from '../index.js';
 import { startCluster, STEADY, type TestCluster } from '../node.fixture.js';
+import { BEGIN_BRIEF } from './brief-transaction.js';
 
 const INSERT = 'INSERT INTO t VALUES (?)';
 const READ = { sql: 'SELECT k FROM t WHERE rowid = last_insert_rowid()', parameters: [] };

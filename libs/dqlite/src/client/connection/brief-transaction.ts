@@ -1,8 +1,8 @@
 /** Transactions that the client opens by itself and that never wait for application code. */
 import { performance } from 'node:perf_hooks';
-import type { Channel } from './channel.js';
 import { Deadline } from '../deadline.js';
 import { classify } from '../sql/statement.js';
+import type { Channel } from './channel.js';
 import { CLEAN_UP_MS, type StatementRunner } from './statement-runner.js';
 import type { TransactionState } from './transaction-state.js';
 

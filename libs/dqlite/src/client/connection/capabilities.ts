@@ -1,8 +1,8 @@
 /** Finds out what the server at the other end can do, since peers may run different versions (dqlite-protocol.md, "Server versions"). */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS } from '../../wire/index.js';
-import type { Channel } from './channel.js';
 import type { Deadline } from '../deadline.js';
+import type { Channel } from './channel.js';
 import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
 

@@ -3,10 +3,15 @@ import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
-import { encodeHandshake, FrameDecoder, MalformedMessage, type Response } from '../../wire/index.js';
+import {
+  encodeHandshake,
+  FrameDecoder,
+  MalformedMessage,
+  type Response,
+} from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
-import { endedError, lostError, type Effect } from './server-failure.js';
 import { Watchdog } from '../watchdog.js';
+import { endedError, lostError, type Effect } from './server-failure.js';
 
 /** A request on its way. The channel calls `receive` until it returns true and then `finished`, or `fail` once. */
 export interface Exchange {

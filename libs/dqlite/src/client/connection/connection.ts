@@ -3,17 +3,17 @@ import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
 import { encodeRequest, type DumpedFile } from '../../wire/index.js';
+import { Deadline, type WaitOptions } from '../deadline.js';
+import { classify } from '../sql/statement.js';
 import { Channel } from './channel.js';
 import { checkDatabaseName } from './database-name.js';
-import { Deadline, type WaitOptions } from '../deadline.js';
 import { requestOne, type QueryResult } from './exchanges.js';
 import { NodeRequests, type LeaderAnswer, type NodeMetadata } from './node-requests.js';
 import { rowsOf } from './result-stream.js';
 import type { StreamedRow } from './row-buffer.js';
 import { SqlSession } from './sql-session.js';
-import type { ExecResult } from './statement-runner.js';
-import { classify } from '../sql/statement.js';
 import type { SchemaGeneration } from './statement-cache.js';
+import type { ExecResult } from './statement-runner.js';
 import type { TransactionStatus } from './transaction-state.js';
 
 /** Prepared statements kept per connection. */

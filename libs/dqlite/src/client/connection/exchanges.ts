@@ -2,8 +2,8 @@
 import { DqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import { MalformedMessage, type Response, type RowsPart } from '../../wire/index.js';
-import type { Channel, Exchange } from './channel.js';
 import type { Deadline } from '../deadline.js';
+import type { Channel, Exchange } from './channel.js';
 import { failureError, type Effect } from './server-failure.js';
 
 /** A result as a whole. */

@@ -2,8 +2,8 @@
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { NodeInfo, NodeRole } from '../../values.js';
 import { encodeRequest, type DumpedFile, type Request, type Response } from '../../wire/index.js';
-import type { Channel } from './channel.js';
 import { Deadline, type WaitOptions } from '../deadline.js';
+import type { Channel } from './channel.js';
 import { requestOne } from './exchanges.js';
 
 /** A promotion waits until the node has caught up. */

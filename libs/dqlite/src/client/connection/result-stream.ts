@@ -1,6 +1,6 @@
 /** Yields a result while it arrives, in parts: each step of an asynchronous loop costs as much as a small row. */
-import type { Channel } from './channel.js';
 import type { Deadline } from '../deadline.js';
+import type { Channel } from './channel.js';
 import { requestParts, type QueryResult } from './exchanges.js';
 import { RowBuffer, type StreamedRow } from './row-buffer.js';
 import type { Effect } from './server-failure.js';

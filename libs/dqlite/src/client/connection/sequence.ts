@@ -1,8 +1,8 @@
 /** A sequence: a write and the statements that follow it atomically, such as a read of the row that it wrote. */
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
-import type { QueryResult } from './exchanges.js';
 import { classify, type Statement } from '../sql/statement.js';
+import type { QueryResult } from './exchanges.js';
 import type { ExecResult } from './statement-runner.js';
 
 /** A statement with the values of its parameters. */

@@ -1,8 +1,8 @@
 /** Whose turn it is on a connection: one statement, or one group that belongs together, at a time. */
 import { DqliteError } from '../../errors/index.js';
-import type { Channel } from './channel.js';
 import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
+import type { Channel } from './channel.js';
 import type { TransactionState } from './transaction-state.js';
 
 export class SessionTurn {

@@ -1,12 +1,11 @@
 /** Runs statements on one connection with an open database, and keeps the sixteen rules while doing so. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
+import { Deadline } from '../deadline.js';
+import { classify, type Statement } from '../sql/statement.js';
 import { BriefTransactions } from './brief-transaction.js';
 import type { Channel } from './channel.js';
-import type { PreparedWrite } from '../batching/commit-markers.js';
-import { Deadline } from '../deadline.js';
 import { sendForOne, sendForRows, type QueryResult, type Receiver } from './exchanges.js';
-import { fly, type Landing } from './write-batch.js';
 import { streamResult } from './result-stream.js';
 import {
   hasSeveralWrites,
@@ -19,7 +18,6 @@ import {
   type StepResult,
 } from './sequence.js';
 import { SessionTurn } from './session-lock.js';
-import { classify, type Statement } from '../sql/statement.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import {
@@ -30,6 +28,7 @@ import {
   type ExecResult,
 } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
+import { fly, type Landing, type PreparedWrite } from './write-batch.js';
 
 /** Writes that share a transaction. */
 export interface Boarded {

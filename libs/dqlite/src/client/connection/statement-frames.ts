@@ -2,12 +2,12 @@
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS, type TupleSchema } from '../../wire/index.js';
+import type { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
 import { probeCapabilities, type Capabilities } from './capabilities.js';
 import type { Channel } from './channel.js';
-import type { Deadline } from '../deadline.js';
 import { requestOne, requestRows } from './exchanges.js';
 import type { Effect } from './server-failure.js';
-import type { Statement } from '../sql/statement.js';
 import { StatementCache, type SchemaGeneration } from './statement-cache.js';
 
 export class StatementFrames {

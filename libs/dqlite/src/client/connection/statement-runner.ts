@@ -2,12 +2,12 @@
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
+import { Deadline } from '../deadline.js';
+import { classify, type Statement } from '../sql/statement.js';
 import { probeReturning, returningRefused } from './capabilities.js';
 import type { Channel } from './channel.js';
-import { Deadline } from '../deadline.js';
 import { requestOne, requestRows, type QueryResult } from './exchanges.js';
 import { hasRows, NO_STATEMENT } from './server-failure.js';
-import { classify, type Statement } from '../sql/statement.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import type { StatementFrames } from './statement-frames.js';
 import type { TransactionState } from './transaction-state.js';

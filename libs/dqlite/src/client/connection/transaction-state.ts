@@ -1,6 +1,6 @@
 /** What the client knows about the transaction on a connection; no I/O. */
-import type { Effect } from './server-failure.js';
 import type { Statement } from '../sql/statement.js';
+import type { Effect } from './server-failure.js';
 
 /** `ended`: an error took the transaction away, and only a ROLLBACK makes the connection usable again. */
 export type TransactionStatus = 'none' | 'open' | 'ended';

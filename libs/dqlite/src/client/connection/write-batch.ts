@@ -3,13 +3,21 @@ import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import { encodeRequest, MalformedMessage, type Response } from '../../wire/index.js';
-import type { Channel } from './channel.js';
-import type { PreparedWrite } from '../batching/commit-markers.js';
 import type { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
+import type { Channel } from './channel.js';
 import { checkPart } from './exchanges.js';
 import type { SequenceResult, StepResult } from './sequence.js';
 import { failureError, type Effect, type ServerFailure } from './server-failure.js';
 import type { ExecResult } from './statement-runner.js';
+
+/** A statement with the request that runs it. */
+export interface PreparedWrite {
+  readonly statement: Statement;
+  readonly frame: Buffer;
+  /** The requests of the queries that run directly after it. */
+  readonly reads: readonly Buffer[];
+}
 
 /** The result of a write. It has `following` only if reads were sent with it. */
 export type WriteResult = ExecResult & Partial<SequenceResult>;

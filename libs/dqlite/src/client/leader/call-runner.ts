@@ -1,16 +1,16 @@
 /** Runs a client's statements on connections to the leader, and repeats what is safe to repeat. */
 import { isDqliteError, type DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
-import type { StatementOptions } from '../client-lease.js';
-import type { Deadline } from '../deadline.js';
 import type { Receiver } from '../connection/exchanges.js';
+import type { SqlSession } from '../connection/sql-session.js';
+import type { Deadline } from '../deadline.js';
+import type { Statement } from '../sql/statement.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
 import { judgeLostRead } from './lost-reads.js';
 import type { ReadBarrier } from './read-barrier.js';
 import { isRetryable, retrying } from './retry.js';
-import type { SqlSession } from '../connection/sql-session.js';
-import type { Statement } from '../sql/statement.js';
+import type { StatementOptions } from './statement-options.js';
 
 /** A statement to be run, and how. */
 export interface Call<T> {

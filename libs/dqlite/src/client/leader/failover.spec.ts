@@ -1,7 +1,7 @@
 /** The client on three nodes, while they change their leader or disappear. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { dialTcp } from '../../transport/index.js';
 import { isDqliteError } from '../../errors/index.js';
+import { dialTcp } from '../../transport/index.js';
 import { LeaderConnector } from '../index.js';
 import { startCluster, type TestCluster } from '../node.fixture.js';
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/index.js';
 import type { NodeRole } from '../../values.js';
 import { response } from '../../wire/server-side.fixture.js';
-import { LeaderConnector } from './leader-connector.js';
 import { scriptedServer } from '../scripted-server.fixture.js';
+import { LeaderConnector } from './leader-connector.js';
 
 /** What a node answers that knows no leader. */
 const NOBODY = response.server(0n, '');

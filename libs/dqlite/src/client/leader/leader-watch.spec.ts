@@ -1,8 +1,8 @@
 /** Clients of a leader that stands still: its sockets stay open, and nothing comes out of them. */
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Dial } from '../../values.js';
 import { dialTcp } from '../../transport/index.js';
+import type { Dial } from '../../values.js';
 import { LeaderConnector, type DqliteClient } from '../index.js';
 import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';
 

@@ -1,9 +1,9 @@
 /** What a statement is and does, as far as the client must know before it sends it. */
 import { DqliteError } from '../../errors/index.js';
 import { pragmaOf } from './pragma.js';
-import { refusalOf } from './unsafe-statements.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
+import { refusalOf } from './unsafe-statements.js';
 
 export type StatementKind =
   | 'read'
