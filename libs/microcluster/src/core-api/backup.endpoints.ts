@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';
@@ -15,7 +16,6 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-arg
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { withTrash } from '../state/wipe.js';
-import { writeStreamAtomic } from '../state/write-file-atomic.js';
 
 /** What was restored: the header of the backup, and how much. */
 const RESTORED = z.looseObject({ tables: z.number(), rows: z.number() });

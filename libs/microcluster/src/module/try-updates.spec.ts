@@ -2,6 +2,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
 import { Injectable, Module, type OnModuleInit } from '@nestjs/common';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ENGINES } from '../database/engine/engines.fixture.js';
@@ -9,7 +10,6 @@ import { applySchemaUpdates } from '../database/schema/schema-updates.js';
 import { sessionsOf } from '../database/sql/typeorm-session.js';
 import { takeBackup } from '../operations/backup/take-backup.js';
 import type { SchemaUpdate } from '../settings/schema-update.js';
-import { writeStreamAtomic } from '../state/write-file-atomic.js';
 import { MicroclusterModule } from './microcluster.module.js';
 import { tryUpdates } from './try-updates.js';
 

@@ -1,4 +1,5 @@
 /** `daemon.yaml`: what a member knows of itself between two starts (protocol.md, "State directory"). */
+import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { stringify } from 'yaml';
 import { MicroclusterError } from '../errors/microcluster-error.js';
@@ -6,7 +7,6 @@ import { yamlFault } from '../protocol/operator-input/yaml-fault.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { daemonConfigSchema, type DaemonConfig } from '../protocol/schemas.js';
 import { readIfPresent } from './file-presence.js';
-import { writeFileAtomic } from './write-file-atomic.js';
 
 /**
  * Reads the file.

@@ -1,6 +1,7 @@
 /** The directory that holds everything a member must remember (protocol.md, "State directory"). */
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
+import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/atomic-file';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
@@ -9,7 +10,6 @@ import { refuseMisnamedFiles } from './misnamed-files.js';
 import { closingCommand, findOpenPlaces } from './open-places.js';
 import { acquireStateLock, type StateLock } from './state-lock.js';
 import { finishWipe, wipeState } from './wipe.js';
-import { createDirectory, removeTemporaryFiles } from './write-file-atomic.js';
 
 /** The kernel's limit of a unix socket path, without the final zero byte. */
 const MAX_SOCKET_PATH_BYTES = 107;

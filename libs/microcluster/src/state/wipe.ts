@@ -2,16 +2,16 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { MicroclusterError } from '../errors/microcluster-error.js';
-import { isSystemError } from '../errors/system-error.js';
-import { isPresent, readIfPresent } from './file-presence.js';
-import { moveAside } from './placed-directory.js';
 import {
   copyFileAtomic,
   removeFileDurably,
   syncDirectory,
   writeFileAtomic,
-} from './write-file-atomic.js';
+} from '@microcluster/dqlite/atomic-file';
+import { MicroclusterError } from '../errors/microcluster-error.js';
+import { isSystemError } from '../errors/system-error.js';
+import { isPresent, readIfPresent } from './file-presence.js';
+import { moveAside } from './placed-directory.js';
 
 /** While it exists, the state must go; whoever opens the directory next finishes the work. */
 const DECISION = '.wipe';

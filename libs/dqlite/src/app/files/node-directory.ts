@@ -1,14 +1,18 @@
 /** The files by which a node remembers who it is and whom it knows, in the directory that it shares with Raft. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
 import { DqliteError } from '../../errors/index.js';
 import { generateNodeId } from '../../native/index.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import type { NodeInfo } from '../../values.js';
-import { readIfExists, removeDurably, syncDirectory, writeDurably } from './durable-file.js';
 import { formatNode, formatNodes, parseNode, parseNodes } from './node-records.js';
 import { refuseDamage } from './raft-damage.js';
+import { readIfExists } from './read-if-exists.js';
 import { decideStart, type StartPlan } from './start-plan.js';
+
+/** Only the owner may read and write a node's files. */
+export const NODE_FILE_MODE = 0o600;
 
 /**
  * A node's directory: `info.yaml`, `cluster.yaml`, and the markers `join` and `removed`.
@@ -54,7 +58,7 @@ export class NodeDirectory {
         // The first record is this node, the others are the servers that it knows.
         const self: NodeInfo = { id: plan.id, address, role: 'voter' };
         const records = [self, ...(plan.joining ? plan.servers : [])];
-        await writeDurably(this.#firstStart, formatNodes(records));
+        await writeFileAtomic(this.#firstStart, formatNodes(records), NODE_FILE_MODE);
         await this.#writeFirstFiles(records);
       }
       return plan;
@@ -63,7 +67,7 @@ export class NodeDirectory {
 
   /** The node runs: a first start is complete. */
   async confirmStart(): Promise<void> {
-    await this.#guard(() => removeDurably(this.#firstStart));
+    await this.#guard(() => removeFileDurably(this.#firstStart));
   }
 
   /** Undoes {@link prepareStart} after a first start that failed, including what Raft wrote meanwhile. */
@@ -71,28 +75,28 @@ export class NodeDirectory {
     await this.#guard(async () => {
       for (const file of [this.#join, this.#cluster, this.#info]) await rm(file, { force: true });
       for (const name of await listRaftFiles(this.path)) await rm(join(this.path, name));
-      await removeDurably(this.#firstStart);
+      await removeFileDurably(this.#firstStart);
     });
   }
 
   /** The node was added to the cluster. */
   async markJoined(): Promise<void> {
-    await this.#guard(() => removeDurably(this.#join));
+    await this.#guard(() => removeFileDurably(this.#join));
   }
 
   /** The cluster removed this node; {@link prepareStart} refuses from now on. */
   async markRemoved(): Promise<void> {
-    await this.#guard(() => writeDurably(this.#removed, ''));
+    await this.#guard(() => writeFileAtomic(this.#removed, '', NODE_FILE_MODE));
   }
 
   /** Remembers the members for the next search of the leader. */
   async writeServers(servers: readonly NodeInfo[]): Promise<void> {
-    await this.#guard(() => writeDurably(this.#cluster, formatNodes(servers)));
+    await this.#guard(() => writeFileAtomic(this.#cluster, formatNodes(servers), NODE_FILE_MODE));
   }
 
   /** The membership is being rewritten; {@link prepareStart} refuses until {@link confirmRecovery}. */
   async markRecovering(): Promise<void> {
-    await this.#guard(() => writeDurably(this.#recovering, ''));
+    await this.#guard(() => writeFileAtomic(this.#recovering, '', NODE_FILE_MODE));
   }
 
   /** Whether a rewrite of the membership was begun and not completed. */
@@ -102,12 +106,12 @@ export class NodeDirectory {
 
   /** The membership was rewritten, or has not been touched. */
   async confirmRecovery(): Promise<void> {
-    await this.#guard(() => removeDurably(this.#recovering));
+    await this.#guard(() => removeFileDurably(this.#recovering));
   }
 
   /** Replaces who this node is; only for recovery, while the node is stopped. */
   async writeInfo(node: Pick<NodeInfo, 'id' | 'address'>): Promise<void> {
-    await this.#guard(() => writeDurably(this.#info, formatNode(node)));
+    await this.#guard(() => writeFileAtomic(this.#info, formatNode(node), NODE_FILE_MODE));
   }
 
   /** Who this node is, or `undefined` before its first start. */
@@ -146,9 +150,9 @@ export class NodeDirectory {
         reason: 'it is empty; delete it',
       });
     }
-    if (servers.length > 0) await writeDurably(this.#join, '');
-    await writeDurably(this.#cluster, formatNodes(servers.length > 0 ? servers : [self]));
-    await writeDurably(this.#info, formatNode(self));
+    if (servers.length > 0) await writeFileAtomic(this.#join, '', NODE_FILE_MODE);
+    await writeFileAtomic(this.#cluster, formatNodes(servers.length > 0 ? servers : [self]), NODE_FILE_MODE);
+    await writeFileAtomic(this.#info, formatNode(self), NODE_FILE_MODE);
     await syncDirectory(this.path);
   }
 

@@ -8,7 +8,7 @@ import { DqliteError } from '../../errors/index.js';
 import { WAY_OUT_OF_DAMAGE } from '../../native/index.js';
 import { unfinishedTruncation } from '../../native/interrupted-truncation.js';
 import { listRaftFiles, segmentsOf, snapshotsOf } from '../../native/raft-files.js';
-import { readBytesIfExists } from './durable-file.js';
+import { readBytesIfExists } from './read-if-exists.js';
 import { readSegment, SEGMENT_FORMAT } from '../../native/segment.js';
 
 const METADATA_FILES = ['metadata1', 'metadata2'] as const;

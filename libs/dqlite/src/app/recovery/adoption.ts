@@ -2,19 +2,18 @@
 import { cp, mkdir, open, rename, rm } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
 import { DqliteError } from '../../errors/index.js';
 import { DirectoryLock } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import {
   formatNodes,
+  NODE_FILE_MODE,
   NodeDirectory,
   parseNodes,
-  removeDurably,
-  syncDirectory,
-  writeDurably,
 } from '../files/index.js';
-import { readIfExists } from '../files/durable-file.js';
+import { readIfExists } from '../files/read-if-exists.js';
 import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
 import { findSelf } from './membership-rewrite.js';
 
@@ -84,7 +83,7 @@ async function finishAdoption(directory: string): Promise<void> {
     const members = parseNodes(text, plan);
     if (!existsSync(join(staging, CLEARED))) {
       for (const name of await listRaftFiles(directory)) await rm(join(directory, name));
-      await writeDurably(join(staging, CLEARED), '');
+      await writeFileAtomic(join(staging, CLEARED), '', NODE_FILE_MODE);
     }
     for (const name of await listRaftFiles(staging)) {
       await rename(join(staging, name), join(directory, name));
@@ -93,7 +92,7 @@ async function finishAdoption(directory: string): Promise<void> {
     const files = new NodeDirectory(directory);
     await files.writeServers(members);
     await files.writeInfo(await findSelf(files, members));
-    await removeDurably(plan);
+    await removeFileDurably(plan);
   }
   await rm(staging, { recursive: true, force: true });
 }
@@ -121,7 +120,7 @@ async function stage(
     await cp(join(source, name), join(staging, name));
     await syncFile(join(staging, name));
   }
-  await writeDurably(join(staging, COMPLETE), formatNodes(members));
+  await writeFileAtomic(join(staging, COMPLETE), formatNodes(members), NODE_FILE_MODE);
   await syncDirectory(directory);
 }
 

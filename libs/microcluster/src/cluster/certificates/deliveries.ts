@@ -1,9 +1,9 @@
 /** Which members still have to get which additional server's certificate; kept across restarts. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { SerialQueue } from '../../state/serial-queue.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 /** In the directory of the certificates; holds names alone. */
 const FILE = '.deliveries.json';

@@ -1,10 +1,10 @@
 /** A new key pair of this member that the cluster may or may not know yet: `.server.next`, until the table has decided. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { keyPairFault } from '../../state/certificates/inspect.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 const FILE = '.server.next';
 const schema = z.object({ certificate: z.string(), privateKey: z.string() });

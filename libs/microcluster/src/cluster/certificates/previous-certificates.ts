@@ -1,8 +1,8 @@
 /** Cluster certificates beside the present one that some member may show: replaced or announced; kept across restarts. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { isWithinValidity } from '../../state/certificates/inspect.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 /** They hold certificates alone, no key. */
 const PREVIOUS = 'cluster.previous';

@@ -1,10 +1,10 @@
 /** The key pairs that this member has replaced, and by which some other may still know it alone: `.server.previous`. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 const FILE = '.server.previous';
 const schema = z.array(z.object({ certificate: z.string(), privateKey: z.string() }));

@@ -1,8 +1,8 @@
 /** A note on disk that a bootstrap or join is under way, so that a crash in the middle of it can be undone. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 const FILE = 'initialising.json';
 

@@ -1,8 +1,8 @@
 /** Remembers over restarts which release has updates that failed on this member's cluster. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 
 /** Beside the database, whose fate it shares. */
 const FILE = path.join('database', 'failed-updates');

@@ -2,9 +2,9 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { SqliteEngine, type SqlConnection, type SqlEngine } from '@microcluster/dqlite';
+import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
-import { syncDirectory, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { readContents } from '../schema/read-contents.js';
 import { writeContents } from '../schema/write-contents.js';
 import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';

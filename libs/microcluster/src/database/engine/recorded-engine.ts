@@ -1,9 +1,9 @@
 /** The note in a database directory that says which engine's data is there. */
 import path from 'node:path';
+import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { writeFileAtomic } from '../../state/write-file-atomic.js';
 
 const ENGINE_FILE = 'engine';
 /** How much of a note that makes no sense is shown, characters. */

@@ -2,13 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
-import { errorMessage } from '../../errors/causes.js';
-import { isPresent, readIfPresent, readWithoutLossIfPresent } from '../../state/file-presence.js';
 import {
   removeFileDurably,
   syncDirectory,
   writeFileAtomic,
-} from '../../state/write-file-atomic.js';
+} from '@microcluster/dqlite/atomic-file';
+import { errorMessage } from '../../errors/causes.js';
+import { isPresent, readIfPresent, readWithoutLossIfPresent } from '../../state/file-presence.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { writtenStatements, type SqlStatement } from '../sql/sql-splitter.js';
 import { markOf, noteApplied, wasApplied, withMark } from './applied-patches.js';

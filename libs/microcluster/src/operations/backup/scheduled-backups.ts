@@ -3,6 +3,11 @@ import { randomBytes } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
+import {
+  createDirectory,
+  removeTemporaryFiles,
+  writeFileAtomic,
+} from '@microcluster/dqlite/atomic-file';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,
@@ -11,11 +16,6 @@ import type {
 } from '@nestjs/common';
 import { readIfPresent } from '../../state/file-presence.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import {
-  createDirectory,
-  removeTemporaryFiles,
-  writeFileAtomic,
-} from '../../state/write-file-atomic.js';
 import { dueIn, scheduledName, surplus, type ScheduleSettings } from './decide-schedule.js';
 import { writeBackupFile } from './write-backup-file.js';
 

@@ -2,8 +2,8 @@
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { SqlEngine } from '@microcluster/dqlite';
+import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
-import { writeStreamAtomic } from '../../state/write-file-atomic.js';
 import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup, verifySqliteBackup } from './sqlite-backup.js';

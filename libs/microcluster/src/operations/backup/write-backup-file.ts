@@ -1,9 +1,9 @@
 /** Writing a backup to a file: private, as a whole or not at all, and only when it reads back intact. */
 import { realpath, rm, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { moveFile, writeStreamToTemporary } from '@microcluster/dqlite/atomic-file';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { moveFile, writeStreamAside } from '../../state/write-file-atomic.js';
 import type { BackupHeader } from './backup-format.js';
 import { isBackup, verifyBackup } from './verify-backup.js';
 
@@ -26,7 +26,7 @@ export async function writeBackupFile(
     await refuseOtherFile(file);
     // A link goes on leading to the newest backup, on the disk that it was made for.
     target = await realpath(file).catch(() => file);
-    aside = await writeStreamAside(target, bytes, 0o600);
+    aside = await writeStreamToTemporary(target, bytes, 0o600);
   } catch (cause) {
     bytes.destroy();
     const detail = errorMessage(cause);

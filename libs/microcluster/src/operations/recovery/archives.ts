@@ -3,12 +3,12 @@ import { createHash } from 'node:crypto';
 import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
+import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
 import * as tar from 'tar';
 import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isOfDatabase } from '../../state/placed-directory.js';
-import { syncDirectory, writeStreamAtomic } from '../../state/write-file-atomic.js';
 import { decideEntry, TRAVELLING_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;

@@ -2,13 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { copyFile, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { removeFileDurably, syncDirectory } from '@microcluster/dqlite/atomic-file';
 import { DirectoryLock, NodeDirectory } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent } from '../../state/file-presence.js';
 import { moveAside } from '../../state/placed-directory.js';
 import { withTrash } from '../../state/wipe.js';
-import { removeFileDurably, syncDirectory } from '../../state/write-file-atomic.js';
 import { backUpDatabase, digestOfContents, syncFile, unpackDatabase } from './archives.js';
 import { checkEdit } from './check-edit.js';
 import { parseMembers, type RecoveredMember } from './member-records.js';

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
+import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
-import { syncDirectory, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { digestOfContents } from './archives.js';
 
 /** Where the daemon looks for recovered data at its start (protocol.md, "Recovery"). */

@@ -1,6 +1,7 @@
 /** Brings what a member keeps outside of its database to the new addresses: `daemon.yaml`, the trust store, the member table. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import {
@@ -8,7 +9,6 @@ import {
   readTrustFiles,
   writeTrustFile,
 } from '../../state/trust/trust-files.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { trustEntry } from '../../state/trust/trusted-member.js';
 import type { RecoveredMember } from './member-records.js';
 import type { LostMember } from './plan.js';

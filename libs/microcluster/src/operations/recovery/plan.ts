@@ -1,9 +1,9 @@
 /** What a recovery has decided to do, on disk before it is done, so that a crash at any point leaves it to be completed. */
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readIfPresent } from '../../state/file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../../state/write-file-atomic.js';
 import { checkedRole, checkEdit } from './check-edit.js';
 import type { RecoveredMember } from './member-records.js';
 

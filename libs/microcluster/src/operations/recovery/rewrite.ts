@@ -2,13 +2,13 @@
 import { rm, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { DqliteProcess, rewriteMembership } from '@microcluster/dqlite';
-import { NodeDirectory } from '@microcluster/dqlite/internal';
-import { isSystemError } from '../../errors/system-error.js';
 import {
   removeFileDurably,
   syncDirectory,
   writeFileAtomic,
-} from '../../state/write-file-atomic.js';
+} from '@microcluster/dqlite/atomic-file';
+import { NodeDirectory } from '@microcluster/dqlite/internal';
+import { isSystemError } from '../../errors/system-error.js';
 import { packDatabase } from './archives.js';
 import { formatMembers, nodeOf } from './member-records.js';
 import { patchMemberTable, writeOwnAddress, writeTrustedMembers } from './own-records.js';

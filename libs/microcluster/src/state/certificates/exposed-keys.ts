@@ -2,6 +2,7 @@
 import { createPrivateKey } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { isSystemError } from '../../errors/system-error.js';
@@ -14,7 +15,6 @@ import {
 } from '../../protocol/pem.js';
 import { isLink, isPresent, readIfPresent } from '../file-presence.js';
 import { readersOf } from '../open-places.js';
-import { writeFileAtomic } from '../write-file-atomic.js';
 import { publicKeyIdOf } from './inspect.js';
 
 const OTHERS = 0o077;

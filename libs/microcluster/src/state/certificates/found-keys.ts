@@ -4,8 +4,8 @@
  */
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/atomic-file';
 import { isLink, isPresent } from '../file-presence.js';
-import { copyFileAtomic, syncDirectory } from '../write-file-atomic.js';
 import { isSelfMade, type KeyPair } from './generate.js';
 import { loadKeyPair, writeKeyPair } from './key-pair-files.js';
 

@@ -1,11 +1,11 @@
 /** Key pairs as files: `<name>.crt`, `<name>.key` and optionally `<name>.ca`, replaced together or not at all. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey, privateKeyIn } from '../../protocol/pem.js';
 import { readIfPresent } from '../file-presence.js';
-import { removeFileDurably, writeFileAtomic } from '../write-file-atomic.js';
 import { generateKeyPair, type CertificateRequest, type KeyPair } from './generate.js';
 import { incompletePair } from './incomplete-pair.js';
 import { keyPairFault } from './inspect.js';

@@ -1,11 +1,11 @@
 /** The trust store's directory: reading it tolerantly, replacing it as a whole (protocol.md, "Trust store"). */
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { removeFileDurably, syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { readIfPresent } from '../file-presence.js';
-import { removeFileDurably, syncDirectory, writeFileAtomic } from '../write-file-atomic.js';
 import { formatTrustFile, parseTrustFile, trustEntry, type TrustEntry } from './trusted-member.js';
 
 const SUFFIX = '.yaml';

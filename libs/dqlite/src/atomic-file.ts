@@ -1,4 +1,7 @@
-/** Writing a file so that a crash at any moment leaves either the old content or the new one. */
+/**
+ * Atomic, durable file writes: a crash leaves either the old content or the new content, and a completed write survives
+ * a power failure. This is a separate entry point so that importing it does not load the database engine.
+ */
 import { randomUUID } from 'node:crypto';
 import {
   cp,
@@ -13,29 +16,29 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import path from 'node:path';
-import { currentDate } from '@microcluster/dqlite/timers';
-import { isSystemError } from '../errors/system-error.js';
+import { isSystemError } from './errors/system-error.js';
+import { currentDate } from './timers.js';
 
 /**
- * The name of a file that is being written; one that a crash left over means nothing. It does not contain
- * the file's own name, which may be as long as the file system allows; names of older releases do.
+ * Matches the temporary file of a write in progress. If a crash leaves one behind, it is safe to delete. The name omits
+ * the target's name, which may already be as long as the file system allows. Earlier releases included it.
  */
 const TEMPORARY_NAME = /^\.(?:.+\.)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\.tmp$/;
 
-/** Long content is written in pieces of this size, however small those are in which it comes. */
-const WRITTEN_BYTES = 1024 * 1024;
-/** It goes to the disk in pieces of this size. */
-const SYNCED_BYTES = 16 * 1024 * 1024;
+/** A stream is written in blocks of this size, however small its chunks are. */
+const WRITE_BLOCK_BYTES = 1024 * 1024;
+/** A stream is flushed to disk each time this many bytes have been written. */
+const SYNC_INTERVAL_BYTES = 16 * 1024 * 1024;
 
-/** Failures of a disk. The system names no file where one that is open cannot be written. */
+/** Disk errors. Node does not include the path in these when a write to an open file fails. */
 const DISK_FAILURES = ['ENOSPC', 'EDQUOT', 'EIO', 'EFBIG'];
 
 /**
- * Replaces `file` as a whole and returns when the new content is on the disk: temporary file, fsync, rename,
- * fsync of the directory.
+ * Replaces `file` atomically and resolves once the new content is durable. It writes a temporary file, fsyncs it,
+ * renames it over `file`, and fsyncs the directory.
  *
- * @param mode permissions of the file, whatever the umask
- * @param owner whom the file is to belong to where this process is root's, which may give it away
+ * @param mode the file's permissions, regardless of the umask
+ * @param owner the file's owner; applied only if this process runs as root
  */
 export async function writeFileAtomic(
   file: string,
@@ -49,7 +52,10 @@ export async function writeFileAtomic(
   });
 }
 
-/** Copies a file as it is; a link stays one, so that whoever renews what it leads to is still followed. Others are left out. */
+/**
+ * Copies a regular file with its mode. A symbolic link is copied as a link, so it still follows a target that another
+ * program renews. Other file types are skipped.
+ */
 export async function copyFileAtomic(source: string, target: string): Promise<void> {
   const status = await lstat(source);
   if (status.isSymbolicLink()) await cp(source, target, { verbatimSymlinks: true });
@@ -58,7 +64,7 @@ export async function copyFileAtomic(source: string, target: string): Promise<vo
   }
 }
 
-/** As {@link writeFileAtomic}, with content that is too long to be held in memory. */
+/** Like {@link writeFileAtomic}, for content that is too large to hold in memory. */
 export async function writeStreamAtomic(
   file: string,
   content: AsyncIterable<Uint8Array>,
@@ -68,40 +74,40 @@ export async function writeStreamAtomic(
 }
 
 /**
- * Writes content that has yet to be checked to a new file beside `file`, for {@link moveFile}.
+ * Writes `content` to a temporary file next to `file`, so that the caller can verify it before calling {@link moveFile}.
  *
- * @returns the path of the new file; {@link removeTemporaryFiles} knows it
+ * @returns the path of the temporary file, which {@link removeTemporaryFiles} recognizes
  */
-export async function writeStreamAside(
+export async function writeStreamToTemporary(
   file: string,
   content: AsyncIterable<Uint8Array>,
   mode: number,
 ): Promise<string> {
-  return writeAside(file, mode, (handle) => writeAll(handle, content));
+  return writeTemporary(file, mode, (handle) => writeAll(handle, content));
 }
 
 /**
- * Each piece is written while the next one comes in. The disk begins as early, and is never far behind: others, such as
- * Raft, wait for it too.
+ * Writes each block while the next one is being read. Periodic flushes keep the backlog of dirty pages small, because a
+ * large backlog would delay Raft's own fsyncs on the same disk.
  */
 async function writeAll(handle: FileHandle, content: AsyncIterable<Uint8Array>): Promise<void> {
   let unsynced = 0;
   let syncing = Promise.resolve();
   let writing = Promise.resolve();
-  for await (const piece of inPieces(content)) {
+  for await (const block of inBlocks(content)) {
     await writing;
-    // Each goes on where the one before ended.
-    writing = metLater(handle.writeFile(piece));
-    unsynced += piece.byteLength;
-    if (unsynced < SYNCED_BYTES) continue;
+    // On a file handle, `writeFile` continues at the current position.
+    writing = deferRejection(handle.writeFile(block));
+    unsynced += block.byteLength;
+    if (unsynced < SYNC_INTERVAL_BYTES) continue;
     unsynced = 0;
     await Promise.all([writing, syncing]);
-    syncing = metLater(handle.datasync());
+    syncing = deferRejection(handle.datasync());
   }
   await Promise.all([writing, syncing]);
 }
 
-async function* inPieces(
+async function* inBlocks(
   content: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let chunks: Uint8Array[] = [];
@@ -109,7 +115,7 @@ async function* inPieces(
   for await (const chunk of content) {
     chunks.push(chunk);
     length += chunk.byteLength;
-    if (length < WRITTEN_BYTES) continue;
+    if (length < WRITE_BLOCK_BYTES) continue;
     yield Buffer.concat(chunks);
     chunks = [];
     length = 0;
@@ -117,15 +123,15 @@ async function* inPieces(
   if (length > 0) yield Buffer.concat(chunks);
 }
 
-/** A failure is met when the promise is awaited. */
-function metLater(work: Promise<void>): Promise<void> {
+/** Prevents an unhandled rejection. The caller still gets the error when it awaits the promise. */
+function deferRejection(work: Promise<void>): Promise<void> {
   work.catch(() => undefined);
   return work;
 }
 
-/** Puts a file that was written aside in the place of `file`. */
-export async function moveFile(aside: string, file: string): Promise<void> {
-  await rename(aside, file);
+/** Renames a temporary file over `file`, durably. */
+export async function moveFile(temporary: string, file: string): Promise<void> {
+  await rename(temporary, file);
   await syncDirectory(path.dirname(file));
 }
 
@@ -134,7 +140,7 @@ async function replaceFile(
   mode: number,
   write: (handle: FileHandle) => Promise<void>,
 ): Promise<void> {
-  const temporary = await writeAside(file, mode, write);
+  const temporary = await writeTemporary(file, mode, write);
   try {
     await rename(temporary, file);
   } catch (error) {
@@ -144,7 +150,7 @@ async function replaceFile(
   await syncDirectory(path.dirname(file));
 }
 
-async function writeAside(
+async function writeTemporary(
   file: string,
   mode: number,
   write: (handle: FileHandle) => Promise<void>,
@@ -153,7 +159,7 @@ async function writeAside(
   try {
     const handle = await open(temporary, 'wx', mode);
     try {
-      // The umask may have taken bits away.
+      // The umask may have cleared some bits.
       await handle.chmod(mode);
       await write(handle);
       await handle.sync();
@@ -167,9 +173,9 @@ async function writeAside(
   }
 }
 
-/** The same error, as the system tells it of a file that it cannot open. */
+/** Adds the path to a disk error, in the format that Node uses when `open` fails. */
 function withPath(error: unknown, file: string): unknown {
-  const code = DISK_FAILURES.find((one) => isSystemError(error, one));
+  const code = DISK_FAILURES.find((candidate) => isSystemError(error, candidate));
   if (code === undefined || !(error instanceof Error) || 'path' in error) return error;
   return Object.assign(new Error(`${error.message} '${file}'`, { cause: error }), {
     code,
@@ -178,21 +184,21 @@ function withPath(error: unknown, file: string): unknown {
 }
 
 /**
- * Removes what interrupted writes left in `directory`.
+ * Removes the temporary files that interrupted writes left in `directory`.
  *
- * @param restedMs where others write there too: how long nobody may have written to a file, milliseconds
+ * @param minimumAgeMs keeps files modified more recently than this; set it if other processes write to the directory
  */
-export async function removeTemporaryFiles(directory: string, restedMs = 0): Promise<void> {
+export async function removeTemporaryFiles(directory: string, minimumAgeMs = 0): Promise<void> {
   for (const name of await readdir(directory)) {
     if (!TEMPORARY_NAME.test(name)) continue;
     const file = path.join(directory, name);
-    const status = restedMs === 0 ? undefined : await stat(file).catch(() => undefined);
-    if (currentDate().getTime() - (status?.mtimeMs ?? 0) > restedMs)
+    const status = minimumAgeMs === 0 ? undefined : await stat(file).catch(() => undefined);
+    if (currentDate().getTime() - (status?.mtimeMs ?? 0) > minimumAgeMs)
       await rm(file, { force: true });
   }
 }
 
-/** Removes a file durably; one that does not exist is no error. */
+/** Removes a file durably. A missing file is not an error. */
 export async function removeFileDurably(file: string): Promise<void> {
   await rm(file, { force: true });
   await syncDirectory(path.dirname(file));
@@ -208,7 +214,7 @@ export async function syncDirectory(directory: string): Promise<void> {
   }
 }
 
-/** Creates a directory with its parents; one that exists keeps its mode (protocol.md, "State directory"). */
+/** Creates a directory and its parents. An existing directory keeps its mode (protocol.md, "State directory"). */
 export async function createDirectory(directory: string, mode: number): Promise<void> {
   const created = await mkdir(directory, { recursive: true, mode });
   if (created === undefined) return;
