@@ -7,6 +7,7 @@ import { yamlFault } from '../protocol/operator-input/yaml-fault.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { daemonConfigSchema, type DaemonConfig } from '../protocol/schemas.js';
 import { readIfPresent } from './file-presence.js';
+import { STATE_LAYOUT } from './layout.js';
 
 /**
  * Reads the file.
@@ -31,7 +32,11 @@ export async function readDaemonConfigFile(file: string): Promise<DaemonConfig |
 /** Replaces the file as a whole. */
 export async function writeDaemonConfigFile(file: string, config: DaemonConfig): Promise<void> {
   const content = encodeValue(daemonConfigSchema, config);
-  await writeFileAtomic(file, stringify(content, { indent: 4, lineWidth: 0 }), 0o644);
+  await writeFileAtomic(
+    file,
+    stringify(content, { indent: 4, lineWidth: 0 }),
+    STATE_LAYOUT.daemonConfig.mode,
+  );
 }
 
 function unreadable(file: string, cause: unknown, text = ''): MicroclusterError {

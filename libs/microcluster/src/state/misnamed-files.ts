@@ -3,11 +3,12 @@ import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { originalName } from '../protocol/operator-input/original-name.js';
+import { STATE_LAYOUT } from './layout.js';
 
 /** What a start looks for, by what browsers and editors make of it beside copy numbers and `.txt`. */
 const AWAITED: readonly (readonly [name: string, variants: RegExp])[] = [
-  ['recovery_db.tar.gz', /^recovery_db(?:-\d)?(?:\.(?:tar|gz|tgz|zip))+$/],
-  ['patch.global.sql', /^patch\.global(?:-\d)?\.sql$/],
+  [STATE_LAYOUT.recoveryArchive.name, /^recovery_db(?:-\d)?(?:\.(?:tar|gz|tgz|zip))+$/],
+  [STATE_LAYOUT.patch.name, /^patch\.global(?:-\d)?\.sql$/],
 ];
 
 /**

@@ -2,7 +2,7 @@
 import { access, readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { shellWord } from '../protocol/operator-input/typed-word.js';
-import { OWNED_ENTRIES } from './wipe.js';
+import { scopeOf, STATE_LAYOUT, type StateSubdirectory } from './layout.js';
 
 const EVERYBODY_WRITES = 0o002;
 const EVERYBODY_ENTERS = 0o001;
@@ -12,12 +12,15 @@ const GROUP_READS = 0o040;
 const SETGID = 0o2000;
 const ROOT = 0;
 const EVERYBODY = 'Every user of this machine';
-/** The directories, and which of their files are the member's. */
-const PARTS: ReadonlyMap<string, readonly RegExp[]> = new Map([
-  ['', OWNED_ENTRIES],
-  ['database', [/./]],
-  ['truststore', [/\.yaml$/]],
-  ['certificates', [/./]],
+
+type FileFilter = (name: string) => boolean;
+
+/** The directories to check, each with a filter that selects the files to check in it. */
+const CHECKED_DIRECTORIES = new Map<StateSubdirectory, FileFilter>([
+  ['', (name) => scopeOf('', name) === 'member'],
+  ['database', () => true],
+  ['truststore', (name) => STATE_LAYOUT.trustEntry.pattern.test(name)],
+  ['certificates', () => true],
 ]);
 
 /** A directory or file that more accounts may write to than may control the daemon. */
@@ -60,13 +63,14 @@ export async function findOpenPlaces(
   const mayControl = new Set([ROOT, controlGroup ?? inherited]);
   const found: OpenPlace[] = [];
   const isClosed = (own.mode & EVERYBODY_ENTERS) === 0;
-  for (const [part, owned] of PARTS) {
+  for (const [part, isChecked] of CHECKED_DIRECTORIES) {
     const directory = path.join(root, part);
     const status = await stat(directory).catch(() => undefined);
     if (status?.isDirectory() !== true) continue;
     const mode = octal(status.mode);
     const everybody = isClosed ? 0 : status.mode;
-    if ((everybody & EVERYBODY_ENTERS) !== 0) found.push(...(await openFiles(directory, owned)));
+    if ((everybody & EVERYBODY_ENTERS) !== 0)
+      found.push(...(await openFiles(directory, isChecked)));
     if ((everybody & EVERYBODY_WRITES) !== 0) {
       if (part === '' && (await isVolume(directory, status.dev, files))) continue;
       found.push({ path: directory, who: EVERYBODY, mode });
@@ -102,10 +106,10 @@ export function closingCommand(places: readonly OpenPlace[]): string {
 }
 
 /** Files that everybody may write to, in a directory that everybody may enter. */
-async function openFiles(directory: string, owned: readonly RegExp[]): Promise<OpenPlace[]> {
+async function openFiles(directory: string, isChecked: FileFilter): Promise<OpenPlace[]> {
   const names = await readdir(directory).catch(() => []);
   const found: OpenPlace[] = [];
-  for (const name of names.filter((one) => owned.some((pattern) => pattern.test(one)))) {
+  for (const name of names.filter(isChecked)) {
     const file = path.join(directory, name);
     const status = await stat(file).catch(() => undefined);
     if (status?.isFile() !== true || (status.mode & EVERYBODY_WRITES) === 0) continue;

@@ -5,13 +5,18 @@
 import { lstat, mkdir, readdir, realpath, rename, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { isSystemError } from '../errors/system-error.js';
+import { STATE_LAYOUT } from './layout.js';
 
 /** What is not the database's: what file systems keep for themselves, and what {@link moveAside} has made. */
-const OTHERS = /^(?:lost\+found|\.wiped\..*|removed\..*)$/;
+const FOREIGN_ENTRIES = [
+  /^lost\+found$/,
+  STATE_LAYOUT.scratch.pattern,
+  STATE_LAYOUT.removedState.pattern,
+];
 
 /** Whether an entry of a database directory is part of the database. */
 export function isOfDatabase(name: string): boolean {
-  return !OTHERS.test(name);
+  return !FOREIGN_ENTRIES.some((pattern) => pattern.test(name));
 }
 
 /**

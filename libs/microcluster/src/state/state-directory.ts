@@ -6,6 +6,7 @@ import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
 import { giveToOwner } from './give-to-owner.js';
+import { STATE_DIRECTORY_MODE, STATE_LAYOUT } from './layout.js';
 import { refuseMisnamedFiles } from './misnamed-files.js';
 import { closingCommand, findOpenPlaces } from './open-places.js';
 import { acquireStateLock, type StateLock } from './state-lock.js';
@@ -35,13 +36,13 @@ export class StateDirectory {
    */
   static async open(directory: string, controlGroup?: number): Promise<StateDirectory> {
     const root = path.resolve(directory);
-    const socketBytes = Buffer.byteLength(path.join(root, 'control.socket'));
+    const socketBytes = Buffer.byteLength(path.join(root, STATE_LAYOUT.controlSocket.name));
     if (socketBytes > MAX_SOCKET_PATH_BYTES) {
       const excess = socketBytes - MAX_SOCKET_PATH_BYTES;
       const reason = `The path of the state directory ${root} is ${excess} bytes too long for a unix socket in it; choose a shorter one`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
-    await createDirectory(root, 0o711);
+    await createDirectory(root, STATE_DIRECTORY_MODE);
     await refuseOpenPlaces(root, controlGroup);
     const lock = acquireStateLock(root);
     const state = new StateDirectory(root, lock);
@@ -59,25 +60,25 @@ export class StateDirectory {
 
   /** Where the database engine keeps its files. */
   get databasePath(): string {
-    return path.join(this.path, 'database');
+    return path.join(this.path, STATE_LAYOUT.database.name);
   }
 
   /** Where the trust store keeps one file per member. */
   get truststorePath(): string {
-    return path.join(this.path, 'truststore');
+    return path.join(this.path, STATE_LAYOUT.truststore.name);
   }
 
   /** Where key pairs of additional servers are. */
   get certificatesPath(): string {
-    return path.join(this.path, 'certificates');
+    return path.join(this.path, STATE_LAYOUT.certificates.name);
   }
 
   get controlSocketPath(): string {
-    return path.join(this.path, 'control.socket');
+    return path.join(this.path, STATE_LAYOUT.controlSocket.name);
   }
 
   get daemonConfigPath(): string {
-    return path.join(this.path, 'daemon.yaml');
+    return path.join(this.path, STATE_LAYOUT.daemonConfig.name);
   }
 
   /**

@@ -2,46 +2,36 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  copyFileAtomic,
-  removeFileDurably,
-  syncDirectory,
-  writeFileAtomic,
-} from '@microcluster/dqlite/atomic-file';
-import { MicroclusterError } from '../errors/microcluster-error.js';
+import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { z } from 'zod';
 import { isSystemError } from '../errors/system-error.js';
-import { isPresent, readIfPresent } from './file-presence.js';
+import { isPresent } from './file-presence.js';
+import { Journal } from './journal.js';
+import {
+  fileNameOf,
+  scopeOf,
+  SHARED_SUBDIRECTORIES,
+  STATE_LAYOUT,
+  type StateSubdirectory,
+} from './layout.js';
 import { moveAside } from './placed-directory.js';
+import { textFormat } from './state-file.js';
 
-/** While it exists, the state must go; whoever opens the directory next finishes the work. */
-const DECISION = '.wipe';
-const TRASH_PREFIX = '.wiped.';
-const DATABASE = 'database';
-/** How a directory is named in which state is kept; no file of a member is named so. */
-const KEPT = /^removed\.[\w-]{1,64}$/;
+const DATABASE = STATE_LAYOUT.database.name;
 
-/** What belongs to a member in its state directory. Backups of the database stay with the operator. */
-export const OWNED_ENTRIES: readonly RegExp[] = [
-  /^database$/,
-  /^daemon\.yaml$/,
-  /^(server|cluster)\.(crt|key|ca)$/,
-  /^\.(server|cluster)\.pair$/,
-  /^\.server\.(next|previous)$/,
-  /^cluster\.(previous|announced)$/,
-  /^ca\.crl$/,
-  /^initialising\.json$/,
-  /^exposed-keys\.json$/,
-  /^backups\.mark$/,
-  /^patch\.global\.sql(\.applying)?$/,
-  /^recovery_db(\.tar\.gz|\.made-here|\.applied\.tar\.gz)?$/,
-  /^recovering\.json$/,
-];
-
-/** What belongs to a member inside the directories that it shares with hand-made files. */
-export const OWNED_IN_DIRECTORIES: Readonly<Record<string, readonly RegExp[]>> = {
-  truststore: [/\.yaml$/, /^\.replace\.json$/],
-  certificates: [/\.(crt|key|ca)$/, /^\..+\.pair$/, /^\.deliveries\.json$/],
-};
+/**
+ * Holds the name of the directory that receives the state, or `''` if the state is to be deleted. The name is
+ * restricted so that it can neither leave the state directory nor collide with one of the member's files.
+ */
+const journal = new Journal({
+  entry: STATE_LAYOUT.wipeJournal,
+  format: textFormat(z.string().regex(/^(?:removed\.[\w-]{1,64})?$/)),
+  onCorrupt: {
+    action: 'fail',
+    reason:
+      'it says that the state is to be put aside, but not where to; move the state away by hand, and delete this file',
+  },
+});
 
 /**
  * Removes a member's state. After a crash at any moment, {@link finishWipe} completes it; state written after
@@ -51,8 +41,7 @@ export const OWNED_IN_DIRECTORIES: Readonly<Record<string, readonly RegExp[]>> =
  *   then letters, digits, `-` and `_`
  */
 export async function wipeState(root: string, keepAs = ''): Promise<void> {
-  await writeFileAtomic(path.join(root, DECISION), keepAs, 0o600);
-  await moveAway(root, keepAs);
+  await journal.run(root, keepAs, () => moveAway(root, keepAs));
   await emptyTrash(root);
 }
 
@@ -62,22 +51,8 @@ export async function wipeState(root: string, keepAs = ''): Promise<void> {
  * @returns the directories of these that cannot be deleted, as where root's command was killed in one
  */
 export async function finishWipe(root: string): Promise<readonly string[]> {
-  const keepAs = await readDecision(path.join(root, DECISION));
-  if (keepAs !== undefined) await moveAway(root, keepAs);
+  await journal.resume(root, (keepAs) => moveAway(root, keepAs));
   return emptyTrash(root);
-}
-
-/**
- * Where the state goes, `undefined` when it is to stay.
- *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` when the file names no place in the state directory
- */
-async function readDecision(file: string): Promise<string | undefined> {
-  const keepAs = await readIfPresent(file);
-  if (keepAs === undefined || keepAs === '' || KEPT.test(keepAs)) return keepAs;
-  const reason =
-    'it says that the state is to be put aside, but not where to; move the state away by hand, and delete this file';
-  throw new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason });
 }
 
 /**
@@ -91,8 +66,8 @@ export async function withTrash<T>(
   name: string,
   work: (directory: string) => Promise<T>,
 ): Promise<T> {
-  const directory = path.join(root, `${TRASH_PREFIX}${name}`);
-  await mkdir(directory, { mode: 0o700 });
+  const directory = path.join(root, fileNameOf(STATE_LAYOUT.scratch, name));
+  await mkdir(directory, { mode: STATE_LAYOUT.scratch.mode });
   try {
     return await work(directory);
   } finally {
@@ -102,24 +77,26 @@ export async function withTrash<T>(
 
 /** From here to the removal of the decision every step can be repeated. */
 async function moveAway(root: string, keepAs: string): Promise<void> {
-  const trash = path.join(root, keepAs === '' ? `${TRASH_PREFIX}${randomUUID()}` : keepAs);
+  const trash = path.join(
+    root,
+    keepAs === '' ? fileNameOf(STATE_LAYOUT.scratch, randomUUID()) : keepAs,
+  );
   await mkdir(trash, { mode: 0o700, recursive: true });
-  for (const name of await ownedIn(root, OWNED_ENTRIES)) {
+  for (const name of await memberFilesIn(root, '')) {
     if (name === DATABASE) await moveAside(path.join(root, name), trash);
     else await moveFileAway(path.join(root, name), path.join(trash, name));
   }
-  for (const [directory, patterns] of Object.entries(OWNED_IN_DIRECTORIES)) {
+  for (const directory of SHARED_SUBDIRECTORIES) {
     const from = path.join(root, directory);
     // The names stay as they are: that of a member may be as long as the file system allows.
     const to = path.join(trash, directory);
     await mkdir(to, { mode: 0o700, recursive: true });
-    for (const name of await ownedIn(from, patterns)) {
+    for (const name of await memberFilesIn(root, directory)) {
       await moveFileAway(path.join(from, name), path.join(to, name));
     }
     if (await isPresent(from)) await syncDirectory(from);
   }
   await syncDirectory(root);
-  await removeFileDurably(path.join(root, DECISION));
 }
 
 /** What systems say of a file that is mounted, or on another disk, or on one that is read-only. */
@@ -149,7 +126,7 @@ async function emptyTrash(root: string): Promise<readonly string[]> {
   for (const directory of [path.join(root, DATABASE), root]) {
     if (!(await isPresent(directory))) continue;
     for (const name of await readdir(directory)) {
-      if (!name.startsWith(TRASH_PREFIX)) continue;
+      if (!STATE_LAYOUT.scratch.pattern.test(name)) continue;
       const trash = path.join(directory, name);
       await rm(trash, { recursive: true, force: true, maxRetries: 3 }).catch(() =>
         left.push(trash),
@@ -159,10 +136,9 @@ async function emptyTrash(root: string): Promise<readonly string[]> {
   return left;
 }
 
-async function ownedIn(directory: string, patterns: readonly RegExp[]): Promise<string[]> {
-  if (!(await isPresent(directory))) return [];
-  const names = await readdir(directory);
-  return names.filter(
-    (name) => name !== DECISION && patterns.some((pattern) => pattern.test(name)),
-  );
+/** The names of the member's entries in one directory of the state directory `root`. */
+async function memberFilesIn(root: string, directory: StateSubdirectory): Promise<string[]> {
+  const location = path.join(root, directory);
+  if (!(await isPresent(location))) return [];
+  return (await readdir(location)).filter((name) => scopeOf(directory, name) === 'member');
 }

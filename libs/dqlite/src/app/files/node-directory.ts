@@ -151,7 +151,11 @@ export class NodeDirectory {
       });
     }
     if (servers.length > 0) await writeFileAtomic(this.#join, '', NODE_FILE_MODE);
-    await writeFileAtomic(this.#cluster, formatNodes(servers.length > 0 ? servers : [self]), NODE_FILE_MODE);
+    await writeFileAtomic(
+      this.#cluster,
+      formatNodes(servers.length > 0 ? servers : [self]),
+      NODE_FILE_MODE,
+    );
     await writeFileAtomic(this.#info, formatNode(self), NODE_FILE_MODE);
     await syncDirectory(this.path);
   }

@@ -7,12 +7,7 @@ import { DqliteError } from '../../errors/index.js';
 import { DirectoryLock } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
 import { listRaftFiles } from '../../native/raft-files.js';
-import {
-  formatNodes,
-  NODE_FILE_MODE,
-  NodeDirectory,
-  parseNodes,
-} from '../files/index.js';
+import { formatNodes, NODE_FILE_MODE, NodeDirectory, parseNodes } from '../files/index.js';
 import { readIfExists } from '../files/read-if-exists.js';
 import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
 import { findSelf } from './membership-rewrite.js';

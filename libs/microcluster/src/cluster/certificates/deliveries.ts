@@ -1,14 +1,14 @@
 /** Which members still have to get which additional server's certificate; kept across restarts. */
-import { readFile } from 'node:fs/promises';
-import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../state/serial-queue.js';
+import { jsonFormat, StateFile } from '../../state/state-file.js';
 
-/** In the directory of the certificates; holds names alone. */
-const FILE = '.deliveries.json';
-
-const pendingSchema = z.record(z.string(), z.array(z.string()));
+const file = new StateFile<PendingDeliveries>({
+  entry: STATE_LAYOUT.pendingCertificateUpdates,
+  format: jsonFormat(z.record(z.string(), z.array(z.string()))),
+  onCorrupt: { action: 'ignore', includeReadErrors: true },
+});
 
 /** Member names by certificate name. */
 export type PendingDeliveries = Readonly<Record<string, readonly string[]>>;
@@ -21,11 +21,7 @@ export class Deliveries {
 
   /** All of them; a file that cannot be read counts as empty, since a replacement can be repeated. */
   async pending(): Promise<PendingDeliveries> {
-    try {
-      return pendingSchema.parse(JSON.parse(await readFile(this.file, 'utf8')));
-    } catch {
-      return {};
-    }
+    return (await file.read(this.directory)) ?? {};
   }
 
   /** Notes who lacks the certificate; nobody removes the note. */
@@ -49,13 +45,9 @@ export class Deliveries {
     const before = await this.pending();
     const after = Object.entries(update(before)).filter(([, members]) => members.length > 0);
     if (after.length > 0) {
-      await writeFileAtomic(this.file, JSON.stringify(Object.fromEntries(after)), 0o600);
+      await file.write(this.directory, Object.fromEntries(after));
     } else if (Object.keys(before).length > 0) {
-      await removeFileDurably(this.file);
+      await file.remove(this.directory);
     }
-  }
-
-  private get file(): string {
-    return path.join(this.directory, FILE);
   }
 }

@@ -1,17 +1,31 @@
 /** Cluster certificates beside the present one that some member may show: replaced or announced; kept across restarts. */
-import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { isWithinValidity } from '../../state/certificates/inspect.js';
-import { readIfPresent } from '../../state/file-presence.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { StateFile, type FileFormat } from '../../state/state-file.js';
 
-/** They hold certificates alone, no key. */
-const PREVIOUS = 'cluster.previous';
-const ANNOUNCED = 'cluster.announced';
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----\n?/g;
+
+/** Concatenated PEM certificates, without keys. */
+const format: FileFormat<readonly string[]> = {
+  parse: (text) => (text.match(PEM_CERTIFICATE) ?? []).filter(isUsable),
+  stringify: (certificates) => certificates.map(terminated).join(''),
+};
+
+const previousFile = new StateFile({
+  entry: STATE_LAYOUT.previousClusterCertificates,
+  format,
+  onCorrupt: { action: 'ignore' },
+});
+
+const announcedFile = new StateFile({
+  entry: STATE_LAYOUT.announcedClusterCertificates,
+  format,
+  onCorrupt: { action: 'ignore' },
+});
 
 /** Those that were replaced; without any that have expired or cannot be read. */
 export function loadPreviousCertificates(directory: string): Promise<string[]> {
-  return load(path.join(directory, PREVIOUS));
+  return load(previousFile, directory);
 }
 
 /** Replaces them; without any, the file goes. */
@@ -19,12 +33,12 @@ export function storePreviousCertificates(
   directory: string,
   certificates: readonly string[],
 ): Promise<void> {
-  return store(path.join(directory, PREVIOUS), certificates);
+  return store(previousFile, directory, certificates);
 }
 
 /** Those that were announced and neither withdrawn nor put into force here. Who has announced one may show it all the same. */
 export function loadAnnouncedCertificates(directory: string): Promise<string[]> {
-  return load(path.join(directory, ANNOUNCED));
+  return load(announcedFile, directory);
 }
 
 /** As {@link storePreviousCertificates}. */
@@ -32,17 +46,20 @@ export function storeAnnouncedCertificates(
   directory: string,
   certificates: readonly string[],
 ): Promise<void> {
-  return store(path.join(directory, ANNOUNCED), certificates);
+  return store(announcedFile, directory, certificates);
 }
 
-async function load(file: string): Promise<string[]> {
-  const text = (await readIfPresent(file)) ?? '';
-  return (text.match(PEM_CERTIFICATE) ?? []).filter(isUsable);
+async function load(file: StateFile<readonly string[]>, directory: string): Promise<string[]> {
+  return [...((await file.read(directory)) ?? [])];
 }
 
-async function store(file: string, certificates: readonly string[]): Promise<void> {
-  if (certificates.length === 0) await removeFileDurably(file);
-  else await writeFileAtomic(file, certificates.map(terminated).join(''), 0o644);
+async function store(
+  file: StateFile<readonly string[]>,
+  directory: string,
+  certificates: readonly string[],
+): Promise<void> {
+  if (certificates.length === 0) await file.remove(directory);
+  else await file.write(directory, certificates);
 }
 
 function terminated(pem: string): string {

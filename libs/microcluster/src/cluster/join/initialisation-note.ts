@@ -1,10 +1,8 @@
 /** A note on disk that a bootstrap or join is under way, so that a crash in the middle of it can be undone. */
-import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
-import { readIfPresent } from '../../state/file-presence.js';
-
-const FILE = 'initialising.json';
+import { Journal } from '../../state/journal.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { jsonFormat } from '../../state/state-file.js';
 
 const noteSchema = z.object({
   operation: z.enum(['bootstrap', 'join']),
@@ -16,12 +14,18 @@ const noteSchema = z.object({
 /** Which operation began, for which member name, and who may know of it. */
 export type InitialisationNote = z.output<typeof noteSchema>;
 
+const journal = new Journal<InitialisationNote>({
+  entry: STATE_LAYOUT.initializationJournal,
+  format: jsonFormat(noteSchema, (note) => `${JSON.stringify(note)}\n`),
+  onCorrupt: { action: 'assume', value: { operation: 'join', name: '' } },
+});
+
 /** Writes the note, or a fuller one; nothing of the operation may be on disk before it. */
 export async function beginInitialisation(
   directory: string,
   note: InitialisationNote,
 ): Promise<void> {
-  await writeFileAtomic(path.join(directory, FILE), `${JSON.stringify(note)}\n`, 0o600);
+  await journal.begin(directory, note);
 }
 
 /**
@@ -29,18 +33,12 @@ export async function beginInitialisation(
  * undo a member that has been acknowledged.
  */
 export async function endInitialisation(directory: string): Promise<void> {
-  await removeFileDurably(path.join(directory, FILE));
+  await journal.end(directory);
 }
 
 /** The operation that a crash interrupted, if there is one. A note that cannot be read still says that there is. */
 export async function interruptedInitialisation(
   directory: string,
 ): Promise<InitialisationNote | undefined> {
-  const text = await readIfPresent(path.join(directory, FILE));
-  if (text === undefined) return undefined;
-  try {
-    return noteSchema.parse(JSON.parse(text));
-  } catch {
-    return { operation: 'join', name: '' };
-  }
+  return journal.pending(directory);
 }

@@ -1,40 +1,50 @@
 /** Remembers over restarts which release has updates that failed on this member's cluster. */
 import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
-import { readIfPresent } from '../../state/file-presence.js';
+import { isPresent } from '../../state/file-presence.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { StateFile } from '../../state/state-file.js';
 
-/** Beside the database, whose fate it shares. */
-const FILE = path.join('database', 'failed-updates');
+/** Stored in the database directory, so that it is wiped or replaced together with the database. */
+const file = new StateFile<SchemaVersions>({
+  entry: STATE_LAYOUT.failedMigrations,
+  format: {
+    parse: parseVersions,
+    stringify: ({ internal, external }) => `${internal}/${external}\n`,
+  },
+  onCorrupt: { action: 'ignore' },
+});
 
 export class FailedUpdates {
-  private readonly file: string;
+  private readonly directory: string;
 
   constructor(stateDir: string) {
-    this.file = path.join(stateDir, FILE);
+    this.directory = path.join(stateDir, STATE_LAYOUT.database.name);
   }
 
   /** Whether the updates of the release with these versions are known to have failed. */
   async areOf(release: SchemaVersions): Promise<boolean> {
-    return (await readIfPresent(this.file)) === textOf(release);
+    const failed = await this.release();
+    return failed?.internal === release.internal && failed.external === release.external;
   }
 
   /** The versions of the release whose updates have failed, if there is one. */
   async release(): Promise<SchemaVersions | undefined> {
-    const match = /^(\d+)\/(\d+)\n$/.exec((await readIfPresent(this.file)) ?? '');
-    return match === null ? undefined : { internal: Number(match[1]), external: Number(match[2]) };
+    return file.read(this.directory);
   }
 
   async remember(release: SchemaVersions): Promise<void> {
-    await writeFileAtomic(this.file, textOf(release), 0o600);
+    await file.write(this.directory, release);
   }
 
   /** After a start that was possible. */
   async forget(): Promise<void> {
-    if ((await readIfPresent(this.file)) !== undefined) await removeFileDurably(this.file);
+    if (await isPresent(file.pathIn(this.directory))) await file.remove(this.directory);
   }
 }
 
-function textOf({ internal, external }: SchemaVersions): string {
-  return `${internal}/${external}\n`;
+function parseVersions(text: string): SchemaVersions {
+  const match = /^(\d+)\/(\d+)\n$/.exec(text);
+  if (match === null) throw new SyntaxError('Expected two schema versions');
+  return { internal: Number(match[1]), external: Number(match[2]) };
 }

@@ -3,19 +3,17 @@ import { randomBytes } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import {
-  createDirectory,
-  removeTemporaryFiles,
-  writeFileAtomic,
-} from '@microcluster/dqlite/atomic-file';
+import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/atomic-file';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,
   OnApplicationBootstrap,
 } from '@nestjs/common';
-import { readIfPresent } from '../../state/file-presence.js';
+import { z } from 'zod';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import type { StateDirectory } from '../../state/state-directory.js';
+import { StateFile, textFormat } from '../../state/state-file.js';
 import { dueIn, scheduledName, surplus, type ScheduleSettings } from './decide-schedule.js';
 import { writeBackupFile } from './write-backup-file.js';
 
@@ -25,8 +23,18 @@ const RETRY = 60_000;
 const ABANDONED = 24 * 3_600_000;
 /** Timers do not reach further, milliseconds. */
 const LONGEST_WAIT = 24 * 3_600_000;
-/** The file in the state directory with the mark of this member's backups. */
-const MARK_FILE = 'backups.mark';
+
+const markFile = new StateFile({
+  entry: STATE_LAYOUT.backupMark,
+  format: textFormat(
+    z
+      .string()
+      .trim()
+      .regex(/^[0-9a-f]{8}$/),
+    '\n',
+  ),
+  onCorrupt: { action: 'ignore' },
+});
 
 /** How often, how many, and where. */
 type BackupSchedule = ScheduleSettings & { readonly directory: string };
@@ -111,10 +119,9 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
  * keeps the backups of the one before.
  */
 async function markOf(stateDir: string): Promise<string> {
-  const file = path.join(stateDir, MARK_FILE);
-  const known = (await readIfPresent(file))?.trim() ?? '';
-  if (/^[0-9a-f]{8}$/.test(known)) return known;
+  const stored = await markFile.read(stateDir);
+  if (stored !== undefined) return stored;
   const mark = randomBytes(4).toString('hex');
-  await writeFileAtomic(file, `${mark}\n`, 0o600);
+  await markFile.write(stateDir, mark);
   return mark;
 }

@@ -8,6 +8,7 @@ import * as tar from 'tar';
 import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { fileNameOf, STATE_LAYOUT } from '../../state/layout.js';
 import { isOfDatabase } from '../../state/placed-directory.js';
 import { decideEntry, TRAVELLING_FILES } from './archive-entries.js';
 
@@ -23,7 +24,7 @@ export function backupName(time: Date): string {
       : `${offset < 0 ? '-' : '+'}${two(Math.abs(offset) / 60)}${two(Math.abs(offset) % 60)}`;
   const date = `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
   const clock = `${two(time.getHours())}${two(time.getMinutes())}${two(time.getSeconds())}`;
-  return `db_backup.${date}T${clock}${zone}.tar.gz`;
+  return fileNameOf(STATE_LAYOUT.recoveryBackup, `${date}T${clock}${zone}`);
 }
 
 /** What a recovery changes; the member is as it was before when they are back. */

@@ -7,6 +7,7 @@ import { DirectoryLock, NodeDirectory } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent } from '../../state/file-presence.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import { moveAside } from '../../state/placed-directory.js';
 import { withTrash } from '../../state/wipe.js';
 import { backUpDatabase, digestOfContents, syncFile, unpackDatabase } from './archives.js';
@@ -19,7 +20,7 @@ import { readOwnId } from './rewrite.js';
 import { rememberArchive, TARBALL } from './own-archive.js';
 
 /** Where the archive is unpacked. */
-const STAGING = 'recovery_db';
+const STAGING = STATE_LAYOUT.recoveryStaging.name;
 
 /** Options for loading a recovery archive. */
 export interface LoadOptions {

@@ -3,27 +3,34 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
-import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
-import { isPresent, readIfPresent } from '../../state/file-presence.js';
+import { syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { z } from 'zod';
+import { isPresent } from '../../state/file-presence.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { StateFile, textFormat } from '../../state/state-file.js';
 import { digestOfContents } from './archives.js';
 
 /** Where the daemon looks for recovered data at its start (protocol.md, "Recovery"). */
-export const TARBALL = 'recovery_db.tar.gz';
+export const TARBALL = STATE_LAYOUT.recoveryArchive.name;
 /** Tells the archive whose data this member has: the one that it has made, or loaded. */
-const KNOWN = 'recovery_db.made-here';
+const digestFile = new StateFile({
+  entry: STATE_LAYOUT.recoveryArchiveDigest,
+  format: textFormat(z.string()),
+  onCorrupt: { action: 'ignore' },
+});
 /** Where such an archive is kept at the next start, for members that it was not copied to yet. */
-export const APPLIED_TARBALL = 'recovery_db.applied.tar.gz';
+export const APPLIED_TARBALL = STATE_LAYOUT.appliedRecoveryArchive.name;
 
 /** Has the member know the archive in `file` as one whose data it has, so that it never loads it over what it has done since. */
 export async function rememberArchive(stateDir: string, file: string): Promise<void> {
-  await writeFileAtomic(path.join(stateDir, KNOWN), await digestOfContents(file), 0o600);
+  await digestFile.write(stateDir, await digestOfContents(file));
 }
 
 /** Whether an archive waits in the state directory, and whether its data is other than what the member has. */
 export async function waitingTarball(stateDir: string): Promise<'foreign' | 'own' | 'none'> {
   const file = path.join(stateDir, TARBALL);
   if (!(await isPresent(file))) return 'none';
-  const known = await readIfPresent(path.join(stateDir, KNOWN));
+  const known = await digestFile.read(stateDir);
   if (known === undefined) return 'foreign';
   const isOwn = known === (await digestOfContents(file)) || known === (await digestOfFile(file));
   return isOwn ? 'own' : 'foreign';

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import {
   finishReplacement,
   readTrustFiles,
@@ -13,7 +14,7 @@ import { trustEntry } from '../../state/trust/trusted-member.js';
 import type { RecoveredMember } from './member-records.js';
 import type { LostMember } from './plan.js';
 
-const PATCH_FILE = 'patch.global.sql';
+const PATCH_FILE = STATE_LAYOUT.patch.name;
 /** The statements that {@link patchMemberTable} writes. */
 const MEMBER_UPDATES =
   /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
@@ -60,7 +61,7 @@ export async function patchMemberTable(
   if (before.endsWith(patch)) return;
   const separator = before === '' || before.endsWith('\n') ? '' : '\n';
   // What an operator has closed to others stays so.
-  const mode = before === '' ? 0o644 : (await stat(file)).mode & 0o777;
+  const mode = before === '' ? STATE_LAYOUT.patch.mode : (await stat(file)).mode & 0o777;
   await writeFileAtomic(file, `${before}${separator}${patch}`, mode);
 }
 

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { PLAN_FILE, readPlan, writePlan } from './plan.js';
+import { readPlan, writePlan } from './plan.js';
 
 const c1 = { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:1', role: 'voter', name: 'c1' };
 const c2 = { id: 2n, address: '127.0.0.1:2', role: 'spare', name: 'c2' };
@@ -16,7 +16,7 @@ afterEach(() => rm(root, { recursive: true, force: true }));
 
 const write = (plan: object) =>
   writeFile(
-    path.join(root, PLAN_FILE),
+    path.join(root, 'recovering.json'),
     JSON.stringify(plan, (_key, value: unknown) =>
       typeof value === 'bigint' ? `${value}` : value,
     ),
@@ -48,7 +48,7 @@ describe('the plan of a recovery', () => {
     await write(plan);
     await expect(readPlan(root)).rejects.toMatchObject({
       code: 'STATE_FILE_UNREADABLE',
-      message: expect.stringContaining(path.join(root, PLAN_FILE)),
+      message: expect.stringContaining(path.join(root, 'recovering.json')),
     });
   });
 });

@@ -1,14 +1,9 @@
 /** What a recovery has decided to do, on disk before it is done, so that a crash at any point leaves it to be completed. */
-import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { readIfPresent } from '../../state/file-presence.js';
+import { Journal } from '../../state/journal.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import { checkedRole, checkEdit } from './check-edit.js';
 import type { RecoveredMember } from './member-records.js';
-
-/** Name of the plan in the state directory. */
-export const PLAN_FILE = 'recovering.json';
 
 /**
  * - `rewrite`: this member's data becomes the cluster's, with new addresses and roles;
@@ -55,12 +50,31 @@ const planSchema = z.object({
   archive: z.string().optional(),
 });
 
-/** Writes the plan; from now on it will be carried out. */
-export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<void> {
+const journal = new Journal({
+  entry: STATE_LAYOUT.recoveryJournal,
+  format: { parse: parsePlan, stringify: formatPlan },
+  onCorrupt: {
+    action: 'fail',
+    reason:
+      'it says that a recovery was interrupted, but not which; restore the directory "database" from its db_backup archive, delete this file and repeat the recovery',
+  },
+});
+
+function parsePlan(text: string): RecoveryPlan {
+  const { kind, self, members, lost, archive } = planSchema.parse(JSON.parse(text));
+  if (!members.some(({ id }) => id === self)) throw new Error('it is not about this member');
+  return { kind, self, members: checkEdit(members, members), lost, archive };
+}
+
+function formatPlan(plan: RecoveryPlan): string {
   const { kind, self, lost, archive } = plan;
   const members = plan.members.map((member) => ({ ...member, id: String(member.id) }));
-  const text = `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
-  await writeFileAtomic(path.join(stateDir, PLAN_FILE), text, 0o600);
+  return `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
+}
+
+/** Writes the plan; from now on it will be carried out. */
+export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<void> {
+  await journal.begin(stateDir, plan);
 }
 
 /**
@@ -69,23 +83,12 @@ export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<v
  * @throws MicroclusterError `STATE_FILE_UNREADABLE` when it is damaged
  */
 export async function readPlan(stateDir: string): Promise<RecoveryPlan | undefined> {
-  const file = path.join(stateDir, PLAN_FILE);
-  const text = await readIfPresent(file);
-  if (text === undefined) return undefined;
-  try {
-    const { kind, self, members, lost, archive } = planSchema.parse(JSON.parse(text));
-    if (!members.some(({ id }) => id === self)) throw new Error('it is not about this member');
-    return { kind, self, members: checkEdit(members, members), lost, archive };
-  } catch (cause) {
-    const reason =
-      'it says that a recovery was interrupted, but not which; restore the directory "database" from its db_backup archive, delete this file and repeat the recovery';
-    throw new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason }, { cause });
-  }
+  return journal.pending(stateDir);
 }
 
 /** The plan was carried out. */
 export async function removePlan(stateDir: string): Promise<void> {
-  await removeFileDurably(path.join(stateDir, PLAN_FILE));
+  await journal.end(stateDir);
 }
 
 /** Carries out a plan that is on the disk. The last of its steps removes it. */

@@ -9,6 +9,7 @@ import {
 } from '@microcluster/dqlite/atomic-file';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { isSystemError } from '../../errors/system-error.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
 import { packDatabase } from './archives.js';
 import { formatMembers, nodeOf } from './member-records.js';
 import { patchMemberTable, writeOwnAddress, writeTrustedMembers } from './own-records.js';
@@ -40,7 +41,7 @@ export function rewriteSteps(
     {
       name: 'pack the data for the other members',
       async run() {
-        const packed = `${tarball}.new`;
+        const packed = path.join(stateDir, STATE_LAYOUT.newRecoveryArchive.name);
         await packDatabase(database, packed);
         // Known as our own before it is there: this member must never take it for another one's.
         await rememberArchive(stateDir, packed);
@@ -75,7 +76,7 @@ export async function readOwnId(stateDir: string): Promise<bigint | undefined> {
 
 /** Removes what an earlier recovery may have left. */
 export async function removeLeftovers(stateDir: string): Promise<void> {
-  for (const name of [`${TARBALL}.new`, path.join('database', LIST_FILE)]) {
+  for (const name of [STATE_LAYOUT.newRecoveryArchive.name, path.join('database', LIST_FILE)]) {
     await rm(path.join(stateDir, name), { force: true }).catch((error: unknown) => {
       if (!isSystemError(error, 'ENOENT')) throw error;
     });

@@ -14,11 +14,12 @@ import {
   privateKeyIn,
 } from '../../protocol/pem.js';
 import { isLink, isPresent, readIfPresent } from '../file-presence.js';
+import { STATE_LAYOUT } from '../layout.js';
 import { readersOf } from '../open-places.js';
+import { jsonFormat, StateFile } from '../state-file.js';
 import { publicKeyIdOf } from './inspect.js';
 
 const OTHERS = 0o077;
-const MEMORY = 'exposed-keys.json';
 
 const memorySchema = z.array(
   z.object({
@@ -32,6 +33,13 @@ const memorySchema = z.array(
 );
 type Memory = z.output<typeof memorySchema>;
 type Log = Pick<LoggerService, 'warn'>;
+
+const exposedKeysFile = new StateFile({
+  entry: STATE_LAYOUT.exposedKeys,
+  format: jsonFormat(memorySchema),
+  // The next check finds every key that is still readable.
+  onCorrupt: { action: 'ignore', includeReadErrors: true },
+});
 
 /** A key that is in use although others may have it. */
 export interface ExposedKey {
@@ -88,10 +96,9 @@ async function rememberExposedKey(
   const memory = await read(stateDir);
   if (key === undefined || memory.some((one) => one.key === key && one.file === file)) return;
   const current = await inUse(stateDir, memory);
-  const text = JSON.stringify([...current, { name, key, file }]);
   // The doctor may be root's, who must not leave a file behind that the daemon cannot read. That has made the database.
   const { uid, gid } = await stat(path.join(stateDir, 'database')).catch(() => stat(stateDir));
-  await writeFileAtomic(path.join(stateDir, MEMORY), text, 0o600, { uid, gid });
+  await exposedKeysFile.write(stateDir, [...current, { name, key, file }], { uid, gid });
 }
 
 /** Told by the certificates, which every account that may ask can read. */
@@ -106,14 +113,8 @@ async function inUse(stateDir: string, memory: Memory): Promise<Memory> {
   return found;
 }
 
-/** A damaged memory is none: what is still open will be found again. */
 async function read(stateDir: string): Promise<Memory> {
-  try {
-    const text = await readIfPresent(path.join(stateDir, MEMORY));
-    return memorySchema.parse(JSON.parse(text ?? '[]'));
-  } catch {
-    return [];
-  }
+  return (await exposedKeysFile.read(stateDir)) ?? [];
 }
 
 /** Without links to what is not there. */

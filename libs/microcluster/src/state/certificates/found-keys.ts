@@ -6,14 +6,13 @@ import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/atomic-file';
 import { isLink, isPresent } from '../file-presence.js';
+import { fileNameOf, STATE_LAYOUT } from '../layout.js';
 import { isSelfMade, type KeyPair } from './generate.js';
 import { loadKeyPair, writeKeyPair } from './key-pair-files.js';
 
 /** Where their copies are while the operation is under way. */
-const FOUND = '.found-keys';
-/** Where those stay that were replaced. */
-const REPLACED = 'replaced-keys';
-const SERVERS = 'certificates';
+const FOUND = STATE_LAYOUT.operatorKeys.name;
+const SERVERS = STATE_LAYOUT.certificates.name;
 const OF_SERVERS = /^[^.].*\.(?:crt|key|ca)$/;
 const OF_MEMBER = /^(?:server|cluster)\.(?:crt|key|ca)$/;
 /** What an operator has put there and no bootstrap or join writes: SQL for the next start, a list of revoked certificates. */
@@ -88,10 +87,8 @@ export async function settleFoundKeys(stateDir: string, now: Date): Promise<stri
     await rm(kept, { recursive: true, force: true });
     return undefined;
   }
-  const stay = path.join(
-    stateDir,
-    `${REPLACED}.${now.toISOString().replaceAll(/[-:]|\.\d+Z$/g, '')}`,
-  );
+  const time = now.toISOString().replaceAll(/[-:]|\.\d+Z$/g, '');
+  const stay = path.join(stateDir, fileNameOf(STATE_LAYOUT.replacedOperatorKeys, time));
   await rename(kept, stay);
   await syncDirectory(stateDir);
   return stay;

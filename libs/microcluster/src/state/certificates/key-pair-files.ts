@@ -1,24 +1,33 @@
 /** Key pairs as files: `<name>.crt`, `<name>.key` and optionally `<name>.ca`, replaced together or not at all. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey, privateKeyIn } from '../../protocol/pem.js';
 import { readIfPresent } from '../file-presence.js';
+import { Journal } from '../journal.js';
+import { fileNameOf, KEY_PAIR_MODES, STATE_LAYOUT } from '../layout.js';
+import { jsonFormat } from '../state-file.js';
 import { generateKeyPair, type CertificateRequest, type KeyPair } from './generate.js';
 import { incompletePair } from './incomplete-pair.js';
 import { keyPairFault } from './inspect.js';
 
-/** Modes of the three files: the key is for its owner only (protocol.md, "State directory"). */
-const MODES = { crt: 0o644, key: 0o600, ca: 0o644 } as const;
-
-/** A replacement that has been decided on but perhaps not finished. */
-const planSchema = z.object({
+const storedPairSchema = z.object({
   certificate: z.string(),
   privateKey: z.string(),
   ca: z.string().optional(),
 });
+
+/** The journal of a replacement of the pair `name`. It holds the complete new pair. */
+function journalOf(name: string): Journal<z.output<typeof storedPairSchema>> {
+  const entry = STATE_LAYOUT.keyPairJournal;
+  return new Journal({
+    entry: { ...entry, name: fileNameOf(entry, name) },
+    format: jsonFormat(storedPairSchema),
+    onCorrupt: { action: 'delete' },
+  });
+}
 
 /**
  * Writes a pair. The pair is first written as a whole to a plan file; {@link loadKeyPair} finishes a plan that
@@ -30,8 +39,7 @@ export async function writeKeyPair(directory: string, name: string, pair: KeyPai
   const reason = keyPairFault(pair);
   if (reason !== undefined) throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason });
   const stored = asKeyPair(pair);
-  await writeFileAtomic(planFile(directory, name), JSON.stringify(stored), MODES.key);
-  await executePlan(directory, name, stored);
+  await journalOf(name).run(directory, stored, () => writePairFiles(directory, name, stored));
 }
 
 /**
@@ -41,12 +49,9 @@ export async function writeKeyPair(directory: string, name: string, pair: KeyPai
  * @throws MicroclusterError `INVALID_KEY_PAIR` when the files do not fit together, naming the directory
  */
 export async function loadKeyPair(directory: string, name: string): Promise<KeyPair | undefined> {
-  const plan = await readIfPresent(planFile(directory, name));
-  if (plan !== undefined) {
-    const parsed = planSchema.safeParse(parseOrUndefined(plan));
-    if (parsed.success) await executePlan(directory, name, asKeyPair(parsed.data));
-    else await removeFileDurably(planFile(directory, name));
-  }
+  await journalOf(name).resume(directory, (pair) =>
+    writePairFiles(directory, name, asKeyPair(pair)),
+  );
   const [certificate, privateKey, ca] = await Promise.all([
     readIfPresent(path.join(directory, `${name}.crt`)),
     readIfPresent(path.join(directory, `${name}.key`)),
@@ -82,24 +87,11 @@ export async function loadOrGenerateKeyPair(
   return asKeyPair({ ...generated, ca });
 }
 
-async function executePlan(directory: string, name: string, pair: KeyPair): Promise<void> {
-  await writeFileAtomic(path.join(directory, `${name}.key`), pair.privateKey, MODES.key);
-  await writeFileAtomic(path.join(directory, `${name}.crt`), pair.certificate, MODES.crt);
+async function writePairFiles(directory: string, name: string, pair: KeyPair): Promise<void> {
+  await writeFileAtomic(path.join(directory, `${name}.key`), pair.privateKey, KEY_PAIR_MODES.key);
+  await writeFileAtomic(path.join(directory, `${name}.crt`), pair.certificate, KEY_PAIR_MODES.crt);
   if (pair.ca !== undefined) {
-    await writeFileAtomic(path.join(directory, `${name}.ca`), pair.ca, MODES.ca);
-  }
-  await removeFileDurably(planFile(directory, name));
-}
-
-function planFile(directory: string, name: string): string {
-  return path.join(directory, `.${name}.pair`);
-}
-
-function parseOrUndefined(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
+    await writeFileAtomic(path.join(directory, `${name}.ca`), pair.ca, KEY_PAIR_MODES.ca);
   }
 }
 
@@ -107,11 +99,7 @@ function parseOrUndefined(json: string): unknown {
  * The pair, with certificates alone where certificates belong: those files are for everybody. Earlier releases took a
  * private key for an authority, which must not travel on.
  */
-function asKeyPair(pair: {
-  certificate: string;
-  privateKey: string;
-  ca?: string | undefined;
-}): KeyPair {
+function asKeyPair(pair: z.output<typeof storedPairSchema>): KeyPair {
   const { ca } = pair;
   const required = {
     certificate: certificatesIn(pair.certificate),

@@ -1,21 +1,31 @@
 /** The trust store's directory: reading it tolerantly, replacing it as a whole (protocol.md, "Trust store"). */
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { removeFileDurably, syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
 import { z } from 'zod';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
-import { readIfPresent } from '../file-presence.js';
+import { Journal } from '../journal.js';
+import { fileNameOf, STATE_LAYOUT } from '../layout.js';
+import { jsonFormat } from '../state-file.js';
 import { formatTrustFile, parseTrustFile, trustEntry, type TrustEntry } from './trusted-member.js';
 
-const SUFFIX = '.yaml';
-const FILE_MODE = 0o644;
-/** Holds the list of a replacement that has been decided on but perhaps not finished. */
-const PLAN_FILE = '.replace.json';
-
-const planSchema = z.array(
+const membersSchema = z.array(
   z.object({ name: z.string(), address: z.string(), certificate: z.string() }),
 );
+
+/** Holds the complete new member list while the trust store is being replaced. */
+const journal = new Journal({
+  entry: STATE_LAYOUT.trustJournal,
+  format: jsonFormat<readonly TrustEntry[]>(
+    membersSchema.transform((members) => members.map(trustEntry)),
+    (entries) =>
+      JSON.stringify(
+        entries.map(({ name, address, certificate }) => ({ name, address, certificate })),
+      ),
+  ),
+  onCorrupt: { action: 'delete' },
+});
 
 /** What the directory holds. */
 export interface TrustFiles {
@@ -27,7 +37,7 @@ export interface TrustFiles {
 
 /** The file of a member. */
 export function trustFileName(name: string): string {
-  return `${name}${SUFFIX}`;
+  return fileNameOf(STATE_LAYOUT.trustEntry, name);
 }
 
 /** Reads every regular file that ends in `.yaml`; other files are somebody else's. */
@@ -35,7 +45,7 @@ export async function readTrustFiles(directory: string): Promise<TrustFiles> {
   const entries = new Map<string, TrustEntry>();
   const faults = new Map<string, Error>();
   for (const file of (await readdir(directory)).toSorted()) {
-    if (!file.endsWith(SUFFIX)) continue;
+    if (!STATE_LAYOUT.trustEntry.pattern.test(file)) continue;
     try {
       const location = path.join(directory, file);
       if (!(await stat(location)).isFile()) continue;
@@ -51,7 +61,7 @@ export async function readTrustFiles(directory: string): Promise<TrustFiles> {
 /** Writes the file of one member. */
 export async function writeTrustFile(directory: string, entry: TrustEntry): Promise<void> {
   const file = path.join(directory, trustFileName(entry.name));
-  await writeFileAtomic(file, formatTrustFile(entry), FILE_MODE);
+  await writeFileAtomic(file, formatTrustFile(entry), STATE_LAYOUT.trustEntry.mode);
 }
 
 /** Deletes files durably. */
@@ -69,9 +79,7 @@ export async function replaceTrustFiles(
   directory: string,
   entries: readonly TrustEntry[],
 ): Promise<void> {
-  const plan = entries.map(({ name, address, certificate }) => ({ name, address, certificate }));
-  await writeFileAtomic(path.join(directory, PLAN_FILE), JSON.stringify(plan), 0o600);
-  await execute(directory, entries);
+  await journal.run(directory, entries, () => applyReplacement(directory, entries));
 }
 
 /**
@@ -80,21 +88,19 @@ export async function replaceTrustFiles(
  * @returns the fault of a plan that cannot be read and was dropped
  */
 export async function finishReplacement(directory: string): Promise<Error | undefined> {
-  const text = await readIfPresent(path.join(directory, PLAN_FILE));
-  if (text === undefined) return undefined;
-  let entries: TrustEntry[];
-  try {
-    entries = planSchema.parse(JSON.parse(text)).map(trustEntry);
-  } catch (error) {
-    await removeFileDurably(path.join(directory, PLAN_FILE));
-    return error instanceof Error ? error : new Error(String(error));
-  }
-  await execute(directory, entries);
-  return undefined;
+  let parseError: Error | undefined;
+  await journal.resume(
+    directory,
+    (entries) => applyReplacement(directory, entries),
+    (error) => {
+      parseError = error instanceof Error ? error : new Error(String(error));
+    },
+  );
+  return parseError;
 }
 
-/** Every step can be repeated: writes what differs, deletes what is not listed, drops the plan. */
-async function execute(directory: string, entries: readonly TrustEntry[]): Promise<void> {
+/** Writes the entries that differ, then deletes the files that are not listed. Idempotent. */
+async function applyReplacement(directory: string, entries: readonly TrustEntry[]): Promise<void> {
   const existing = await readTrustFiles(directory);
   for (const entry of entries) {
     const current = existing.entries.get(trustFileName(entry.name));
@@ -104,7 +110,6 @@ async function execute(directory: string, entries: readonly TrustEntry[]): Promi
   const files = [...existing.entries.keys(), ...existing.faults.keys()];
   const obsolete = files.filter((file) => !wanted.has(file));
   if (obsolete.length > 0) await deleteTrustFiles(directory, obsolete);
-  await removeFileDurably(path.join(directory, PLAN_FILE));
 }
 
 /** Whether two entries say the same. */
