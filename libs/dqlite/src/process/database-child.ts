@@ -9,7 +9,7 @@ import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
-import { revive } from './carried-error.js';
+import { revive } from './serialized-error.js';
 import { parseFromChild, type ToChild } from './messages.js';
 
 interface Pending {

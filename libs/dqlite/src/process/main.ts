@@ -6,7 +6,7 @@ import { Socket } from 'node:net';
 import { findLibrary } from '../native/library.js';
 import { endLostPeers } from '../native/lost-peers.js';
 import { clearInterval, setInterval, setTimeout } from '../timers.js';
-import { carry } from './carried-error.js';
+import { carry } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
 import { parseToChild, type FromChild, type ToChild } from './messages.js';
 import { NodeRunner } from './node-runner.js';

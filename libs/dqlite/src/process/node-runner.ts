@@ -13,13 +13,13 @@ import { performance, sleep } from '../timers.js';
 import { dialTcp } from '../transport/dial.js';
 import type { NodeInfo } from '../values.js';
 import { openEngineForClient, openEngineForPeer } from './peers/engine-port.js';
-import { EngineRequests } from './elections/engine-requests.js';
+import { EngineRequests } from './engine-requests.js';
 import { InboundGate } from './peers/inbound-gate.js';
-import { RaftWorkarounds } from './elections/raft-workarounds.js';
-import { OwnListener } from './peers/own-listener.js';
-import type { OwnNode } from './elections/own-node.js';
+import { RaftWorkarounds } from './compat/raft-workarounds.js';
+import { OwnListener } from './peers/node-listener.js';
+import type { OwnNode } from './compat/local-node.js';
 import { askForLeaderOver, dialOver } from './peers/peer-dial.js';
-import { PeerDialler } from './peers/peer-dialler.js';
+import { PeerDialler } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
 
 /** Longest wait for libdqlite to close all connections, and the part of it that clients have to get their answers. */

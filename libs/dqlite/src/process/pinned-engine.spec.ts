@@ -9,7 +9,7 @@ import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixt
 import { dialTcp } from '../transport/dial.js';
 import { timeLimit } from '../time-limit.js';
 import { DqliteProcess } from './dqlite-process.js';
-import { introduction } from './peers/raft-messages.js';
+import { introduction } from './compat/raft-messages.js';
 
 const NUMBERS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 

@@ -1,7 +1,7 @@
 /** Notices a database process that is alive but does not respond: deadlocked, stopped, or stuck in a statement. */
 import type { Duplex } from 'node:stream';
 import { sleep as pause } from '../timers.js';
-import { EngineRequests } from './elections/engine-requests.js';
+import { EngineRequests } from './engine-requests.js';
 
 /** The longest interval between two probes, in milliseconds. */
 const PROBE_INTERVAL_MS = 1_000;

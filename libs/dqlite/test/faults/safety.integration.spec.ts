@@ -5,7 +5,7 @@ import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
-import { introduction } from '../../src/process/peers/raft-messages.js';
+import { introduction } from '../../src/process/compat/raft-messages.js';
 import {
   clientOf,
   insertMegabytes,

@@ -7,7 +7,7 @@ import { contextOf } from '../../transport/dial.js';
 import { DQLITE_ALPN } from '../../transport/upgrade.js';
 import { Connections, type RaftWatch } from './connections.js';
 import { openEngineForPeer } from './engine-port.js';
-import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-question.js';
+import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-poll.js';
 import type { Trust } from './trust.js';
 
 /** Longest wait for the rest of a TLS handshake. */

@@ -11,8 +11,8 @@ import {
   type TlsDialOptions,
 } from '../../transport/dial.js';
 import { routeTo } from '../../transport/route.js';
-import { LEADER_QUESTION_ALPN, readLeaderAnswer } from './leader-question.js';
-import type { PeerDial } from './peer-dialler.js';
+import { LEADER_QUESTION_ALPN, readLeaderAnswer } from './leader-poll.js';
+import type { PeerDial } from './peer-dialer.js';
 import type { Trust } from './trust.js';
 
 /** Asked at each dial, since trust changes while a node runs. */

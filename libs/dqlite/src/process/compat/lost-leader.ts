@@ -11,10 +11,10 @@ import { skimSegment } from '../../native/segment.js';
 import { readVote, type Vote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
 import { performance, sleep as pause } from '../../timers.js';
-import type { EngineMember } from './engine-requests.js';
-import { tellAs, viewOf, type EngineView, type OwnNode } from './own-node.js';
-import type { HeardPeers } from '../peers/heard-peers.js';
-import { standForElection, type RaftPeer } from '../peers/raft-messages.js';
+import type { EngineMember } from '../engine-requests.js';
+import { tellAs, viewOf, type EngineView, type OwnNode } from './local-node.js';
+import type { HeardPeers } from './peer-failure-detector.js';
+import { standForElection, type RaftPeer } from './raft-messages.js';
 
 /**
  * How long each voter leaves the election to the one before it, in milliseconds; one that loses makes way at once.

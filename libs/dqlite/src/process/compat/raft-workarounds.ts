@@ -1,13 +1,13 @@
 /** Everything that synthesizes a Raft message, and which library gets it. docs/reference/engine.md lists the messages. */
 import type { LibraryProfile } from '../../native/library-profile.js';
 import { timeLimit } from '../../time-limit.js';
-import { HeardPeers } from '../peers/heard-peers.js';
+import { HeardPeers } from './peer-failure-detector.js';
 import type { GatedNode } from '../peers/inbound-gate.js';
-import type { PeerDialler } from '../peers/peer-dialler.js';
+import type { PeerDialler } from '../peers/peer-dialer.js';
 import { BusyEngine } from './busy-engine.js';
 import { LostLeader } from './lost-leader.js';
-import { viewOf, type OwnNode } from './own-node.js';
-import { UnheardPromotion } from './unheard-promotion.js';
+import { viewOf, type OwnNode } from './local-node.js';
+import { UnheardPromotion } from './promotion-deadlock.js';
 
 /** Timeout of the request for the members to greet. The engine replays its log first. */
 const ENGINE_MS = 8_000;

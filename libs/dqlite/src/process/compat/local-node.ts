@@ -1,8 +1,8 @@
 /** The node of this process, as those see it who look after its elections. */
 import type { Duplex } from 'node:stream';
-import { EngineRequests, type EngineMember } from './engine-requests.js';
-import type { PeerDial } from '../peers/peer-dialler.js';
-import { introduction, type RaftPeer } from '../peers/raft-messages.js';
+import { EngineRequests, type EngineMember } from '../engine-requests.js';
+import type { PeerDial } from '../peers/peer-dialer.js';
+import { introduction, type RaftPeer } from './raft-messages.js';
 
 export interface OwnNode extends RaftPeer {
   readonly directory: string;

@@ -7,7 +7,7 @@
  */
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
-import type { PeerDial } from './peer-dialler.js';
+import type { PeerDial } from '../peers/peer-dialer.js';
 import { introduction, refusedVote, type RaftPeer } from './raft-messages.js';
 
 /**

@@ -1,7 +1,7 @@
 /** In which cases a vote is given in another node's name. */
 import { expect, it } from 'vitest';
-import type { EngineView } from './own-node.js';
-import { knowsNoOtherVoter, pairOf } from './unheard-promotion.js';
+import type { EngineView } from './local-node.js';
+import { knowsNoOtherVoter, pairOf } from './promotion-deadlock.js';
 
 const NOBODY = { id: 0n, address: '' };
 

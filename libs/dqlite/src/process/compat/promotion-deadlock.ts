@@ -9,9 +9,9 @@
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
-import type { EngineMember } from './engine-requests.js';
-import { tellAs, viewOf, type EngineView, type OwnNode } from './own-node.js';
-import { grantedVote } from '../peers/raft-messages.js';
+import type { EngineMember } from '../engine-requests.js';
+import { tellAs, viewOf, type EngineView, type OwnNode } from './local-node.js';
+import { grantedVote } from './raft-messages.js';
 
 /** Pause between two looks. */
 const LOOK_MS = 2_000;

@@ -3,8 +3,8 @@ import { createServer, type AddressInfo, type Server, type Socket } from 'node:n
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/dial.js';
 import { wrap } from './engine-port.js';
-import { PeerDialler } from './peer-dialler.js';
-import { grantedVote, introduction } from './raft-messages.js';
+import { PeerDialler } from './peer-dialer.js';
+import { grantedVote, introduction } from '../compat/raft-messages.js';
 
 const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
 const [APPEND_ENTRIES, INSTALL_SNAPSHOT] = [1n, 5n];

@@ -7,7 +7,7 @@ import type { TlsIdentity } from '../../node-host.js';
 import { Connections } from './connections.js';
 import { openEngineForPeer } from './engine-port.js';
 import type { GatedNode } from './inbound-gate.js';
-import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-question.js';
+import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-poll.js';
 
 const SOCKET_OPTIONS = {
   noDelay: true,

@@ -10,9 +10,9 @@
  */
 import { timeLimit } from '../../time-limit.js';
 import { clearInterval, performance, setInterval } from '../../timers.js';
-import { SHORTEST_LOOK_MS, type HeardPeers } from '../peers/heard-peers.js';
-import type { PeerLink } from '../peers/peer-link.js';
-import { viewOf, type OwnNode } from './own-node.js';
+import { SHORTEST_LOOK_MS, type HeardPeers } from './peer-failure-detector.js';
+import type { PeerLink } from './peer-link.js';
+import { viewOf, type OwnNode } from './local-node.js';
 
 /** In units of the network latency: libdqlite sends a heartbeat every 1.5, and the election timeout is 15. */
 const SILENCE_LATENCIES = 4;

@@ -1,6 +1,6 @@
 /** What this process sends to an engine as a peer would: votes, and `raft_timeout_now`, as libraft has them. */
 import { PROTOCOL_VERSION, WORD } from '../../wire/constants.js';
-import { CONNECT_REQUEST } from './connection-kind.js';
+import { CONNECT_REQUEST } from '../peers/connection-kind.js';
 
 const APPEND_ENTRIES = 1n;
 const APPEND_ENTRIES_RESULT = 2n;

@@ -2,9 +2,9 @@
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { wrap } from './engine-port.js';
-import { greet } from './greeting.js';
-import { PeerLink, type Dialled } from './peer-link.js';
-import type { RaftPeer } from './raft-messages.js';
+import { greet } from '../compat/greeting.js';
+import { PeerLink, type Dialled } from '../compat/peer-link.js';
+import type { RaftPeer } from '../compat/raft-messages.js';
 
 /** Opens a stream to a peer. */
 export type PeerDial = (address: string, signal: AbortSignal) => Promise<Dialled>;
