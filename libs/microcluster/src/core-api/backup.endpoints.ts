@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';

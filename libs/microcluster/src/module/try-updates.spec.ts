@@ -2,7 +2,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { Injectable, Module, type OnModuleInit } from '@nestjs/common';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ENGINES } from '../database/engine/engines.fixture.js';

@@ -1,5 +1,5 @@
 /** `daemon.yaml`: what a member knows of itself between two starts (protocol.md, "State directory"). */
-import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { stringify } from 'yaml';
 import { MicroclusterError } from '../errors/microcluster-error.js';

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { writeFileAtomic, writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeFileAtomic, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { expect, it, onTestFinished } from 'vitest';
 import { withAdvice } from '../errors/system-advice.js';
 

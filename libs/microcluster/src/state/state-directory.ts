@@ -1,7 +1,7 @@
 /** The directory that holds everything a member must remember (protocol.md, "State directory"). */
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
-import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/atomic-file';
+import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';

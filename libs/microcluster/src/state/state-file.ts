@@ -1,6 +1,6 @@
 /** Typed access to the small files that the daemon keeps in its state directory. */
 import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import type { z } from 'zod';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { readIfPresent } from './file-presence.js';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
 import { isSystemError } from '../errors/system-error.js';
 import { isPresent } from './file-presence.js';

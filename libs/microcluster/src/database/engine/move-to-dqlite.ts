@@ -2,7 +2,7 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { SqliteEngine, type SqlConnection, type SqlEngine } from '@microcluster/dqlite';
-import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
 import { readContents } from '../schema/read-contents.js';

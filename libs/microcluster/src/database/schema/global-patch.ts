@@ -6,7 +6,7 @@ import {
   removeFileDurably,
   syncDirectory,
   writeFileAtomic,
-} from '@microcluster/dqlite/atomic-file';
+} from '@microcluster/dqlite/internal/atomic-file';
 import { errorMessage } from '../../errors/causes.js';
 import { isPresent, readIfPresent, readWithoutLossIfPresent } from '../../state/file-presence.js';
 import type { SqlSession } from '../sql/sql-session.js';

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SqlAcquireOptions, SqlConnection, SqlEngine, SqlRow } from '@microcluster/dqlite';
-import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import type { QueryRunner } from 'typeorm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
-import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/atomic-file';
+import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,

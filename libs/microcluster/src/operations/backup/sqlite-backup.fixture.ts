@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { SqlEngine } from '@microcluster/dqlite';
-import { writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
 import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';

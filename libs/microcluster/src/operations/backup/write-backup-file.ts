@@ -1,7 +1,7 @@
 /** Writing a backup to a file: private, as a whole or not at all, and only when it reads back intact. */
 import { realpath, rm, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { moveFile, writeStreamToTemporary } from '@microcluster/dqlite/atomic-file';
+import { moveFile, writeStreamToTemporary } from '@microcluster/dqlite/internal/atomic-file';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { BackupHeader } from './backup-format.js';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/atomic-file';
+import { syncDirectory, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import * as tar from 'tar';
 import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';

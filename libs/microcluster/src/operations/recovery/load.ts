@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { copyFile, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { removeFileDurably, syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { removeFileDurably, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { DirectoryLock, NodeDirectory } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

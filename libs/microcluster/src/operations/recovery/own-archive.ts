@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
-import { syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
 import { isPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';

@@ -1,7 +1,7 @@
 /** Brings what a member keeps outside of its database to the new addresses: `daemon.yaml`, the trust store, the member table. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';

@@ -6,7 +6,7 @@ import {
   removeFileDurably,
   syncDirectory,
   writeFileAtomic,
-} from '@microcluster/dqlite/atomic-file';
+} from '@microcluster/dqlite/internal/atomic-file';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { isSystemError } from '../../errors/system-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';

@@ -2,7 +2,7 @@
 import { createPrivateKey } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { isSystemError } from '../../errors/system-error.js';

@@ -4,7 +4,7 @@
  */
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/atomic-file';
+import { copyFileAtomic, syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
 import { isLink, isPresent } from '../file-presence.js';
 import { fileNameOf, STATE_LAYOUT } from '../layout.js';
 import { isSelfMade, type KeyPair } from './generate.js';

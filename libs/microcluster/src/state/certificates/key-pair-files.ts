@@ -1,7 +1,7 @@
 /** Key pairs as files: `<name>.crt`, `<name>.key` and optionally `<name>.ca`, replaced together or not at all. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificatesIn, holdsPrivateKey, privateKeyIn } from '../../protocol/pem.js';

@@ -1,7 +1,7 @@
 /** The trust store's directory: reading it tolerantly, replacing it as a whole (protocol.md, "Trust store"). */
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/atomic-file';
+import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
