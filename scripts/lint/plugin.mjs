@@ -40,4 +40,30 @@ const realTimers = {
   },
 };
 
-export default { meta: { name: 'microcluster' }, rules: { 'real-timers': realTimers } };
+/**
+ * Rejects imports of values from TypeORM's internal modules. Type imports are allowed. `no-restricted-imports` cannot do
+ * this, because each folder's layering rule would replace the pattern.
+ */
+const noTypeormInternals = {
+  create(context) {
+    const check = (node) => {
+      const isTypeOnly = node.importKind === 'type' || node.exportKind === 'type';
+      if (isTypeOnly || !String(node.source?.value).startsWith('typeorm/')) return;
+      context.report({
+        node,
+        message: `Import from 'typeorm', or move this use of a private API to libs/dqlite/src/typeorm/compat.`,
+      });
+    };
+    return {
+      ImportDeclaration: check,
+      ImportExpression: check,
+      ExportAllDeclaration: check,
+      ExportNamedDeclaration: check,
+    };
+  },
+};
+
+export default {
+  meta: { name: 'microcluster' },
+  rules: { 'real-timers': realTimers, 'no-typeorm-internals': noTypeormInternals },
+};

@@ -89,3 +89,5 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
+export { createMetadataTable } from './typeorm/compat/utilities.js';

@@ -163,6 +163,11 @@ export const DQLITE_ERRORS = {
     'none',
     'not-executed',
   ),
+  INCOMPATIBLE_DEPENDENCY: entry(
+    'The installed {dependency} ({version}) is not compatible with @microcluster/dqlite: {api} is missing or has changed; install the version of {dependency} that last worked, or upgrade @microcluster/dqlite',
+    'none',
+    'not-executed',
+  ),
   // The embedded engine
   SQLITE3_MISSING: entry(
     "The npm package sqlite3 is not installed or was not compiled for this Node.js; run 'npm install sqlite3' (compiling it takes a C++ compiler, make and python3)",

@@ -5,11 +5,11 @@ import {
   type EntityTarget,
   type ObjectLiteral,
   type QueryRunner,
+  QueryRunnerProviderAlreadyReleasedError,
   type SaveOptions,
   type SelectQueryBuilder,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
-import { QueryRunnerProviderAlreadyReleasedError } from 'typeorm/error/QueryRunnerProviderAlreadyReleasedError.js';
 import { DqliteError } from '../errors/index.js';
 import { whilePersisting } from './compat/hydrated-values.js';
 import { knowing } from './compat/select-query-builder.js';

@@ -1,22 +1,20 @@
 /** The TypeORM data source of the library: replicated over dqlite, or embedded over sqlite3, with the same behaviour. */
 import {
-  DataSource,
+  type DataSource,
   type EntityManager,
   type EntityTarget,
   type InsertResult,
+  MigrationExecutor,
   type ObjectLiteral,
   type QueryRunner,
   type SelectQueryBuilder,
 } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
-import { MigrationExecutor } from 'typeorm/migration/MigrationExecutor.js';
 import { DqliteError } from '../errors/index.js';
-import { allowBigintKeys } from './compat/bigint-json.js';
-import { adaptEntity } from './dialects/types.js';
 import { warnOfIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
 import { KnowingSelectQueryBuilder } from './compat/select-query-builder.js';
-import { PooledDriver } from './compat/pooled-driver.js';
+import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
 import { retryingCalls, type RetryCallOptions } from './retry-calls.js';
@@ -53,12 +51,8 @@ const OPTIONS_OF_OTHERS = ['type', 'database', 'driver', 'poolSize', 'extra', 'r
  * await dataSource.buildMetadatasEarly(); // repositories can be handed out from here on
  * await dataSource.initialize();
  */
-export class DqliteDataSource extends DataSource {
-  declare driver: PooledDriver;
-  private metadatas: Promise<void> | undefined;
+export class DqliteDataSource extends SqliteDataSource {
   private readonly given: Omit<DqliteDataSourceOptions, 'engine'>;
-  /** Whose metadata this one has; see {@link onEngine}. */
-  private original: DqliteDataSource | undefined;
 
   constructor({ engine, ...options }: DqliteDataSourceOptions) {
     const wrong = OPTIONS_OF_OTHERS.find((name) => Object.hasOwn(options, name));
@@ -68,10 +62,7 @@ export class DqliteDataSource extends DataSource {
         reason: 'which database it is, and how it is reached, the engine says alone; leave it out',
       });
     }
-    // TypeORM knows its drivers by name and treats this one as SQLite; `driver` keeps it from loading the package.
-    super({ ...options, type: 'better-sqlite3', database: 'main', driver: {} });
-    this.driver = new PooledDriver(this, engine);
-    allowBigintKeys();
+    super(options, engine);
     warnOfIgnoredOptions(options);
     this.given = options;
   }
@@ -82,7 +73,7 @@ export class DqliteDataSource extends DataSource {
    */
   onEngine(engine: SqlEngine): DqliteDataSource {
     const other = new DqliteDataSource({ ...this.given, subscribers: [], engine });
-    other.original = this;
+    other.metadataSource = this;
     return other;
   }
 
@@ -201,11 +192,6 @@ export class DqliteDataSource extends DataSource {
     return new SurroundingEntityManager(this, queryRunner);
   }
 
-  override setOptions(options: Parameters<DataSource['setOptions']>[0]): this {
-    this.metadatas = undefined;
-    return super.setOptions(options);
-  }
-
   /** As in TypeORM, but with foreign keys off before the transaction begins, where that has an effect. */
   override async undoLastMigration(
     options: Parameters<DataSource['undoLastMigration']>[0] = {},
@@ -222,45 +208,10 @@ export class DqliteDataSource extends DataSource {
       await runner.release();
     }
   }
-
-  /** Built once: `initialize()` must not replace the metadata of repositories that exist already. */
-  protected override async buildMetadatas(): Promise<void> {
-    this.metadatas ??= this.buildMetadatasOnce();
-    try {
-      await this.metadatas;
-    } catch (error) {
-      this.metadatas = undefined;
-      throw error;
-    }
-  }
-
-  private async buildMetadatasOnce(): Promise<void> {
-    if (this.original !== undefined) {
-      await this.original.buildMetadatas();
-      const { entityMetadatas, entityMetadatasMap } = this.original;
-      Object.assign(this, { entityMetadatas, entityMetadatasMap });
-      return;
-    }
-    await super.buildMetadatas();
-    this.entityMetadatas.forEach(adaptEntity);
-    for (const { columns, database, name } of this.entityMetadatas) {
-      if (database !== undefined) {
-        throw new DqliteError('MISUSE', {
-          what: `The entity ${name}`,
-          reason: `it names the database '${database}', and a data source has only its own; leave 'database' out`,
-        });
-      }
-      for (const column of columns) {
-        // TypeORM makes text of generated keys declared 'bigint'; the other name for the same type is left alone.
-        if (column.type === 'bigint' && column.isGenerated) column.type = 'int8';
-      }
-    }
-  }
 }
 
 function isQueryRunner(value: unknown): value is QueryRunner {
   return value instanceof PooledQueryRunner;
 }
 
-// Libraries such as `typeorm-transactional` know a data source by the name of its class.
-Object.defineProperty(DqliteDataSource, 'name', { value: DataSource.name });
+poseAsDataSource(DqliteDataSource);

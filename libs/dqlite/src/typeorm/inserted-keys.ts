@@ -1,7 +1,6 @@
 /** Decides how to find a row again after an INSERT has written it. */
 import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { isWord, type Token, tokens } from '../client/sql/sql-tokens.js';
 import type { SqlRow } from '../engine/engine.js';
 import { type BuiltQuery, LAST_ROWID } from './read-back.js';
@@ -27,15 +26,17 @@ export interface RowKey {
   readonly values: readonly string[];
 }
 
-/** @returns undefined if only RETURNING can identify the row */
+/**
+ * @param conflictTarget for an upsert, the names of the columns in its ON CONFLICT clause
+ * @returns undefined if only RETURNING can identify the row
+ */
 export function keyOf(
   row: InsertedRow,
   metadata: EntityMetadata,
-  { onUpdate, onIgnore }: Pick<QueryExpressionMap, 'onUpdate' | 'onIgnore'>,
+  conflictTarget: readonly string[] | undefined,
 ): RowKey | undefined {
-  if (onUpdate && !onIgnore) {
-    const names = Array.isArray(onUpdate.conflict) ? onUpdate.conflict : [];
-    const target = names.map((name) => metadata.findColumnWithDatabaseName(name));
+  if (conflictTarget !== undefined) {
+    const target = conflictTarget.map((name) => metadata.findColumnWithDatabaseName(name));
     // NULL never conflicts, so such a row is always inserted.
     if (!target.some((column) => column && row.get(column)?.kind === 'null')) {
       return givenKey(row, target);

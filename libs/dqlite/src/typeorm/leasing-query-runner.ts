@@ -1,8 +1,7 @@
 /** The part of a query runner that takes a connection from the engine and gives it back. */
-import { QueryRunnerAlreadyReleasedError, type ReplicationMode } from 'typeorm';
+import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
 import { ImpatientConnection } from './idle-timeout-connection.js';
-import type { PooledDriver } from './compat/pooled-driver.js';
 import { currentOptions } from './query-options.js';
 import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 
@@ -10,20 +9,12 @@ import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 const MIGRATION_DEADLINE_MS = 600_000;
 
 export abstract class LeasingQueryRunner extends SchemaQueryRunner {
-  declare driver: PooledDriver;
   /** The connection of this runner's transaction, or of a user who asked for one. */
   protected own: SqlConnection | undefined;
   /** Whether that connection outlives the transaction: the application asked for it, or changed its settings. */
   protected keepsOwn = false;
   protected migrating = false;
   private acquiring: Promise<SqlConnection> | undefined;
-
-  constructor(driver: PooledDriver, mode: ReplicationMode) {
-    super();
-    this.driver = driver;
-    this.dataSource = driver.dataSource;
-    this.mode = mode;
-  }
 
   /** Takes a connection for this runner alone, until it is released. */
   override async connect(): Promise<SqlConnection> {

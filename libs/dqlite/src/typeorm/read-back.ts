@@ -1,7 +1,6 @@
 /** Reads the rows that a query builder has written, in the transaction of the write and without RETURNING. */
 import type { ObjectLiteral, QueryResult, QueryRunner } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { classify } from '../client/sql/statement.js';
 import type { SqlRow } from '../engine/engine.js';
 
@@ -65,11 +64,6 @@ export function withKeyColumns(
   return [...new Set([...keys.filter(({ isVirtual }) => !isVirtual), ...columns])];
 }
 
-/** Whether the caller has asked for rows with `returning()`. */
-export function asksForReturning({ returning }: QueryExpressionMap): boolean {
-  return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
-}
-
 /** Runs a write and the statements that follow it atomically. @returns one result for each, in order */
 export async function queryAll(
   runner: QueryRunner,
@@ -88,44 +82,6 @@ export async function queryAll(
     results.push(await runner.query(text, parameters, true));
   }
   return [first, ...results];
-}
-
-/**
- * The runner for the `execute()` of a query builder, with `query` replaced.
- *
- * @param isOwned whether the builder created the runner. TypeORM releases every runner but the one that it was given.
- */
-export function intercepting(
-  runner: QueryRunner,
-  isOwned: boolean,
-  query: (write: BuiltQuery) => Promise<QueryResult>,
-): QueryRunner {
-  return new Proxy(runner, {
-    get(target, name): unknown {
-      if (name === 'query') return (sql: string, values: unknown[]) => query([sql, values]);
-      if (name === 'release' && !isOwned) return () => Promise.resolve();
-      const member: unknown = Reflect.get(target, name);
-      return typeof member === 'function' ? member.bind(target) : member;
-    },
-  });
-}
-
-const callersRaw = new WeakMap<object, unknown>();
-
-/**
- * A result from which TypeORM completes each entity with the row at its index, as it does with RETURNING.
- *
- * @param raw what {@link restoreRaw} shows the caller instead of `rows`
- */
-export function completingResult(write: QueryResult, rows: EntityRows, raw: unknown): QueryResult {
-  callersRaw.set(rows, raw);
-  return { ...write, raw: rows, records: rows };
-}
-
-/** Replaces the rows of a {@link completingResult} after TypeORM has used them. */
-export function restoreRaw(result: { raw: unknown }): void {
-  const { raw } = result;
-  if (Array.isArray(raw) && callersRaw.has(raw)) result.raw = callersRaw.get(raw);
 }
 
 export function quoted(name: string): string {

@@ -3,9 +3,7 @@
  * takes part in the transaction, as on TypeORM's drivers with a single connection. Otherwise its write would wait for the
  * transaction, and the transaction for the write.
  */
-import type { DataSource, Driver } from 'typeorm';
-import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
-import { notPersisting } from './compat/hydrated-values.js';
+import type { Driver } from 'typeorm';
 import { PassingScopes } from './on-demand-async-storage.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionalQueryRunner } from './transactional-query-runner.js';
@@ -31,24 +29,4 @@ export function surroundingLevel(driver: Driver): TransactionLevel | undefined {
 /** Calls `make` as if no transaction surrounded it. */
 export function outsideOfTransactions<T>(make: () => T): T {
   return transactionScopes.outside(make);
-}
-
-/** Calls subscribers and listeners inside the transaction of `runner`, which is often one that `save()` has begun. */
-export function surroundingBroadcaster(runner: TransactionalQueryRunner): Broadcaster {
-  return new Proxy(new Broadcaster(runner), {
-    get(broadcaster, name): unknown {
-      const member: unknown = Reflect.get(broadcaster, name);
-      if (typeof member !== 'function') return member;
-      return (...args: unknown[]): unknown => {
-        const tell = (): unknown => Reflect.apply(member, broadcaster, args);
-        if (!hasListeners(runner.dataSource)) return tell();
-        const scope = { runner, level: runner.currentLevel() };
-        return notPersisting(() => transactionScopes.run(scope, tell));
-      };
-    },
-  });
-}
-
-function hasListeners({ subscribers, entityMetadatas }: DataSource): boolean {
-  return subscribers.length > 0 || entityMetadatas.some(({ listeners }) => listeners.length > 0);
 }

@@ -3,12 +3,11 @@ import {
   type EntityManager,
   QueryFailedError,
   QueryResult,
+  type QueryRunner,
   type ReplicationMode,
   TransactionNotStartedError,
 } from 'typeorm';
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
-import { validateIsolationLevel } from 'typeorm/driver/validate-isolation-level.js';
-import type { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
 import { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
@@ -16,17 +15,15 @@ import { isDqliteError } from '../errors/index.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { failed, observed } from './compat/query-events.js';
 import type { PooledDriver } from './compat/pooled-driver.js';
+import { scopedBroadcaster } from './compat/scoped-broadcaster.js';
+import { validateIsolationLevel } from './compat/utilities.js';
 import {
   type LevelOwner,
   transactionEnded,
   TransactionLevel,
   type WaitLimit,
 } from './transaction-level.js';
-import {
-  surroundingBroadcaster,
-  type TransactionScope,
-  transactionScopes,
-} from './transaction-scope.js';
+import { type TransactionScope, transactionScopes } from './transaction-scope.js';
 
 /** Rollbacks ignore the caller's signal and deadline: cancelled work must be rolled back too. */
 const NO_LIMITS: SqlCallOptions = {};
@@ -41,7 +38,7 @@ export interface TransactionCall {
 }
 
 type TransactionEvent = Extract<
-  Parameters<Broadcaster['broadcast']>[0],
+  Parameters<QueryRunner['broadcaster']['broadcast']>[0],
   `${'Before' | 'After'}Transaction${string}`
 >;
 
@@ -56,7 +53,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   constructor(driver: PooledDriver, mode: ReplicationMode) {
     super(driver, mode);
-    this.broadcaster = surroundingBroadcaster(this);
+    this.broadcaster = scopedBroadcaster(this);
   }
 
   /**

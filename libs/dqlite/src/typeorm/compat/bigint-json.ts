@@ -1,6 +1,7 @@
 /** TypeORM makes JSON of keys, and of rows for its cache. JSON has no form for a bigint; here it gets its digits. */
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
 import type { SqlRow } from '../../engine/engine.js';
+import { requireApi } from './require-api.js';
 
 const METHOD = 'hashEntityIds';
 let isDone = false;
@@ -11,10 +12,10 @@ let isDone = false;
  */
 export function allowBigintKeys(): void {
   if (isDone) return;
-  isDone = true;
   const { prototype } = RawSqlResultsToEntityTransformer;
   const original: unknown = Reflect.get(prototype, METHOD);
-  if (typeof original !== 'function') return;
+  requireApi(typeof original === 'function', `RawSqlResultsToEntityTransformer.${METHOD}()`);
+  isDone = true;
   Object.defineProperty(prototype, METHOD, {
     configurable: true,
     writable: true,

@@ -21,14 +21,19 @@ interface EntityTable {
 /** Spares most statements the tokenizer. */
 const MAY_NAME_COLUMNS = /\b(?:UPDATE|DELETE|CONFLICT|RETURNING)\b/;
 
+/** How TypeORM sets the update and delete date columns of an UPDATE, which a comment or a WITH may precede. */
+const TYPEORM_NOW =
+  /CURRENT_TIMESTAMP(?<=\bUPDATE .* SET .*" = CURRENT_TIMESTAMP)(?=,| WHERE| RETURNING|$)/gs;
+
 const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, EntityTable>>();
 
 /**
  * The statement with the columns of its entity in backticks, and with the assignments that `onUpdate` asks for. Any other
  * double-quoted text stays, because the application may have written it as a string.
  */
-export function adjustWrite(sql: string, entities: readonly EntityMetadata[]): string {
-  if (!MAY_NAME_COLUMNS.test(sql)) return sql;
+export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
+  if (!MAY_NAME_COLUMNS.test(built)) return built;
+  const sql = built.replace(TYPEORM_NOW, NOW);
   const all = [...tokens(sql)];
   const outer = outsideParentheses(all);
   const target = findTarget(outer);

@@ -8,19 +8,12 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
+import { asksForReturning, completingResult, intercepting, restoreRaw } from './execute-hooks.js';
 import { signConverted } from './hydrated-values.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
-import {
-  asksForReturning,
-  type BuiltQuery,
-  completingResult,
-  type EntityRows,
-  intercepting,
-  restoreRaw,
-  withKeyColumns,
-} from '../read-back.js';
+import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.js';
 
 /**
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert updated a
@@ -129,6 +122,13 @@ export class KnowingInsertQueryBuilder<
     return Boolean(this.expressionMap.onUpdate) || this.expressionMap.onIgnore;
   }
 
+  /** The conflict columns of an upsert, or an empty list if it names a constraint. Undefined for any other INSERT. */
+  private get conflictTarget(): readonly string[] | undefined {
+    const { onUpdate, onIgnore } = this.expressionMap;
+    if (!onUpdate || onIgnore) return undefined;
+    return Array.isArray(onUpdate.conflict) ? onUpdate.conflict : [];
+  }
+
   /** Adds the key, as TypeORM does, and leaves out the columns of entities that only share the table. */
   private chooseReloadedColumns(): void {
     const { extraReturningColumns, mainAlias } = this.expressionMap;
@@ -147,7 +147,7 @@ export class KnowingInsertQueryBuilder<
       metadata,
       table: this.getTableName(this.getMainTableName()),
       rows: this.rows,
-      keys: this.rows.map((row) => keyOf(row, metadata, this.expressionMap)),
+      keys: this.rows.map((row) => keyOf(row, metadata, this.conflictTarget)),
       columns: this.expressionMap.extraReturningColumns,
       hasReturning: this.hasReturning,
       hasConflictClause: this.hasConflictClause,

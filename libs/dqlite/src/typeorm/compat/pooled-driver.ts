@@ -1,6 +1,7 @@
 /** TypeORM's abstract SQLite driver, over an engine with a pool instead of a single connection. */
 import {
   type ColumnType,
+  type DataSource,
   type EntityMetadata,
   InstanceChecker,
   type ObjectLiteral,
@@ -22,7 +23,6 @@ import {
   wasDeclaredAs,
 } from '../column-types.js';
 import { alreadyConverted } from './hydrated-values.js';
-import type { DqliteDataSource } from '../data-source.js';
 import { translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
@@ -41,10 +41,6 @@ import { surroundingLevel } from '../transaction-scope.js';
 import { shownText } from '../shown-texts.js';
 import { isSameSql } from '../table-definition.js';
 
-/** How TypeORM sets the update and delete date columns of an UPDATE, which a comment or a WITH may precede. */
-const TYPEORM_NOW =
-  /CURRENT_TIMESTAMP(?<=\bUPDATE .* SET .*" = CURRENT_TIMESTAMP)(?=,| WHERE| RETURNING|$)/gs;
-
 /** The default of its date columns, which has seconds only. */
 const TYPEORM_NOW_DEFAULT = "datetime('now')";
 
@@ -56,7 +52,7 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   /** @param source the engine, or how to make it when the data source is initialized */
   constructor(
-    dataSource: DqliteDataSource,
+    dataSource: DataSource,
     private readonly source: SqlEngine | (() => SqlEngine),
   ) {
     super(dataSource);
@@ -181,9 +177,7 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   /** Shows what the base class does; see {@link shownText} for what is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    return shownText(sql, parameters, (text) =>
-      adjustWrite(text.replace(TYPEORM_NOW, NOW), this.dataSource.entityMetadatas),
-    );
+    return shownText(sql, parameters, (text) => adjustWrite(text, this.dataSource.entityMetadatas));
   }
 
   /** JSON is stored as text, which every SQLite reads: only 3.45 and later have a binary form, and dqlite is often older. */

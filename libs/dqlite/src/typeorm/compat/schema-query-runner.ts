@@ -1,5 +1,5 @@
 /** The part of the query runner that reads and writes table definitions. */
-import type { Table, TableColumn } from 'typeorm';
+import type { ReplicationMode, Table, TableColumn } from 'typeorm';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
 import type { Token } from '../../client/sql/sql-tokens.js';
 import type { SqlRow } from '../../engine/engine.js';
@@ -10,6 +10,13 @@ import { checkedStrings, declaredCollation, tableDefinitions } from '../table-de
 
 export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
   declare driver: PooledDriver;
+
+  constructor(driver: PooledDriver, mode: ReplicationMode) {
+    super();
+    this.driver = driver;
+    this.dataSource = driver.dataSource;
+    this.mode = mode;
+  }
 
   /** Adds what TypeORM does not read from the stored definitions, so that a table rebuild keeps it. */
   protected override async loadTables(tableNames?: string[]): Promise<Table[]> {

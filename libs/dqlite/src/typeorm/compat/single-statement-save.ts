@@ -1,8 +1,12 @@
 /** Knows when `save()` comes to a single statement, which is a transaction by itself: one trip instead of three. */
-import type { DataSource, EntityTarget, ObjectLiteral } from 'typeorm';
-import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
+import {
+  type DataSource,
+  type EntityMetadata,
+  type EntityTarget,
+  InstanceChecker,
+  type ObjectLiteral,
+} from 'typeorm';
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
-import { InstanceChecker } from 'typeorm/util/InstanceChecker.js';
 
 /**
  * The arguments of `save()`, which say that no transaction is needed where that is certain: one entity, and nobody who

@@ -12,16 +12,13 @@ import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
+import { asksForReturning, completingResult, intercepting, restoreRaw } from './execute-hooks.js';
 import { signConverted } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 import {
-  asksForReturning,
   type BuiltQuery,
-  completingResult,
-  intercepting,
   queryAll,
-  restoreRaw,
   selectRows,
   toEntityRows,
   withKeyColumns,

@@ -1,5 +1,4 @@
 /** Maps the column types and options of PostgreSQL and MySQL to those of SQLite. */
-import type { EntityMetadata } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../../errors/index.js';
 
@@ -86,20 +85,4 @@ export function sqliteCollation(column: {
   const { type, collation = '' } = column;
   if (isSqliteCollation(collation)) return collation;
   return type === 'citext' || /_ci$/i.test(collation) ? 'NOCASE' : undefined;
-}
-
-/** Restates options in the terms that TypeORM understands on SQLite. */
-export function adaptEntity(entity: EntityMetadata): void {
-  // SQLite has no schemas. With one, TypeORM leaves the foreign keys out of the migration that creates the table.
-  delete entity.schema;
-  for (const column of entity.columns) {
-    const strategy: unknown = column.generationStrategy;
-    if (strategy === 'identity') column.generationStrategy = 'increment';
-    if (column.type === 'set') column.isArray = true;
-    // TypeORM compares the parsed JSON of the table with this text, and would always find a difference.
-    const { type, default: text } = column;
-    if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
-      column.default = (): string => `'${text}'`;
-    }
-  }
 }

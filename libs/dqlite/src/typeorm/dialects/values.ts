@@ -1,8 +1,8 @@
 /** Converts the values of PostgreSQL and MySQL column types to what SQLite stores, and back to what those drivers return. */
+import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { ApplyValueTransformers } from 'typeorm/util/ApplyValueTransformers.js';
-import { DateUtils } from 'typeorm/util/DateUtils.js';
 import { toDate } from '../column-types.js';
+import { ApplyValueTransformers } from '../compat/utilities.js';
 import { InvalidValue } from '../parameters.js';
 import { arrayCodec } from './arrays.js';
 import { mappedType } from './types.js';

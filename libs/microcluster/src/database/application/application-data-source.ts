@@ -5,7 +5,7 @@ import {
   type DqliteDataSourceOptions,
   type RetryCallOptions,
 } from '@microcluster/dqlite';
-import { DataSource } from 'typeorm';
+import { poseAsDataSource } from '@microcluster/dqlite/internal';
 import { isTestProcess } from '../../settings/test-process.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { DatabaseDoor } from './database-door.js';
@@ -92,5 +92,4 @@ function refuseOutsideOfTests(what: string): void {
   });
 }
 
-// As for `DqliteDataSource`: libraries know a data source by the name of its class.
-Object.defineProperty(ApplicationDataSource, 'name', { value: DataSource.name });
+poseAsDataSource(ApplicationDataSource);

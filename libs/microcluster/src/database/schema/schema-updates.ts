@@ -1,7 +1,7 @@
 /** Brings a database to this code's schema: the framework's updates first, the application's after them (protocol.md, "Schema versions"). */
+import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { MigrationInterface } from 'typeorm';
-import { RdbmsSchemaBuilder } from 'typeorm/schema-builder/RdbmsSchemaBuilder.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import type { SqlSession } from '../sql/sql-session.js';
@@ -106,9 +106,7 @@ function describeExternal(update: ExternalUpdate): Update {
       if (queryRunner === undefined) {
         throw new TypeError('a TypeORM migration needs a session with a query runner');
       }
-      // What TypeORM writes for views and generated columns takes this table for granted.
-      const builder = new RdbmsSchemaBuilder(queryRunner.dataSource);
-      await builder.createMetadataTableIfNecessary(queryRunner);
+      await createMetadataTable(queryRunner);
       await migration.up(queryRunner);
     },
   };

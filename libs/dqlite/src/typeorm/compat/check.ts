@@ -1,0 +1,280 @@
+/**
+ * The startup check of TypeORM's private API. Without it, a renamed method would turn our override into dead code, and a
+ * change in the generated SQL would disable a rewrite, both without any error.
+ *
+ * The check has two stages, because TypeORM builds metadata asynchronously: {@link checkMembers} runs when a data source
+ * is created, and {@link checkBehavior} before it builds its metadata. Neither does any I/O.
+ */
+import {
+  DataSource,
+  DeleteQueryBuilder,
+  type EntityMetadata,
+  EntitySchema,
+  InsertQueryBuilder,
+  QueryResult,
+  type QueryRunner,
+  SelectQueryBuilder,
+  Table,
+  TableColumn,
+  UpdateQueryBuilder,
+} from 'typeorm';
+import { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
+import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
+import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
+import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
+import { RdbmsSchemaBuilder } from 'typeorm/schema-builder/RdbmsSchemaBuilder.js';
+import { TableUtils } from 'typeorm/schema-builder/util/TableUtils.js';
+import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
+import { ApplyValueTransformers } from 'typeorm/util/ApplyValueTransformers.js';
+import { OrmUtils } from 'typeorm/util/OrmUtils.js';
+import { isDqliteError } from '../../errors/index.js';
+import { NOW } from '../column-types.js';
+import { adjustWrite } from './built-writes.js';
+import { incompatible, requireApi } from './require-api.js';
+import { columnProbe } from './schema-probes.js';
+
+/**
+ * TypeORM selects drivers and SQL dialects by name, and has no way to register another. These options select SQLite. The
+ * empty `driver` keeps TypeORM from loading the `better-sqlite3` package.
+ */
+export const POSE_AS_SQLITE = { type: 'better-sqlite3', database: 'main', driver: {} } as const;
+
+const WHERE_METHODS = ['createParameter', 'getWherePredicateCondition'];
+const WRITE_METHODS = [
+  'createReturningExpression',
+  'execute',
+  'getMainTableName',
+  'getTableName',
+  'obtainQueryRunner',
+];
+
+/** The methods that we call, override or patch. The class names are explicit because bundlers rename classes. */
+export const REQUIRED_METHODS: readonly (readonly [
+  owner: string,
+  target: object,
+  methods: readonly string[],
+])[] = [
+  ['DataSource', DataSource.prototype, ['buildMetadatas', 'setOptions']],
+  [
+    'AbstractSqliteDriver',
+    AbstractSqliteDriver.prototype,
+    [
+      'connect',
+      'createFullType',
+      'createGeneratedMap',
+      'disconnect',
+      'escapeQueryWithParameters',
+      'findChangedColumns',
+      'isReturningSqlSupported',
+      'normalizeDefault',
+      'normalizeType',
+      'prepareHydratedValue',
+      'preparePersistentValue',
+      'wrapWithJsonFunction',
+    ],
+  ],
+  [
+    'AbstractSqliteQueryRunner',
+    AbstractSqliteQueryRunner.prototype,
+    ['buildCreateColumnSql', 'loadTables'],
+  ],
+  [
+    'SelectQueryBuilder',
+    SelectQueryBuilder.prototype,
+    [
+      ...WHERE_METHODS,
+      'createLockExpression',
+      'delete',
+      'insert',
+      'restore',
+      'softDelete',
+      'update',
+    ],
+  ],
+  [
+    'InsertQueryBuilder',
+    InsertQueryBuilder.prototype,
+    [
+      ...WRITE_METHODS,
+      'createColumnValueExpression',
+      'createInsertExpression',
+      'createValuesExpression',
+      'getInsertedColumns',
+      'getValueSets',
+      'replacePropertyNamesForTheWholeQuery',
+    ],
+  ],
+  ['UpdateQueryBuilder', UpdateQueryBuilder.prototype, [...WHERE_METHODS, ...WRITE_METHODS]],
+  [
+    'SoftDeleteQueryBuilder',
+    SoftDeleteQueryBuilder.prototype,
+    [...WHERE_METHODS, ...WRITE_METHODS],
+  ],
+  ['DeleteQueryBuilder', DeleteQueryBuilder.prototype, WHERE_METHODS],
+  [
+    'RawSqlResultsToEntityTransformer',
+    RawSqlResultsToEntityTransformer.prototype,
+    ['hashEntityIds'],
+  ],
+  ['RdbmsSchemaBuilder', RdbmsSchemaBuilder.prototype, ['createMetadataTableIfNecessary']],
+  ['Broadcaster', Broadcaster.prototype, ['broadcast', 'broadcastAfterQueryEvent']],
+  ['BroadcasterResult', BroadcasterResult.prototype, ['wait']],
+  ['ApplyValueTransformers', ApplyValueTransformers, ['transformFrom', 'transformTo']],
+  ['OrmUtils', OrmUtils, ['mergeDeep']],
+  ['TableUtils', TableUtils, ['createTableColumnOptions']],
+];
+
+/** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` for the first required method that is missing */
+export function checkMembers(): void {
+  for (const [owner, target, methods] of REQUIRED_METHODS) {
+    for (const method of methods) {
+      requireApi(typeof Reflect.get(target, method) === 'function', `${owner}.${method}()`);
+    }
+  }
+}
+
+/**
+ * Builds statements for a sample entity with an unmodified TypeORM data source, and inspects them. It avoids the methods
+ * of `DataSource` that applications commonly mock in tests.
+ *
+ * @throws DqliteError `INCOMPATIBLE_DEPENDENCY`
+ */
+export async function checkBehavior(): Promise<void> {
+  try {
+    const dataSource = await SampleDataSource.build();
+    dataSource.entityMetadatas.forEach(checkMetadata);
+    checkExpressionMap(dataSource);
+    await checkUpdate(dataSource);
+    await checkSchemaStatements(dataSource.driver.createQueryRunner('master'));
+  } catch (error) {
+    if (isDqliteError(error, 'INCOMPATIBLE_DEPENDENCY')) throw error;
+    throw incompatible('building SQLite statements without a connection', error);
+  }
+}
+
+interface Sample {
+  id: number;
+  count: number;
+  updated: Date;
+  parent: Sample;
+}
+
+const SAMPLE = 'sample';
+
+class SampleDataSource extends DataSource {
+  static async build(): Promise<DataSource> {
+    const entity = new EntitySchema<Sample>({
+      name: SAMPLE,
+      columns: {
+        id: { type: 'integer', primary: true },
+        count: { type: 'integer' },
+        updated: { type: 'datetime', updateDate: true },
+      },
+      relations: { parent: { type: 'many-to-one', target: SAMPLE } },
+    });
+    const dataSource = new SampleDataSource({ ...POSE_AS_SQLITE, entities: [entity] });
+    await dataSource.buildMetadatas();
+    return dataSource;
+  }
+}
+
+/** `single-statement-save.ts` reads these fields. If one were missing, `save()` could wrongly skip its transaction. */
+function checkMetadata(entity: EntityMetadata): void {
+  requireFields('EntityMetadata', entity, ['listeners', 'relations', 'treeType']);
+  requireFields('RelationMetadata', entity.relations[0] ?? {}, [
+    'isCascadeInsert',
+    'isCascadeUpdate',
+    'isLazy',
+    'isWithJoinColumn',
+  ]);
+}
+
+/** Some fields exist only after the builder method that sets them has been called. */
+function checkExpressionMap(dataSource: DataSource): void {
+  const { expressionMap } = new SelectQueryBuilder(dataSource)
+    .setLock('pessimistic_write')
+    .insert()
+    .into(SAMPLE)
+    .valuesFromSelect(new SelectQueryBuilder(dataSource).from(SAMPLE, SAMPLE))
+    .orUpdate(['count'], ['id']);
+  requireFields('QueryExpressionMap', expressionMap, [
+    'aliases',
+    'aliasNamePrefixingEnabled',
+    'callListeners',
+    'commonTableExpressions',
+    'extraReturningColumns',
+    'insertFromSelect',
+    'locallyGenerated',
+    'lockMode',
+    'mainAlias',
+    'onIgnore',
+    'onUpdate',
+    'parameters',
+    'queryType',
+    'returning',
+    'updateEntity',
+    'whereEntities',
+    'wheres',
+  ]);
+  requireFields('QueryExpressionMap.onUpdate', expressionMap.onUpdate, ['conflict']);
+}
+
+async function checkUpdate(dataSource: DataSource): Promise<void> {
+  const parameters: unknown[] = [];
+  const sent: unknown[][] = [];
+  const runner = dataSource.driver.createQueryRunner('master');
+  Object.assign(dataSource.driver, {
+    escapeQueryWithParameters: (sql: string) => [sql, parameters],
+  });
+  Object.assign(runner, {
+    query(...call: unknown[]): Promise<QueryResult> {
+      sent.push(call);
+      return Promise.resolve(new QueryResult());
+    },
+  });
+  await new SelectQueryBuilder(dataSource, runner)
+    .update<Sample>(SAMPLE)
+    .set({ count: 1 })
+    .execute();
+
+  // The driver finds the parameterized form of a statement by the identity of its parameter array.
+  const [sql, values] = sent[0] ?? [];
+  requireApi(
+    sent.length === 1 && values === parameters,
+    'the call of QueryRunner.query() in UpdateQueryBuilder.execute()',
+  );
+  const adjusted = adjustWrite(String(sql), dataSource.entityMetadatas);
+  requireApi(
+    adjusted.includes('`count` = ') && adjusted.includes(`\`updated\` = ${NOW}`),
+    'the SQL of UpdateQueryBuilder',
+  );
+}
+
+/** Each statement names the column `missing`, so `columnProbe()` must recognize it and return a probe for that column. */
+async function checkSchemaStatements(runner: QueryRunner): Promise<void> {
+  const table = new Table({
+    name: SAMPLE,
+    columns: [{ name: 'id', type: 'integer' }],
+    uniques: [{ name: 'unique', columnNames: ['missing'] }],
+    indices: [{ name: 'index', columnNames: ['missing'] }],
+  });
+  const outdated = new Table({ name: SAMPLE, columns: [{ name: 'missing', type: 'integer' }] });
+  runner.enableSqlMemory();
+  await runner.createTable(table);
+  await runner.addColumn(outdated, new TableColumn({ name: 'added', type: 'integer' }));
+
+  const probed = runner
+    .getMemorySql()
+    .upQueries.filter(({ query }) => columnProbe(query)?.includes('`missing`'));
+  for (const statement of ['CREATE TABLE', 'CREATE INDEX', 'INSERT INTO']) {
+    requireApi(
+      probed.some(({ query }) => query.startsWith(statement)),
+      `the ${statement} statement of AbstractSqliteQueryRunner`,
+    );
+  }
+}
+
+function requireFields(owner: string, target: object, fields: readonly string[]): void {
+  for (const field of fields) requireApi(field in target, `${owner}.${field}`);
+}

@@ -1,0 +1,50 @@
+/**
+ * Hooks into the `execute()` method of TypeORM's query builders. That method sends its statement through one call of
+ * `query()`, and then completes each entity from the returned row with the same index.
+ */
+import type { QueryResult, QueryRunner } from 'typeorm';
+import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
+import type { BuiltQuery, EntityRows } from '../read-back.js';
+
+/** Whether the caller has asked for rows with `returning()`. */
+export function asksForReturning({ returning }: QueryExpressionMap): boolean {
+  return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
+}
+
+/**
+ * The runner for the `execute()` of a query builder, with `query` replaced.
+ *
+ * @param isOwned whether the builder created the runner. TypeORM releases every runner but the one that it was given.
+ */
+export function intercepting(
+  runner: QueryRunner,
+  isOwned: boolean,
+  query: (write: BuiltQuery) => Promise<QueryResult>,
+): QueryRunner {
+  return new Proxy(runner, {
+    get(target, name): unknown {
+      if (name === 'query') return (sql: string, values: unknown[]) => query([sql, values]);
+      if (name === 'release' && !isOwned) return () => Promise.resolve();
+      const member: unknown = Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
+
+const callersRaw = new WeakMap<object, unknown>();
+
+/**
+ * A result from which TypeORM completes each entity with the row at its index, as it does with RETURNING.
+ *
+ * @param raw what {@link restoreRaw} shows the caller instead of `rows`
+ */
+export function completingResult(write: QueryResult, rows: EntityRows, raw: unknown): QueryResult {
+  callersRaw.set(rows, raw);
+  return { ...write, raw: rows, records: rows };
+}
+
+/** Replaces the rows of a {@link completingResult} after TypeORM has used them. */
+export function restoreRaw(result: { raw: unknown }): void {
+  const { raw } = result;
+  if (Array.isArray(raw) && callersRaw.has(raw)) result.raw = callersRaw.get(raw);
+}

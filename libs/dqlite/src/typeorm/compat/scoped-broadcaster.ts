@@ -1,0 +1,26 @@
+/** Wraps TypeORM's `Broadcaster`, which calls subscribers and entity listeners. */
+import type { DataSource } from 'typeorm';
+import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
+import { transactionScopes } from '../transaction-scope.js';
+import type { TransactionalQueryRunner } from '../transactional-query-runner.js';
+import { notPersisting } from './hydrated-values.js';
+
+/** Calls subscribers and listeners inside the transaction of `runner`, which is often one that `save()` has begun. */
+export function scopedBroadcaster(runner: TransactionalQueryRunner): Broadcaster {
+  return new Proxy(new Broadcaster(runner), {
+    get(broadcaster, name): unknown {
+      const member: unknown = Reflect.get(broadcaster, name);
+      if (typeof member !== 'function') return member;
+      return (...args: unknown[]): unknown => {
+        const call = (): unknown => Reflect.apply(member, broadcaster, args);
+        if (!hasListeners(runner.dataSource)) return call();
+        const scope = { runner, level: runner.currentLevel() };
+        return notPersisting(() => transactionScopes.run(scope, call));
+      };
+    },
+  });
+}
+
+function hasListeners({ subscribers, entityMetadatas }: DataSource): boolean {
+  return subscribers.length > 0 || entityMetadatas.some(({ listeners }) => listeners.length > 0);
+}

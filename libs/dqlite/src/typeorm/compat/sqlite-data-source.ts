@@ -1,0 +1,88 @@
+/** Installs our driver in TypeORM's `DataSource`, and takes over the building of entity metadata. */
+import { DataSource, type EntityMetadata } from 'typeorm';
+import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
+import type { SqlEngine } from '../../engine/engine.js';
+import { DqliteError } from '../../errors/index.js';
+import { allowBigintKeys } from './bigint-json.js';
+import { checkBehavior, checkMembers, POSE_AS_SQLITE } from './check.js';
+import { PooledDriver } from './pooled-driver.js';
+
+/** The part of `DqliteDataSource` that depends on TypeORM's private API. */
+export class SqliteDataSource extends DataSource {
+  declare driver: PooledDriver;
+  /** The data source whose entity metadata this one shares, if any. */
+  protected metadataSource: SqliteDataSource | undefined;
+  private metadataBuild: Promise<void> | undefined;
+
+  /** @throws DqliteError `INCOMPATIBLE_DEPENDENCY` if the installed TypeORM lacks a private API that we use */
+  constructor(
+    options: Omit<BaseDataSourceOptions, 'type' | 'poolSize'>,
+    engine: SqlEngine | (() => SqlEngine),
+  ) {
+    checkMembers();
+    super({ ...options, ...POSE_AS_SQLITE });
+    this.driver = new PooledDriver(this, engine);
+    allowBigintKeys();
+  }
+
+  override setOptions(options: Parameters<DataSource['setOptions']>[0]): this {
+    this.metadataBuild = undefined;
+    return super.setOptions(options);
+  }
+
+  /** Builds the metadata only once, because `initialize()` must not replace the metadata of existing repositories. */
+  protected override async buildMetadatas(): Promise<void> {
+    this.metadataBuild ??= this.buildMetadatasOnce();
+    try {
+      await this.metadataBuild;
+    } catch (error) {
+      this.metadataBuild = undefined;
+      throw error;
+    }
+  }
+
+  private async buildMetadatasOnce(): Promise<void> {
+    if (this.metadataSource !== undefined) {
+      await this.metadataSource.buildMetadatas();
+      const { entityMetadatas, entityMetadatasMap } = this.metadataSource;
+      Object.assign(this, { entityMetadatas, entityMetadatasMap });
+      return;
+    }
+    await checkBehavior();
+    await super.buildMetadatas();
+    this.entityMetadatas.forEach(adaptEntity);
+  }
+}
+
+/** Renames a subclass to `DataSource`. Libraries such as `typeorm-transactional` recognize a data source by that name. */
+export function poseAsDataSource(subclass: { readonly prototype: DataSource }): void {
+  Object.defineProperty(subclass, 'name', { value: DataSource.name });
+}
+
+/**
+ * Rewrites an entity's metadata into the options that TypeORM understands on SQLite.
+ *
+ * @throws DqliteError `MISUSE` if the entity names a database
+ */
+function adaptEntity(entity: EntityMetadata): void {
+  if (entity.database !== undefined) {
+    throw new DqliteError('MISUSE', {
+      what: `The entity ${entity.name}`,
+      reason: `it names the database '${entity.database}', and a data source has only its own; leave 'database' out`,
+    });
+  }
+  // SQLite has no schemas. If the entity has one, TypeORM omits the foreign keys from the migration that creates the table.
+  delete entity.schema;
+  for (const column of entity.columns) {
+    const strategy: unknown = column.generationStrategy;
+    if (strategy === 'identity') column.generationStrategy = 'increment';
+    if (column.type === 'set') column.isArray = true;
+    // TypeORM converts generated keys of type 'bigint' to strings, but not those of the synonym 'int8'.
+    if (column.type === 'bigint' && column.isGenerated) column.type = 'int8';
+    // TypeORM compares the table's parsed JSON default with this string, and would always find a difference.
+    const { type, default: text } = column;
+    if ((type === 'json' || type === 'jsonb') && typeof text === 'string') {
+      column.default = (): string => `'${text}'`;
+    }
+  }
+}
