@@ -1,4 +1,7 @@
-/** Tests that each known way to abort libdqlite (dqlite-protocol.md, "Rules") ends the child only: we survive, and it returns with its data. */
+/**
+ * Tests that each known way to abort libdqlite (dqlite-protocol.md, "Rules") kills only the database process. The
+ * application survives, and the process restarts with its data.
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isDqliteError } from '../errors/index.js';
 import { findLibrary } from '../native/library.js';
@@ -7,7 +10,7 @@ import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixt
 import { leaderOf, u64, type RawClient } from '../native/raw-client.fixture.js';
 import { DqliteProcess } from './dqlite-process.js';
 
-/** Sends what no client of ours ever sends. Newer versions of libdqlite may answer with an error instead. */
+/** Sends a request that our client never sends. Newer versions of libdqlite may return an error instead of aborting. */
 type Trigger = (client: RawClient) => Promise<unknown>;
 
 const IS_DEBIAN_12 = findLibrary().versionNumber === 11_000;
@@ -76,7 +79,7 @@ const TRIGGERS: readonly (readonly [string, Trigger])[] = [
   ],
   ['DESCRIBE with an unknown format', (client) => client.send(18, u64(7))],
   // Later versions never respond to it.
-  ['a message of no words', async (client) => IS_DEBIAN_12 && client.send(0)],
+  ['an empty message', async (client) => IS_DEBIAN_12 && client.send(0)],
   [
     'two spellings of a file: name',
     async (client) => {
@@ -126,14 +129,14 @@ describe('a node that aborts', () => {
     directory.current.remove();
   });
 
-  it.each(TRIGGERS)('%s: the node comes back with its data', async (_, trigger) => {
+  it.each(TRIGGERS)('%s: the node restarts with its data', async (_, trigger) => {
     const crashes: unknown[] = [];
     host.onStatus((status, reason) => status === 'restarting' && crashes.push(reason));
     const client = await leaderOf([address]);
     await client.openWarm('test');
     await client.exec('CREATE TABLE kept (a)');
     await client.exec('INSERT INTO kept VALUES (42)');
-    // Either the connection dies with the node, or the server is new enough to refuse.
+    // Either the connection closes with the node, or the library is new enough to reject the request.
     await Promise.race([trigger(client), client.ended]).catch(() => undefined);
     client.close();
     await eventually('the node running', () => host.status === 'running');
@@ -144,11 +147,11 @@ describe('a node that aborts', () => {
     await reader.exec('INSERT INTO kept VALUES (43)');
     reader.close();
     expect(crashes.every((reason) => isDqliteError(reason, 'NODE_CRASHED'))).toBe(true);
-    // On this version the trigger is known to work, or the test would show nothing.
+    // Every trigger is known to abort this version. Without a crash, the test would prove nothing.
     expect(crashes.length > 0 || !IS_DEBIAN_12).toBe(true);
   });
 
-  it('says why it ended, and how', async () => {
+  it('reports the signal that killed the process', async () => {
     const crashed = new Promise<Error | undefined>((resolve) => {
       host.onStatus((status, reason) => status === 'restarting' && resolve(reason));
     });

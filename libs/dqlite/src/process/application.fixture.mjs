@@ -1,4 +1,6 @@
-/** An application that starts a node as its parent test says, and then does nothing: to be killed or frozen. */
+/**
+ * An application that starts a node with the options that the test sends, and then idles until it is killed or frozen.
+ */
 import { DqliteProcess } from '../../dist/process/index.js';
 
 process.once('message', async ({ options, process: processOptions }) => {

@@ -1,4 +1,4 @@
-/** Sockets that an application hands over to its database process while it has other things to do. */
+/** Tests passing sockets to the database process while the application's event loop is busy. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterEach, expect, it } from 'vitest';
@@ -8,32 +8,34 @@ import { DqliteProcess } from './dqlite-process.js';
 import { clusterIdentity, startMember, type Member } from './member.fixture.js';
 
 const CONNECTIONS = 40;
-/** How long the application is busy at a time, milliseconds. */
+/** How long the event loop is blocked at a time. */
 const BUSY_MS = 20;
 
-/** A peer with an event loop of its own: connects, asks who leads, and says how often it was answered. */
+/**
+ * A peer with a separate event loop. It connects repeatedly, requests the leader, and reports the number of responses.
+ */
 const PEER = `
 const { parentPort, workerData } = require('node:worker_threads');
 const { connect } = require('node:tls');
 const greeting = Buffer.alloc(24);
 greeting.writeUInt8(1, 0);
 greeting.writeUInt8(1, 8);
-const ask = () => new Promise((resolve) => {
+const request = () => new Promise((resolve) => {
   const socket = connect(workerData.tls, () => socket.write(greeting));
   socket.once('data', () => { resolve(1); socket.destroy(); });
   socket.on('error', () => undefined).once('close', () => resolve(0));
 });
 (async () => {
-  let answered = 0;
-  for (let at = 0; at < workerData.connections; at += 1) answered += await ask();
-  parentPort.postMessage(answered);
+  let responses = 0;
+  for (let at = 0; at < workerData.connections; at += 1) responses += await request();
+  parentPort.postMessage(responses);
 })();
 `;
 
 let member: Member | undefined;
 afterEach(() => member?.close());
 
-it('lets every member in, however busy the application is', async () => {
+it('accepts every peer connection while the application is busy', async () => {
   const cluster = clusterIdentity();
   const [own, peer] = [selfSigned('one'), selfSigned('two')];
   member = await startMember(new DqliteProcess(), cluster, [own, peer], own);

@@ -8,7 +8,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close();
 });
 
-it('ends the connections that it was given and has not taken when the process dies', async () => {
+it('closes sockets that are still in transit when the process dies', async () => {
   const child = DatabaseChild.spawn();
   closing.push(() => child.kill());
   const accepted: Socket[] = [];
@@ -26,7 +26,7 @@ it('ends the connections that it was given and has not taken when the process di
   );
   while (accepted.length < dialled.length) await once(server, 'connection');
 
-  // It has them all, and confirms none.
+  // The stopped process acknowledges none of the sockets.
   if (child.pid === undefined) throw new Error('no process');
   process.kill(child.pid, 'SIGSTOP');
   for (const socket of accepted) child.handOver(socket, Buffer.alloc(0));

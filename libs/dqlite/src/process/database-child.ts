@@ -1,4 +1,4 @@
-/** One database process: started, asked, given sockets, and ended. */
+/** One database process: spawns it, sends it requests and sockets, and stops it. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -17,25 +17,26 @@ interface Pending {
 }
 
 type Request = Extract<ToChild, { readonly request: number }>;
-/** A request before it has a number. */
+/** A request that has no ID yet. */
 export type ChildRequest = Request extends infer R
   ? R extends Request
     ? Omit<R, 'request'>
     : never
   : never;
 
-/** How much of what the process wrote to its standard error is kept to explain its end, characters. */
+/** How many characters of the process's stderr are kept to explain a crash. */
 const KEPT_OUTPUT = 4_096;
-/** Longest wait for a clean stop, and then for the process to be gone. */
+/** The timeouts for a graceful stop, for the exit that follows, and for reading the rest of stderr. */
 const STOP_MS = 20_000;
 const EXIT_MS = 5_000;
 const LAST_WORDS_MS = 500;
-/** Tracing is switched on by the mere presence of these, and debugger options are for one process only. */
+/** The tracing variables take effect whatever their value, and two processes cannot share debugger options. */
 const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS'];
 
 /**
- * The engine allocates and frees much for each write; without these, glibc gives memory back to the kernel and fetches
- * it again each time. Costs up to the trim threshold of memory, bytes. The environment of the application goes first.
+ * The engine allocates and frees a lot of memory for each write. Without these settings, glibc returns it to the kernel
+ * and requests it again each time. They cost at most the trim threshold in memory. Values are in bytes, and the
+ * application's environment overrides them.
  */
 const ALLOCATOR = {
   MALLOC_MMAP_THRESHOLD_: String(4 * 1024 * 1024),
@@ -49,18 +50,20 @@ const ALLOCATOR = {
  */
 const THREAD_POOL = { UV_THREADPOOL_SIZE: '32' };
 
-/** What a bundler is to call the program of this process. */
+/** The file name that a bundler must give to the entry point of the database process. */
 const BUNDLED = new URL(`./database-process${extname(import.meta.url)}`, import.meta.url);
 
-/** A running database process and the control channel to it. */
+/** A running database process and the IPC channel to it. */
 export class DatabaseChild {
-  /** Resolves with what is known about its end. */
+  /** Resolves when the process has exited, with an error that describes the cause. */
   readonly exited: Promise<DqliteError>;
   readonly #process: ChildProcess;
   readonly #pending = new Map<number, Pending>();
-  /** Sockets that are being given away, with what Node takes from each when its turn comes. */
+  /**
+   * Sockets that are queued for the child. Node detaches a socket's handle when it sends it, so the handle is kept too.
+   */
   readonly #handedOver = new Map<Socket, Handle | undefined>();
-  /** Of the last one that was sent: Node never closes it when the process ends before it has confirmed it. */
+  /** The handle that was sent last. Node leaks it if the child exits before acknowledging it. */
   #unconfirmed: Handle | undefined;
   #nextRequest = 1;
   #output = '';
@@ -86,7 +89,7 @@ export class DatabaseChild {
         this.#unconfirmed?.close();
         resolve(error);
       };
-      // Not on 'close', which Node does not emit after a disconnect by the parent.
+      // Node does not emit 'close' after the parent has disconnected.
       child.once('exit', (code, signal) => {
         void lastWords(child).then(() => onEnd(this.#describeEnd(code, signal)));
       });
@@ -124,28 +127,30 @@ export class DatabaseChild {
   }
 
   /**
-   * Sends a request and waits for its answer.
+   * Sends a request and waits for the response.
    *
-   * @throws DqliteError the child's own, `NODE_CRASHED` when it ends first, `ABORTED` with the signal
+   * @throws DqliteError the child's error, `NODE_CRASHED` if the child exits first, or `ABORTED` if `signal` aborts
    */
   async ask(request: ChildRequest, signal: AbortSignal): Promise<void> {
     await this.#ask(request, signal);
   }
 
-  /** A socket that is connected to the engine itself; no byte of it passes through the child. */
+  /** Returns a socket that is connected directly to the engine. Its data bypasses the child's event loop. */
   async dial(signal: AbortSignal): Promise<Socket> {
     const socket = await this.#ask({ type: 'dial' }, signal);
     if (socket === undefined) {
       throw new DqliteError('CONNECTION_LOST', {
         address: 'the local node',
-        reason: 'no socket came with the answer',
+        reason: 'the response contained no socket',
       });
     }
     socket.on('error', () => socket.destroy());
     return socket;
   }
 
-  /** Gives an accepted TCP socket away; it is destroyed here when it has been handed over, or cannot be. */
+  /**
+   * Passes an accepted TCP socket to the child. The local socket is destroyed once it is sent, or if it cannot be sent.
+   */
   handOver(socket: Socket, head: Buffer): void {
     // Its listener would otherwise ask the child about it before it closes, and wait for it.
     Object.assign(socket, { server: null });
@@ -165,20 +170,24 @@ export class DatabaseChild {
     if (!this.#send({ type: 'accept', head }, socket, sent)) forget();
   }
 
-  /** Ends the process at once, as a crash does, which Raft's files survive. @param reason explains its end */
+  /**
+   * Kills the process immediately. Raft's files survive this as they survive a crash.
+   *
+   * @param reason reported as the cause of the exit
+   */
   kill(reason?: string): void {
     this.#killReason = reason;
     this.#process.kill('SIGKILL');
   }
 
-  /** Stops the node, ends the process, and kills it when that takes too long or `signal` aborts. */
+  /** Stops the node and waits for the process to exit. Kills the process on timeout or if `signal` aborts. */
   async close(signal?: AbortSignal): Promise<void> {
     const deadline = timeLimit(STOP_MS);
     const patience = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
     try {
       await this.ask({ type: 'stop' }, patience);
     } catch {
-      // It is dead or will be killed: Raft files survive both.
+      // The process has exited or will be killed. Raft's files survive both.
       if (patience.aborted) this.#process.kill('SIGKILL');
     }
     if (this.#process.connected) this.#process.disconnect();
@@ -207,7 +216,7 @@ export class DatabaseChild {
       if (signal.aborted) {
         onAbort();
       } else if (!this.#send({ ...message, request })) {
-        pending.settle(new DqliteError('NODE_CRASHED', { reason: 'it has ended' }));
+        pending.settle(new DqliteError('NODE_CRASHED', { reason: 'it has already exited' }));
       }
     });
   }
@@ -230,7 +239,7 @@ export class DatabaseChild {
     }
     const pending = this.#pending.get(message.request);
     if (pending === undefined) {
-      // Given up meanwhile.
+      // The request was aborted in the meantime.
       socket?.destroy();
     } else {
       pending.settle(message.type === 'failed' ? revive(message) : undefined, socket);
@@ -266,7 +275,7 @@ function isHandle(value: unknown): value is Handle {
   );
 }
 
-/** Waits until a process that has ended was read to the end, for a moment at most. */
+/** Waits briefly for the remaining stderr output of a process that has exited. */
 async function lastWords({ stderr }: ChildProcess): Promise<void> {
   if (stderr === null || stderr.closed) return;
   await new Promise<void>((resolve) => {
@@ -278,7 +287,10 @@ async function lastWords({ stderr }: ChildProcess): Promise<void> {
   });
 }
 
-/** The program of the process: beside this file in a bundle, which may have no packages around it. */
+/**
+ * Finds the entry point of the database process. In a bundle, which may have no `node_modules`, it is next to this
+ * file.
+ */
 function databaseProgram(): string {
   if (existsSync(BUNDLED)) return fileURLToPath(BUNDLED);
   return createRequire(import.meta.url).resolve('@microcluster/dqlite/database-process');

@@ -4,15 +4,15 @@ import { clearInterval, setInterval } from '../timers.js';
 import type { ParentWatch } from './messages.js';
 
 interface Actions {
-  /** Asks the daemon for a response. */
+  /** Sends a ping to the daemon. */
   readonly ping: () => void;
   /** Called while the daemon is silent, one call at a time. */
   readonly onSilent: () => Promise<void>;
 }
 
 /**
- * Counts its own ticks instead of reading a clock, so that a pause of the whole machine is not taken
- * for silence. At most one ping is unanswered at any time.
+ * Counts timer ticks instead of reading a clock, so that a pause of the whole machine does not count as silence. At
+ * most one ping is outstanding.
  */
 export class DeadMansSwitch {
   /** Whether the application is inside a transaction, where it may be silent for longer. */
@@ -30,7 +30,7 @@ export class DeadMansSwitch {
     this.#timer = setInterval(this.#tick, timerMs(watch.intervalMs));
   }
 
-  /** The daemon has responded. */
+  /** Records the daemon's response to a ping. */
   answered(): void {
     this.#isWaiting = false;
     this.#silentTicks = 0;

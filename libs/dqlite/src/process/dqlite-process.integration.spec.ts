@@ -1,4 +1,4 @@
-/** Tests of the supervised process over plain TCP: its life, its death, and that of its parent. */
+/** Tests the supervised process over plain TCP: its lifecycle, its crashes, and crashes of its parent. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -11,7 +11,7 @@ import { DqliteProcess } from './dqlite-process.js';
 
 function isAlive(pid: number): boolean {
   try {
-    // A zombie still takes signals, but its state says so.
+    // A zombie still accepts signals, so check its state instead.
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
   } catch {
     return false;
@@ -64,7 +64,7 @@ describe('DqliteProcess', () => {
     return count;
   }
 
-  it('serves from a process of its own and leaves none behind', async () => {
+  it('serves from a child process, which exits on stop', async () => {
     await host.start(options);
     const pid = pidOf();
     await writeOne();
@@ -87,7 +87,7 @@ describe('DqliteProcess', () => {
     expect(await countRows()).toBe(1n);
   });
 
-  it('refuses a second start and a recovery while it runs', async () => {
+  it('rejects a second start and a recovery while it runs', async () => {
     await host.start(options);
 
     await expect(host.start(options)).rejects.toMatchObject({ code: 'NODE_STATE' });
@@ -95,7 +95,7 @@ describe('DqliteProcess', () => {
     expect(host.status).toBe('running');
   });
 
-  it('is told the reason when the node cannot start, and may try again', async () => {
+  it('reports why the node cannot start, and allows a retry', async () => {
     await expect(host.start({ ...options, networkLatencyMs: -1 })).rejects.toMatchObject({
       code: 'NODE_START_FAILED',
     });
@@ -105,7 +105,7 @@ describe('DqliteProcess', () => {
     expect(host.status).toBe('running');
   });
 
-  it('says that the library is missing', async () => {
+  it('reports a missing library', async () => {
     process.env['MICROCLUSTER_LIBDQLITE'] = '/nonexistent/libdqlite.so';
     try {
       await expect(host.start(options)).rejects.toMatchObject({ code: 'LIBRARY_MISSING' });
@@ -114,13 +114,13 @@ describe('DqliteProcess', () => {
     }
   });
 
-  it('refuses to dial before it runs, and closes what it is handed', async () => {
+  it('rejects a dial before it has started', async () => {
     await expect(host.dialLocal(timeLimit(1_000))).rejects.toMatchObject({
       code: 'NOT_OPEN',
     });
   });
 
-  it('gives up a start that is cancelled, and leaves no process behind', async () => {
+  it('aborts a start, and leaves no process behind', async () => {
     const cancel = new AbortController();
     const starting = host.start(options, cancel.signal);
     const pid = pidOf();
@@ -139,7 +139,7 @@ describe('DqliteProcess', () => {
     expect(isAlive(pid)).toBe(false);
   });
 
-  it('comes back with its data when it was killed, again and again', async () => {
+  it('restarts with its data each time it is killed', async () => {
     const history: NodeStatus[] = [];
     host.onStatus((status) => history.push(status));
     await host.start(options);
@@ -154,17 +154,17 @@ describe('DqliteProcess', () => {
     expect(history.join(' ')).toBe(`starting running${' restarting running'.repeat(3)}`);
   });
 
-  it('stays away while it is suspended, and comes back with its data', async () => {
+  it('stays down while it is suspended, and resumes with its data', async () => {
     await host.start(options);
     await writeOne();
     const pid = pidOf();
     host.suspend();
-    await eventually('the end of the process', () => host.status === 'restarting');
+    await eventually('the process to exit', () => host.status === 'restarting');
     expect(isAlive(pid)).toBe(false);
     await expect(host.dialLocal(timeLimit(1_000))).rejects.toMatchObject({
       code: 'CONNECTION_LOST',
     });
-    // Longer than the pause before a restart, in which the directory stays free for another one.
+    // This takes longer than the restart delay, and shows that the directory stays unlocked.
     const other = new DqliteProcess();
     await other.start(options);
     await other.stop();
@@ -176,22 +176,22 @@ describe('DqliteProcess', () => {
     expect(await countRows()).toBe(1n);
   });
 
-  it('comes back at once from each suspension, which is no crash', async () => {
+  it('resumes from each suspension without back-off', async () => {
     await host.start(options);
     const pauses: number[] = [];
     for (let round = 0; round < 8; round += 1) {
       host.suspend();
-      await eventually('the end of the process', () => host.status === 'restarting');
+      await eventually('the process to exit', () => host.status === 'restarting');
       const before = performance.now();
       host.resume();
       await eventually('the restart', () => host.status === 'running');
       pauses.push(performance.now() - before);
     }
-    // After eight crashes the pause is ten seconds.
+    // After eight crashes, the delay would be ten seconds.
     expect(Math.max(...pauses)).toBeLessThan(8_000);
   });
 
-  it('restarts changed, as no crash, and serves its data', async () => {
+  it('restarts with new options without reporting a crash, and keeps its data', async () => {
     const history: NodeStatus[] = [];
     await host.start(options);
     await writeOne();
@@ -205,7 +205,7 @@ describe('DqliteProcess', () => {
     expect(await countRows()).toBe(1n);
   });
 
-  it('comes back as it was when it cannot be restarted changed', async () => {
+  it('falls back to the previous options if a restart with new ones fails', async () => {
     await host.start(options);
     await writeOne();
     const impossible = host.restart({ networkLatencyMs: -1 }, timeLimit(60_000));
@@ -227,7 +227,7 @@ describe('DqliteProcess', () => {
   it('stops while it is suspended', async () => {
     await host.start(options);
     host.suspend();
-    await eventually('the end of the process', () => host.status === 'restarting');
+    await eventually('the process to exit', () => host.status === 'restarting');
     await host.stop();
     expect(host.status).toBe('stopped');
   });
@@ -244,7 +244,7 @@ describe('DqliteProcess', () => {
     expect(host.status).toBe('stopped');
   });
 
-  it('waits for a directory that is about to be released, and says so when it is not', async () => {
+  it('waits for a locked directory to be released, and fails on timeout', async () => {
     await host.start(options);
     const second = new DqliteProcess({ lockWaitMs: 100 });
     const elsewhere = { ...options, address: await freeAddress() };
@@ -259,13 +259,13 @@ describe('DqliteProcess', () => {
     await patient.stop();
   });
 
-  it('waits as long when the clock of the machine is set a day ahead meanwhile', async () => {
+  it('keeps waiting for the lock if the system clock jumps a day ahead', async () => {
     await host.start(options);
     const patient = new DqliteProcess();
     const starting = patient.start(options);
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 24 * 3_600_000 });
     try {
-      // By the time that another one was refused, so was this one.
+      // Once a second process has failed to get the lock, the first has tried at least once too.
       const other = new DqliteProcess({ lockWaitMs: 100 });
       const elsewhere = { ...options, address: await freeAddress() };
       await expect(other.start(elsewhere)).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
@@ -277,7 +277,7 @@ describe('DqliteProcess', () => {
     await patient.stop();
   });
 
-  it('rewrites the membership in a process of its own', async () => {
+  it('rewrites the Raft configuration in a separate process', async () => {
     await host.start(options);
     await writeOne();
     const client = await leaderOf([options.address]);
@@ -297,7 +297,7 @@ describe('DqliteProcess', () => {
     expect(body.readBigUInt64LE(0)).toBe(1n);
   });
 
-  it('ignores the signals that a terminal sends to everybody', async () => {
+  it('ignores the signals that a terminal sends to the process group', async () => {
     await host.start(options);
     const pid = pidOf();
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.kill(pid, signal);
@@ -306,7 +306,7 @@ describe('DqliteProcess', () => {
     expect(host.pid).toBe(pid);
   });
 
-  it('drains: stops at once in the middle of large results, without an abort', async () => {
+  it('drains before it stops, so that large results in flight cause no abort', async () => {
     const history: (Error | undefined)[] = [];
     await host.start(options);
     const client = await leaderOf([options.address]);
@@ -352,7 +352,7 @@ describe('DqliteProcess', () => {
       return { app, childPid: await started };
     }
 
-    it('leaves no orphan when it is killed, and the next one takes over with the data', async () => {
+    it('leaves no orphan when the application is killed, and its successor finds the data', async () => {
       const { app, childPid } = await application();
       await writeOne();
       app.kill('SIGKILL');
@@ -362,7 +362,7 @@ describe('DqliteProcess', () => {
       expect(await countRows()).toBe(1n);
     });
 
-    it('hands leadership over when it hangs, and goes on following', async () => {
+    it('transfers leadership when the application hangs, and continues as a follower', async () => {
       const peerDirectory = temporaryDirectory();
       const peer = new DqliteProcess();
       const peerOptions = {

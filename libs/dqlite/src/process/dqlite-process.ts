@@ -1,4 +1,4 @@
-/** Runs a node in a supervised process of its own, so that an abort of libdqlite is a short pause instead of our death. */
+/** Runs a node in a supervised child process, so that an abort in libdqlite causes a short pause instead of a crash. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { DqliteError, isDqliteError } from '../errors/index.js';
@@ -27,27 +27,27 @@ import { Trust } from './peers/trust.js';
 
 export interface DqliteProcessOptions {
   /**
-   * The dead man's switch, in milliseconds: how often the child pings this process, and after how long a silence it
-   * gives up leadership. Default: every 250, after 3,500, and after 10,000 inside a transaction. A shorter silence
-   * turns pauses of the event loop into elections; a longer one lets a frozen member block writers for longer.
+   * The dead man's switch: how often the child pings this process, and how long it waits for a response before it gives
+   * up leadership. Default: a ping every 250 ms, and a timeout of 3,500 ms, or 10,000 ms inside a transaction. A
+   * shorter timeout turns event loop pauses into elections. A longer one lets a frozen member block writers for longer.
    */
   readonly watch?: ParentWatch;
   /**
-   * How long to wait for the directory when another node holds it, milliseconds. Default 15,000:
-   * the database process of a killed application needs a moment to stop cleanly.
+   * How long to wait for the directory lock if another node holds it, in milliseconds. Default 15,000, because the
+   * database process of a killed application needs a moment to stop gracefully.
    */
   readonly lockWaitMs?: number;
-  /** How long the engine may not respond before its process is restarted, in milliseconds. Default 60,000. */
+  /** How long the engine may be unresponsive before its process is restarted, in milliseconds. Default 60,000. */
   readonly stallLimitMs?: number;
 }
 
 /** What the supervisor knows about stalls of the database process. */
 export interface StallReport {
-  /** How long the engine has not responded, in milliseconds; 0 while it does. */
+  /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
   readonly unresponsiveMs: number;
-  /** It is restarted after this long. */
+  /** The process is restarted when `unresponsiveMs` reaches this value. */
   readonly limitMs: number;
-  /** How often it was restarted for that reason. */
+  /** The number of restarts that stalls have caused. */
   readonly restarts: number;
   readonly msSinceRestart: number | undefined;
 }
@@ -63,22 +63,22 @@ const LOCK_POLL_MS = 50;
 const RECOVER_MS = 60_000;
 const TRUST_MS = 5_000;
 
-/** One run, from start to stop, over any number of child processes. */
+/** The state from `start()` to `stop()`, which can span any number of child processes. */
 interface Run {
   options: NodeStartOptions;
   readonly stopping: AbortController;
   readonly backoff: Backoff;
   child: DatabaseChild | undefined;
   stallWatch: StallWatch | undefined;
-  /** On the clock of `performance.now()`, which a change of the machine's time does not touch. */
+  /** From `performance.now()`, which changes of the system clock do not affect. */
   startedAt: number;
-  /** Settles when nothing is being launched. */
+  /** Settles when no launch is in progress. */
   launching: Promise<void>;
 }
 
 /**
- * {@link NodeHost} over a supervised child process: it is restarted with back-off when it dies or stalls, stops
- * cleanly when this process dies, and gives up leadership when this process hangs.
+ * A {@link NodeHost} in a supervised child process. The child is restarted with back-off if it crashes or stalls. It
+ * stops gracefully if this process dies, and gives up leadership if this process hangs.
  */
 export class DqliteProcess implements NodeHost {
   readonly #watch: ParentWatch;
@@ -91,7 +91,7 @@ export class DqliteProcess implements NodeHost {
   #stopped: Promise<void> = Promise.resolve();
   #library: LibraryProfile | undefined;
   #stallRestarts = 0;
-  /** By `performance.now()`. */
+  /** From `performance.now()`. */
   #lastStallAt: number | undefined;
 
   constructor({
@@ -108,7 +108,7 @@ export class DqliteProcess implements NodeHost {
     return this.#report.status;
   }
 
-  /** Process id of the child; undefined when there is none. */
+  /** The child's process ID; `undefined` while there is no child. */
   get pid(): number | undefined {
     return this.#run?.child?.pid;
   }
@@ -171,7 +171,7 @@ export class DqliteProcess implements NodeHost {
         reason: 'the database process is being restarted',
       });
     }
-    // Over TCP, libdqlite's own listener is the shortest way.
+    // Over TCP, libdqlite's listener is the shortest path.
     return run.options.transport.kind === 'tcp'
       ? dialTcp(run.options.address, signal)
       : run.child.dial(signal);
@@ -196,7 +196,7 @@ export class DqliteProcess implements NodeHost {
     this.#streams.setTrust(checked(trust));
     const run = this.#run;
     if (run === undefined || run.options.transport.kind !== 'tunnel') return;
-    // Also for the next child, should this one die.
+    // A restarted child must get the new trust list too.
     run.options = { ...run.options, transport: { kind: 'tunnel', ...trust } };
     const child = run.child;
     if (child === undefined) return;
@@ -216,12 +216,12 @@ export class DqliteProcess implements NodeHost {
     signal.throwIfAborted();
     const before = run.options;
     run.options = { ...before, ...change };
-    // From now on the end of the process is no crash, after which it would be started a second time.
+    // Set the status first. Otherwise the exit would count as a crash and trigger a second restart.
     this.#report.set('restarting');
     this.#streams.closeAll();
     const changed = this.#replace(run, child, AbortSignal.any([signal, run.stopping.signal]));
     run.launching = changed.catch(() => {
-      // But with the trust of today.
+      // Restore the previous options, but keep the current trust list.
       run.options = { ...before, transport: run.options.transport };
       return this.#restart(run);
     });
@@ -251,15 +251,15 @@ export class DqliteProcess implements NodeHost {
   }
 
   /**
-   * Ends the process at once, and starts none until {@link resume}: for a node that must not write now. Meanwhile it
-   * is `restarting`. Idempotent.
+   * Kills the process and starts no new one until {@link resume} is called. Use it when the node must not write to
+   * disk. The status is `restarting` in the meantime. Idempotent.
    */
   suspend(): void {
     this.#suspension.begin();
     this.#run?.child?.kill();
   }
 
-  /** Lets the process be started again. Idempotent. */
+  /** Allows the process to restart. Idempotent. */
   resume(): void {
     this.#suspension.end();
   }
@@ -339,13 +339,13 @@ export class DqliteProcess implements NodeHost {
     run.launching = this.#restart(run);
   }
 
-  /** Tries until it runs or is to stop; never rejects. */
+  /** Retries until the node runs or is stopped. Never rejects. */
   async #restart(run: Run): Promise<void> {
     const signal = run.stopping.signal;
     let ranMs = performance.now() - run.startedAt;
     for (;;) {
       try {
-        // A process that was ended on purpose did not crash, and is wanted back at once.
+        // A suspension is not a crash, so it needs no back-off.
         if (!this.#suspension.isActive) {
           await delay(run.backoff.next(ranMs), undefined, { signal });
         }

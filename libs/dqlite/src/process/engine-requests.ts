@@ -1,4 +1,4 @@
-/** The few requests that the database process sends to its own engine, by hand (dqlite-protocol.md, "Requests"). */
+/** A minimal client for the few requests that supervision sends to an engine (dqlite-protocol.md, "Requests"). */
 import type { Duplex } from 'node:stream';
 
 const PROTOCOL_VERSION = 1n;
@@ -16,7 +16,7 @@ export interface EngineMember {
   readonly isVoter: boolean;
 }
 
-/** A short conversation with an engine. Every request has the deadline of the constructor's signal. */
+/** A connection to an engine. The signal passed to the constructor is the deadline for all requests. */
 export class EngineRequests {
   readonly #stream: Duplex;
   readonly #signal: AbortSignal;
@@ -28,13 +28,13 @@ export class EngineRequests {
     stream.write(word(PROTOCOL_VERSION));
   }
 
-  /** The leader that this node knows; 0 and empty when it knows none. */
+  /** Returns the leader that this node knows. The ID is 0 and the address is empty if it knows none. */
   async leader(): Promise<{ readonly id: bigint; readonly address: string }> {
     const body = await this.#request(REQUEST.leader, 0n, RESPONSE.server);
     return { id: body.readBigUInt64LE(0), address: textAt(body, WORD).text };
   }
 
-  /** The members as the engine knows them; none where it was not added to a cluster yet. */
+  /** Returns the engine's Raft configuration, which is empty if the node has not been added to a cluster yet. */
   async members(): Promise<EngineMember[]> {
     const body = await this.#request(REQUEST.cluster, 1n, RESPONSE.servers);
     const members: EngineMember[] = [];
@@ -48,7 +48,11 @@ export class EngineRequests {
     return members;
   }
 
-  /** Hands leadership to any other voter; takes up to an election timeout. @throws Error when it failed */
+  /**
+   * Transfers leadership to any other voter. Takes up to an election timeout.
+   *
+   * @throws Error if the transfer fails
+   */
   async transferLeadership(): Promise<void> {
     await this.#request(REQUEST.transfer, 0n, RESPONSE.empty);
   }
@@ -64,7 +68,7 @@ export class EngineRequests {
     this.#stream.write(Buffer.concat([header, word(argument)]));
     const { type: answered, body } = await this.#response();
     if (answered === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
-    if (answered !== expected) throw new Error(`the engine answered type ${answered}`);
+    if (answered !== expected) throw new Error(`the engine sent an unexpected response of type ${answered}`);
     return body;
   }
 
@@ -87,13 +91,13 @@ export class EngineRequests {
         received = Buffer.concat([received, chunk]);
         if (received.length < HEADER_BYTES) return;
         const length = received.readUInt32LE(0) * WORD;
-        if (length > MAX_BODY_BYTES) fail(new Error('the engine answers too much'));
+        if (length > MAX_BODY_BYTES) fail(new Error("the engine's response is too large"));
         if (received.length < HEADER_BYTES + length) return;
         settle();
         resolve({ type: received.readUInt8(4), body: received.subarray(HEADER_BYTES) });
       };
       const onClose = () => fail(new Error('the engine closed the connection'));
-      const onAbort = () => fail(new Error('the engine did not answer in time'));
+      const onAbort = () => fail(new Error('the engine did not respond in time'));
       signal.addEventListener('abort', onAbort, { once: true });
       stream.on('data', onData).once('close', onClose);
       if (signal.aborted) onAbort();
@@ -110,7 +114,7 @@ function word(value: bigint): Buffer {
 
 function textAt(body: Buffer, offset: number): { text: string; end: number } {
   const nul = body.indexOf(0, offset);
-  if (nul < 0) throw new Error('the engine sent a text without an end');
+  if (nul < 0) throw new Error('the engine sent an unterminated string');
   const end = offset + Math.ceil((nul + 1 - offset) / WORD) * WORD;
   return { text: body.toString('utf8', offset, nul), end };
 }

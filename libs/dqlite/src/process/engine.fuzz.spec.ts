@@ -1,6 +1,6 @@
 /**
- * What a trusted peer can do to the database that listens behind the tunnel, which is libdqlite's own parser: it may end
- * the database process (dqlite-protocol.md, "Rules"), which comes back with everything that it had.
+ * Fuzzes libdqlite's request parser, which a trusted peer can reach through the tunnel. Malformed input may crash the
+ * database process (dqlite-protocol.md, "Rules"), which must then restart with all its data.
  */
 import { connect } from 'node:net';
 import { once } from 'node:events';
@@ -15,10 +15,10 @@ import { leaderOf, text, u32, u64 } from '../native/raw-client.fixture.js';
 import { timeLimit } from '../time-limit.js';
 import { DqliteProcess } from './dqlite-process.js';
 
-/** How long the engine is listened to after the last byte, milliseconds. */
+/** How long a connection stays open after its last byte was sent. */
 const LINGER_MS = 20;
 const LIMIT_MS = 60_000;
-/** ADD, ASSIGN, REMOVE and TRANSFER are no rubbish: a peer may change the membership. */
+/** ADD, ASSIGN, REMOVE and TRANSFER are excluded, because a peer is allowed to change the membership. */
 const MEMBERSHIP = new Set([12, 13, 14, 15]);
 
 const types = fc
@@ -42,7 +42,7 @@ const bodies = mutated([
   Buffer.concat([u32(0), u32(0), Buffer.from([2, 4, 5, 0, 0, 0, 0, 0]), u64(3), u64(0)]),
 ]);
 
-/** A request whose header may lie about the length of its body, which is whole words or is not. */
+/** A request whose header may state the wrong body length, and whose body may not be padded to whole words. */
 const frames = fc
   .record({
     type: types,
@@ -67,7 +67,7 @@ const conversations = fc
 let cleanUp: (() => Promise<void>) | undefined;
 afterEach(() => cleanUp?.());
 
-it('rubbish of a peer may end the database process, which comes back with all data', async () => {
+it('restarts with all data if malformed input from a peer crashes the database process', async () => {
   const address = await freeAddress();
   const host = new DqliteProcess();
   const directory = temporaryDirectory();
@@ -116,7 +116,7 @@ async function say(address: string, bytes: Buffer): Promise<void> {
     socket.write(bytes);
     await once(socket, 'close', { signal: timeLimit(LINGER_MS) });
   } catch {
-    // It may hang up at any moment, and may have ended; or it waits for more.
+    // The engine may close the connection, crash, or wait for more input.
   } finally {
     socket.destroy();
   }

@@ -1,4 +1,7 @@
-/** A node in this process: for tests, where a child process would only be slower. An abort in libdqlite ends it all. */
+/**
+ * Runs a node in this process, for tests that do not need a child process. An abort in libdqlite kills the whole
+ * process.
+ */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { DqliteError } from '../errors/index.js';

@@ -1,6 +1,6 @@
 /**
- * Entry point of the database process: a node, its network, and the control channel to the
- * application that started it. It has no life of its own: when the channel closes, it stops and ends.
+ * The entry point of the database process. It runs a node, its networking, and the IPC channel to the application. When
+ * the channel closes, it stops the node and exits.
  */
 import { Socket } from 'node:net';
 import { findLibrary } from '../native/library.js';
@@ -11,9 +11,9 @@ import { DeadMansSwitch } from './dead-mans-switch.js';
 import { parseToChild, type FromChild, type ToChild } from './messages.js';
 import { NodeRunner } from './node-runner.js';
 
-/** Longest stop after the application has gone; a node that hangs must not outlive it. */
+/** The timeout for stopping after the application has exited. A hung node must not outlive the application. */
 const ORPHAN_STOP_MS = 10_000;
-/** How often to look whether the application is still there, milliseconds. */
+/** How often to check that the application is still running. */
 const PARENT_CHECK_MS = 1_000;
 
 const parent = process.ppid;
@@ -66,7 +66,7 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'dial':
       try {
-        send({ type: 'dialled', request: message.request }, runner.openEngine());
+        send({ type: 'dialed', request: message.request }, runner.openEngine());
       } catch (error) {
         send({ type: 'failed', request: message.request, ...carry(error) });
       }
@@ -93,8 +93,8 @@ async function endWithParent(): Promise<void> {
   process.exit(0);
 }
 
-// Sent to the whole process group by a terminal or a service manager: the application decides what
-// happens then, and tells us. Its standard error may be gone before we are.
+// A terminal or service manager sends these signals to the whole process group. The application handles them and then
+// stops this process. The reader of stderr may exit before this process does.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 process.stderr.on('error', () => undefined);
 process.umask(0o077);
@@ -106,12 +106,12 @@ process.on('message', (value: unknown, socket: unknown) => {
   void handle(parseToChild(value), socket instanceof Socket ? socket : undefined);
 });
 process.on('disconnect', () => void endWithParent());
-// Node holds 'disconnect' back while a message is being taken apart, and once that was for ever.
+// Node defers 'disconnect' while it is receiving a message, and may then never emit it.
 const watch = setInterval(() => {
   if (!process.connected || process.ppid !== parent) void endWithParent();
 }, PARENT_CHECK_MS);
 watch.unref();
 if (!process.connected) {
-  process.stderr.write('This program is started by the application, not by hand.\n');
+  process.stderr.write('This program is started by the application. Do not run it directly.\n');
   process.exitCode = 2;
 }

@@ -1,4 +1,4 @@
-/** Members of a cluster in tunnel mode: a node host behind a listener that looks at ClientHellos, as a daemon has it. */
+/** Cluster members in tunnel mode: a node host behind a listener that inspects the ClientHello, as in a daemon. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
@@ -15,7 +15,7 @@ export interface Member {
   readonly identity: TlsIdentity;
   readonly host: NodeHost;
   readonly server: Server;
-  /** What the listener saw: `raw` sockets handed over, `http` upgrades answered. */
+  /** Counts the listener's connections: `raw` sockets passed to the host, and `http` upgrades. */
   readonly seen: { raw: number; http: number };
   trustOf(members: readonly TlsIdentity[]): TunnelTrust;
   close(): Promise<void>;
@@ -25,9 +25,9 @@ export interface Member {
 export const clusterIdentity = (): TlsIdentity => selfSigned('cluster.test');
 
 /**
- * Starts a member. The first (no `id`) bootstraps.
+ * Starts a member. A member without an `id` bootstraps the cluster.
  *
- * @param speaksAlpn false: behaves like a Go member, which knows only the HTTP upgrade
+ * @param speaksAlpn if false, the member supports only the HTTP upgrade, like a Go member
  */
 export async function startMember(
   host: NodeHost,
@@ -96,7 +96,7 @@ export async function startMember(
   return { address, directory: directory.path, id, identity, host, server, seen, trustOf, close };
 }
 
-/** What the HTTP side of a daemon does: TLS, the upgrade, then the authenticated stream. */
+/** Imitates a daemon's HTTP listener: terminates TLS, accepts the upgrade, and passes on the authenticated stream. */
 function answerUpgrade(socket: Socket, cluster: TlsIdentity, host: NodeHost): void {
   const secure = new TLSSocket(socket, {
     isServer: true,

@@ -1,4 +1,4 @@
-/** The control channel between the application and its database process: every message, and its parsing. */
+/** The messages of the IPC channel between the application and its database process, and their parsers. */
 import type { LibraryIdentity } from '../native/library-profile.js';
 import type { NodeStartOptions, NodeTransport, TlsIdentity, TunnelTrust } from '../node-host.js';
 import type { NodeInfo, NodeRole } from '../values.js';
@@ -14,15 +14,15 @@ import {
   textsIn,
 } from './parse.js';
 
-/** How the child watches its parent, milliseconds. */
+/** The timing of the child's checks on its parent, in milliseconds. */
 export interface ParentWatch {
   readonly intervalMs: number;
   readonly silenceMs: number;
-  /** Replaces `silenceMs` while the application is inside a transaction. Default: the same. */
+  /** Replaces `silenceMs` while the application is inside a transaction. Defaults to `silenceMs`. */
   readonly transactionSilenceMs?: number;
 }
 
-/** What the application asks for; those with a `request` are answered. */
+/** Messages from the application. Those with a `request` ID get a response. */
 export type ToChild =
   | {
       readonly type: 'start';
@@ -38,17 +38,17 @@ export type ToChild =
       readonly members: readonly NodeInfo[];
     }
   | { readonly type: 'trust'; readonly request: number; readonly trust: TunnelTrust }
-  /** Answered by `dialled` with a socket. */
+  /** The response is `dialed`, with a socket. */
   | { readonly type: 'dial'; readonly request: number }
-  /** Comes with a socket. */
+  /** Sent with a socket. */
   | { readonly type: 'accept'; readonly head: Uint8Array }
   | { readonly type: 'transaction'; readonly isOpen: boolean }
   | { readonly type: 'pong' };
 
-/** What the database process says. */
+/** Messages from the database process. */
 export type FromChild =
   | { readonly type: 'done'; readonly request: number }
-  | { readonly type: 'dialled'; readonly request: number }
+  | { readonly type: 'dialed'; readonly request: number }
   | {
       readonly type: 'failed';
       readonly request: number;
@@ -59,7 +59,7 @@ export type FromChild =
   | { readonly type: 'library'; readonly library: LibraryIdentity }
   | { readonly type: 'ping' };
 
-/** @throws TypeError when it is none of the messages */
+/** @throws TypeError if `value` is not a valid message */
 export function parseToChild(value: unknown): ToChild {
   const fields = fieldsOf(value, 'message');
   const type = textIn(fields, 'type');
@@ -98,13 +98,13 @@ export function parseToChild(value: unknown): ToChild {
   }
 }
 
-/** @throws TypeError when it is none of the messages */
+/** @throws TypeError if `value` is not a valid message */
 export function parseFromChild(value: unknown): FromChild {
   const fields = fieldsOf(value, 'message');
   const type = textIn(fields, 'type');
   switch (type) {
     case 'done':
-    case 'dialled':
+    case 'dialed':
       return { type, request: numberIn(fields, 'request') };
     case 'failed':
       return {
@@ -118,7 +118,7 @@ export function parseFromChild(value: unknown): FromChild {
     case 'ping':
       return { type };
     default:
-      throw new TypeError(`'${type}' is not a message of the database process`);
+      throw new TypeError(`'${type}' is not a message from the database process`);
   }
 }
 

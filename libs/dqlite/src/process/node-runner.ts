@@ -1,4 +1,4 @@
-/** A node with its network: what runs in the database process, and in this process for tests. */
+/** A node and its networking. It runs in the database process, or in the application's process in tests. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { DqliteError } from '../errors/index.js';
@@ -22,14 +22,16 @@ import { askForLeaderOver, dialOver } from './peers/peer-dial.js';
 import { PeerDialler } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
 
-/** Longest wait for libdqlite to close all connections, and the part of it that clients have to get their answers. */
+/**
+ * How long libdqlite gets to close all connections, and how much of that time clients get to receive their responses.
+ */
 const DRAIN_MS = 2_000;
 const ANSWER_MS = 1_000;
 const DRAIN_POLL_MS = 5;
-/** Longest wait for an answer of the own engine; a transfer takes up to an election timeout. */
+/** The timeout of requests to the local engine. A leadership transfer takes up to an election timeout. */
 const ENGINE_MS = 8_000;
 
-/** The parts of a running node. */
+/** The components of a running node. */
 interface Running {
   readonly node: DqliteNode;
   readonly options: NodeStartOptions;
@@ -45,7 +47,7 @@ export class NodeRunner {
   #trust: Trust | undefined;
   #isDraining = false;
 
-  /** @throws DqliteError as {@link DqliteNode.create} and {@link DqliteNode.start}; nothing is left behind */
+  /** @throws DqliteError from {@link DqliteNode.create} or {@link DqliteNode.start}, after releasing all resources */
   async start(options: NodeStartOptions): Promise<void> {
     if (this.#running !== undefined) {
       throw new DqliteError('NODE_STATE', {
@@ -60,7 +62,7 @@ export class NodeRunner {
       await running.node.start();
       await running.listener?.listen(options.address);
       if (running.node.state !== 'running') {
-        throw new DqliteError('NODE_STATE', { action: 'go on', state: running.node.state });
+        throw new DqliteError('NODE_STATE', { action: 'finish starting', state: running.node.state });
       }
       running.workarounds.start();
     } catch (error) {
@@ -69,13 +71,13 @@ export class NodeRunner {
     }
   }
 
-  /** A stream to the engine that may be handed to another process. @throws DqliteError `NOT_OPEN` */
+  /** Opens a socket to the engine that can be passed to another process. @throws DqliteError `NOT_OPEN` */
   openEngine(): Socket {
     const { node } = this.#require();
     return openEngineForClient(node.bindAddress);
   }
 
-  /** A stream to the engine for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
+  /** Opens a stream to the engine for use in this process. @throws DqliteError `NOT_OPEN`, `CONNECTION_LOST` */
   async dialLocal(signal: AbortSignal): Promise<Duplex> {
     const { node } = this.#require();
     return node.bindAddress.startsWith('@')
@@ -83,14 +85,18 @@ export class NodeRunner {
       : dialTcp(node.bindAddress, signal);
   }
 
-  /** Takes over an inbound socket; without a node in `tunnel` mode it is closed. */
+  /** Takes ownership of an inbound socket. Closes it unless a node is running in `tunnel` mode. */
   acceptRaw(socket: Socket, head: Buffer): void {
     const gate = this.#running?.gate;
     if (gate === undefined) socket.destroy();
     else gate.accept(socket, head);
   }
 
-  /** Replaces keys and trust, and cuts who is trusted no longer. @throws Error when a certificate is unusable */
+  /**
+   * Replaces the keys and the trust list, and disconnects peers that are no longer trusted.
+   *
+   * @throws Error if a certificate is invalid
+   */
   updateTrust(source: TunnelTrust): void {
     const trust = new Trust(source);
     const earlier = this.#trust;
@@ -99,8 +105,8 @@ export class NodeRunner {
     if (gate === undefined || dialler === undefined) return;
     gate.trust = trust;
     gate.connections.cut((fingerprint) => !trust.trustsPeer(fingerprint));
-    // All members serve the same certificate, so that one that lost trust cannot be told from the
-    // others: end all that we dialled. The next message to those that still belong opens another.
+    // All members serve the same certificate, so an outbound connection does not identify its peer. If any peer has
+    // lost trust, close all outbound connections. The next message to a remaining peer reconnects.
     const isPeerGone = earlier !== undefined && !trust.keepsPeersOf(earlier);
     dialler.cut(
       (fingerprint) => isPeerGone || fingerprint === undefined || !trust.trustsServer(fingerprint),
@@ -129,7 +135,7 @@ export class NodeRunner {
       directory,
       bindAddress: '@',
       connect: () => {
-        throw new Error('it does not run');
+        throw new Error('the node is not running');
       },
     });
     try {
@@ -140,10 +146,10 @@ export class NodeRunner {
   }
 
   /**
-   * Hands leadership over if this node leads and another can take it, cutting its clients first: a
+   * Transfers leadership if this node is the leader and there is another voter. Disconnects clients first, because a
    * result in flight would make libdqlite abort (rule 13).
    *
-   * @returns whether it was handed over
+   * @returns whether leadership was transferred
    */
   async giveUpLeadership(): Promise<boolean> {
     const running = this.#require();
@@ -154,7 +160,7 @@ export class NodeRunner {
       if ((await engine.leader()).address !== address) return false;
       const others = (await engine.members()).filter((member) => member.address !== address);
       if (!others.some(({ isVoter }) => isVoter)) {
-        // This node stays the leader, but its own clients must not keep the write lock from the other members.
+        // This node stays the leader, but its local clients must not hold the write lock and block other members.
         if (others.length > 0) this.#cutLocalClients(running);
         return false;
       }
@@ -209,7 +215,7 @@ export class NodeRunner {
     return { node, options, dialler, gate, listener, workarounds };
   }
 
-  /** Cuts SQL clients, ours and those of other members; Raft peers stay. */
+  /** Disconnects local and remote SQL clients. Raft peers stay connected. */
   #cutClients(running: Running): void {
     running.gate?.connections.cut((_, kind) => kind !== 'raft');
     running.listener?.connections.cut((_, kind) => kind !== 'raft');
@@ -220,7 +226,7 @@ export class NodeRunner {
     if (node.bindAddress.startsWith('@')) shutdownAccepted(node.bindAddress, 'unnamed');
   }
 
-  /** Ends everything inbound, clients first, and waits until libdqlite has closed it. */
+  /** Closes all inbound connections, clients first, and waits until libdqlite has closed its ends. */
   async #drain(running: Running): Promise<void> {
     this.#isDraining = true;
     running.workarounds.close();

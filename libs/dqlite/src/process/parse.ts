@@ -1,4 +1,4 @@
-/** Parses messages that cross a process boundary into types, piece by piece. */
+/** Field parsers for messages that cross a process boundary. */
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,4 @@
-/** The patches of the pinned engine that one node can show. `faults/` tests those that concern Raft. */
+/** Tests the patches of the pinned engine that need only one node. libs/dqlite/test/faults tests the Raft patches. */
 import { once } from 'node:events';
 import { readdir, readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -74,7 +74,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     await expect.poll(isComputing).toBe(false);
   });
 
-  it('interrupts a write when its caller aborts, and undoes it', async () => {
+  it('interrupts and rolls back a write when its caller aborts', async () => {
     const aborting = new AbortController();
     const endless = `${NUMBERS} INSERT INTO t SELECT i FROM n WHERE i % 1000000 = 1`;
     const other = await connect();
@@ -92,7 +92,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     expect((await other.query('SELECT count(*) FROM t')).rows).toEqual([[0]]);
   });
 
-  it('serves other clients beside eight endless statements', async () => {
+  it('serves other clients while eight endless statements run', async () => {
     const other = await connect();
     for (let i = 0; i < 8; i += 1) {
       (await connect()).query(`${NUMBERS} SELECT count(*) FROM n`).catch(() => undefined);
@@ -103,7 +103,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     });
   });
 
-  it('releases the locks of a client that leaves in the middle of a result', async () => {
+  it('releases the locks of a client that disconnects in the middle of a result', async () => {
     const leaving = await connect();
     await leaving.exec('BEGIN IMMEDIATE');
     await leaving.stream(`${NUMBERS} SELECT i, zeroblob(100000) FROM n`).next();
@@ -113,7 +113,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     await expect(writeWhenUnlocked()).resolves.toBeUndefined();
   });
 
-  it('serves a connection that has not seen a long log grow', async () => {
+  it('serves a connection that was idle while the WAL grew large', async () => {
     const [reader, idle, writer] = [await connect(), await connect(), await connect()];
     await reader.exec('BEGIN');
     await reader.query('SELECT n FROM counter');
@@ -130,7 +130,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     peer.write(introduction({ id: 2n, address: '127.0.0.1:1' }));
     peer.write(Buffer.from(BigUint64Array.from(header).buffer));
 
-    // More than the socket's buffers take. An engine that rejects the message closes the connection instead.
+    // More than the socket's buffers hold. An engine that rejects the message closes the connection instead.
     peer.write(Buffer.alloc(64 * 2 ** 20));
 
     await expect(once(peer, 'drain')).resolves.toEqual([]);

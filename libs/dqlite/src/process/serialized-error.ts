@@ -1,4 +1,4 @@
-/** Carries errors over the control channel without losing their code. */
+/** Serializes errors for the IPC channel without losing their code. */
 import { DQLITE_ERRORS, isDqliteError, type DqliteErrorCode } from '../errors/index.js';
 
 const BRAND = Symbol.for('@microcluster/dqlite/error');
@@ -8,13 +8,13 @@ export interface CarriedError {
   readonly message: string;
 }
 
-/** An error as plain values; one that is not of this library gets the code `NODE_START_FAILED`. */
+/** Converts an error to plain values. An error from outside this library gets the code `NODE_START_FAILED`. */
 export function carry(error: unknown): CarriedError {
   const message = error instanceof Error ? error.message : String(error);
   return { code: isDqliteError(error) ? error.code : 'NODE_START_FAILED', message };
 }
 
-/** The error that {@link carry} took apart, again recognised by `isDqliteError`. */
+/** Restores the result of {@link serializeError} to an error that `isDqliteError` recognizes. */
 export function revive({ code, message }: CarriedError): Error {
   const known: DqliteErrorCode = isKnown(code) ? code : 'NODE_START_FAILED';
   const { retry, outcome } = DQLITE_ERRORS[known];

@@ -1,4 +1,4 @@
-/** Notices a database process that is alive but does not respond: deadlocked, stopped, or stuck in a statement. */
+/** Detects a database process that is alive but does not respond: deadlocked, stopped, or stuck in a statement. */
 import type { Duplex } from 'node:stream';
 import { sleep as pause } from '../timers.js';
 import { EngineRequests } from './engine-requests.js';
@@ -28,7 +28,7 @@ export class StallWatch {
     this.#watch().catch(() => undefined);
   }
 
-  /** How long the engine has not responded, in milliseconds; 0 while it does. */
+  /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
   get unresponsiveMs(): number {
     return this.#unresponsiveMs;
   }

@@ -1,4 +1,4 @@
-/** The status of a node host, and those who want to know when it changes. */
+/** The status of a node host, with change listeners. */
 import type { NodeStatus } from '../node-host.js';
 
 type StatusListener = (status: NodeStatus, reason?: Error) => void;
@@ -11,7 +11,7 @@ export class StatusReport {
     return this.#status;
   }
 
-  /** Tells every listener, unless nothing changes and there is no new reason. */
+  /** Notifies the listeners if the status changes or there is a reason. */
   set(status: NodeStatus, reason?: Error): void {
     if (status === this.#status && reason === undefined) return;
     this.#status = status;

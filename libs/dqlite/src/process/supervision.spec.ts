@@ -1,10 +1,10 @@
-/** Tests of the two clocks of supervision: the back-off and the dead man's switch. */
+/** Tests the back-off and the dead man's switch. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Backoff } from './backoff.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
 
 describe('Backoff', () => {
-  it('doubles from 100 ms to 10 s, and starts over after a minute of running', () => {
+  it('doubles from 100 ms to 10 s, and resets after a minute of running', () => {
     const backoff = new Backoff();
     const delays = Array.from({ length: 9 }, () => backoff.next(5));
 
@@ -31,7 +31,7 @@ describe('DeadMansSwitch', () => {
     };
   }
 
-  it('acts after ten seconds without an answer, again and again, with one ping under way', async () => {
+  it('fires repeatedly after ten seconds without a response, with one ping outstanding', async () => {
     const { ping, onSilent, guard } = make();
     await vi.advanceTimersByTimeAsync(10_000);
     expect(onSilent).not.toHaveBeenCalled();
@@ -55,7 +55,7 @@ describe('DeadMansSwitch', () => {
     guard.close();
   });
 
-  it('does not act while it is answered, and forgives a silence that ended', async () => {
+  it('does not fire while pings get responses, even late ones', async () => {
     const { ping, onSilent, guard } = make();
     for (let second = 0; second < 60; second += 1) {
       await vi.advanceTimersByTimeAsync(1_000);

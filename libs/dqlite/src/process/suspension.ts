@@ -1,7 +1,6 @@
-/** A time in which no process may be started. */
+/** A period during which no database process may be started. */
 import { once } from 'node:events';
 
-/** Begins and ends; whoever wants to start something waits until it is over. */
 export class Suspension {
   #current: AbortController | undefined;
 
@@ -18,7 +17,7 @@ export class Suspension {
     this.#current = undefined;
   }
 
-  /** Resolves at once where there is none. @throws the reason of `signal` when that aborts first */
+  /** Resolves when no suspension is active. @throws the reason of `signal` if it aborts first */
   async over(signal: AbortSignal): Promise<void> {
     while (this.#current !== undefined) {
       signal.throwIfAborted();

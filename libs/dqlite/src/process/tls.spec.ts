@@ -1,4 +1,4 @@
-/** Tests of nodes with a TLS listener of their own, for use without a Core API (dqlite-protocol.md, "Connections"). */
+/** Tests nodes with a dedicated TLS listener, for use without a Core API (dqlite-protocol.md, "Connections"). */
 import { afterEach, describe, expect, it } from 'vitest';
 import { BOOTSTRAP_ID } from '../native/node-id.js';
 import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixture.js';
@@ -60,7 +60,7 @@ describe('a node in tls mode', () => {
     await expect(follower.leader()).resolves.toMatchObject({ address: first });
   });
 
-  it('refuses a client with a certificate of its own, and one without TLS', async () => {
+  it('rejects a client with a different certificate, and a client without TLS', async () => {
     const shared = selfSigned('dq.local');
     const address = await start(shared, BOOTSTRAP_ID);
     const stranger = await dial(address, selfSigned('dq.local'), shared);
@@ -71,7 +71,7 @@ describe('a node in tls mode', () => {
     await expect(plain.leader()).rejects.toThrow('connection closed');
   });
 
-  it('is not dialled when it presents another certificate', async () => {
+  it('is rejected by a client that trusts a different certificate', async () => {
     const address = await start(selfSigned('dq.local'), BOOTSTRAP_ID);
     const other = selfSigned('dq.local');
 

@@ -1,4 +1,4 @@
-/** Tests of nodes behind a Core API port: hand-over by ALPN, the upgrade, trust and its end, local clients. */
+/** Tests nodes behind a Core API port: socket passing by ALPN, the HTTP upgrade, trust changes, and local clients. */
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ import { clusterIdentity, startMember, type Member } from './member.fixture.js';
 
 const soon = (): AbortSignal => timeLimit(60_000);
 
-/** The same for every kind of host; those of a node in this process are fast, and part of the unit tests. */
+/** The suite for every kind of host. With an in-process node it is fast enough to be a unit test. */
 export function describeTunnel(name: string, makeHost: () => NodeHost): void {
   describe(`${name} in tunnel mode`, () => {
     const members: Member[] = [];
@@ -75,7 +75,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       expect(member.seen).toEqual({ raw: 1, http: 0 });
     });
 
-    it('serves members that know only the upgrade, and dials such members', async () => {
+    it('serves and dials members that support only the HTTP upgrade', async () => {
       const { cluster, peer, member } = await single(false);
       await localLeader(member);
       const client = await dial(member, cluster, peer);
@@ -84,7 +84,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       expect(member.seen).toEqual({ raw: 0, http: 1 });
     });
 
-    it('carries large results both ways unharmed', async () => {
+    it('carries large requests and results intact', async () => {
       const { cluster, peer, member } = await single();
       await localLeader(member);
       const client = await dial(member, cluster, peer);
@@ -98,14 +98,14 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       expect(client.received).toBeGreaterThan(text.length);
     });
 
-    it('closes strangers before a byte of theirs reaches the engine', async () => {
+    it('disconnects an untrusted client before its data reaches the engine', async () => {
       const { cluster, member } = await single();
-      const stranger = await dial(member, cluster, selfSigned('stranger'));
+      const stranger = await dial(member, cluster, selfSigned('untrusted'));
 
       await expect(stranger.leader()).rejects.toThrow('connection closed');
     });
 
-    it('closes those who present no certificate', async () => {
+    it('disconnects a client that presents no certificate', async () => {
       const { member } = await single();
       const socket = connectTls({
         port: Number(member.address.split(':')[1]),
@@ -121,10 +121,10 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
     });
 
     it.each([
-      ['handed over by ALPN', true],
+      ['selected by ALPN', true],
       ['accepted over HTTP', false],
     ])(
-      'has ended the connections of those who lost trust once a change of it is done: %s',
+      'disconnects peers that lost trust before the update resolves: %s',
       async (_name, speaksAlpn) => {
         const { cluster, own, peer, member } = await single(speaksAlpn);
         await localLeader(member);
@@ -142,7 +142,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       },
     );
 
-    it('refuses a trust list with an unreadable certificate, and keeps the one it has', async () => {
+    it('rejects a trust list with an invalid certificate, and keeps the current list', async () => {
       const { cluster, own, peer, member } = await single();
       await localLeader(member);
       const trust = member.trustOf([own]);
@@ -167,7 +167,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       await expect(attempt).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
     });
 
-    it('lets the listener close while connections that it handed over live on', async ({
+    it('lets the listener close while the connections that it passed on stay open', async ({
       skip,
     }) => {
       if (makeHost() instanceof InProcessNode) skip('the socket stays in this process');
@@ -182,7 +182,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       await expect(client.leader()).resolves.toMatchObject({ address: member.address });
     });
 
-    it('survives a peer that goes away in the middle of its handshake', async () => {
+    it('survives a peer that disconnects during its handshake', async () => {
       const { cluster, peer, member } = await single();
       await localLeader(member);
       const socket = connect(Number(member.address.split(':')[1]), '127.0.0.1');
@@ -193,7 +193,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
         rejectUnauthorized: false,
       });
       secure.on('error', () => undefined);
-      await eventually('the hand-over', () => member.seen.raw === 1);
+      await eventually('the socket to be passed on', () => member.seen.raw === 1);
       socket.resetAndDestroy();
 
       const client = await dial(member, cluster, peer);
@@ -222,10 +222,10 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       const follower = await local(second);
       await expect(follower.leader()).resolves.toMatchObject({ address: first.address });
 
-      // Raft connections end, dialled ones too, when the other loses trust: no majority any more.
+      // Inbound and outbound Raft connections close when the peer loses trust, so the cluster loses quorum.
       await first.host.updateTrust(first.trustOf([own]));
       await second.host.updateTrust(second.trustOf([other]));
-      await eventually('the loss of the majority', async () => {
+      await eventually('the loss of quorum', async () => {
         const client = await local(first);
         return (await client.leader()).address === '';
       });

@@ -1,4 +1,4 @@
-/** A node in a process of its own behind a Core API port, as a daemon has it. */
+/** A node in a child process behind a Core API port, as in a daemon. */
 import { DqliteProcess } from './dqlite-process.js';
 import { describeTunnel } from './tunnel.fixture.js';
 

@@ -1,4 +1,4 @@
-/** Schedules of faults under which a healthy majority once had no working leader. */
+/** Fault schedules that can leave a healthy majority without a working leader. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -16,7 +16,7 @@ const { isPinned } = findLibrary().profile;
 const NO_DEADLINE = { deadlineMs: Infinity };
 const WRITE = 'INSERT INTO t (a) VALUES (1)';
 
-it('accepts writes beside an endless statement that began during a large write', async () => {
+it('accepts writes during an endless statement that began during a large write', async () => {
   const voters = await relayedVoters(100);
   const [leader] = voters;
   const [writer, reader] = [await leader.connect('test'), await leader.connect('test')];

@@ -11,7 +11,7 @@ interface Relayed {
 export class Relay {
   /** Whether new connections are reset. */
   refuses = false;
-  /** How many connections were attempted. */
+  /** The number of connection attempts. */
   attempts = 0;
   readonly #relayed = new Set<Relayed>();
   readonly #holding = new Set<Relayed>();
@@ -50,7 +50,7 @@ export class Relay {
     this.#holding.clear();
   }
 
-  /** Closes all connections. What was held is lost. */
+  /** Closes all connections, and discards the held bytes. */
   reset(): void {
     this.#holdsNew = false;
     for (const { near } of this.#relayed) near.destroy();

@@ -45,7 +45,7 @@ export class RelayedVoter {
     return [...this.#relays].flatMap(([other, relay]) => [relay, other.to(this)]);
   }
 
-  /** Connects to this voter's own engine, past the relays. The end of the test closes the connection. */
+  /** Connects directly to this voter's engine, bypassing the relays. The connection is closed after the test. */
   async connect(database?: string): Promise<DqliteConnection> {
     const connection = await DqliteConnection.connect({
       address: this.address,
@@ -71,7 +71,7 @@ export class RelayedVoter {
   /** Kills the database process. `process.resume()` starts it again. */
   async kill(): Promise<void> {
     this.process.suspend();
-    await eventually('the end of the process', () => this.process.pid === undefined);
+    await eventually('the process to exit', () => this.process.pid === undefined);
   }
 
   async relayTo(others: readonly RelayedVoter[], all: readonly RelayedVoter[]): Promise<void> {
@@ -139,7 +139,7 @@ export async function leaderAmong(
   return found as RelayedVoter;
 }
 
-/** A client that reaches `voters` past the relays. The end of the test closes it. */
+/** A client that reaches `voters` directly, bypassing the relays. It is closed after the test. */
 export function clientOf(
   voters: readonly RelayedVoter[],
   options: Partial<DqliteClientOptions> = {},

@@ -1,4 +1,4 @@
-/** Schedules of faults under which an acknowledged write was once lost. */
+/** Fault schedules that can lose an acknowledged write. */
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { findLibrary } from '../../src/native/library.js';
@@ -35,7 +35,7 @@ it('starts no election when only one voter has lost the leader', async () => {
   ]);
 });
 
-it.runIf(isPinned)('gives one vote in a term while it transfers leadership', async () => {
+it.runIf(isPinned)('casts only one vote in a term while it transfers leadership', async () => {
   const [leader, rival, transferee] = await relayedVoters(1_000);
   const term = (await leader.term()) + 1n;
   for (const relay of leader.links) relay.hold();
@@ -79,7 +79,7 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
     return { former, leader, follower, writer: await leader.connect('test') };
   }
 
-  it('does not acknowledge a write by a delayed response', async () => {
+  it('does not acknowledge a write because of a delayed response', async () => {
     const { former, leader, follower, writer } = await depose(0);
     await writer.query('SELECT count(*) FROM t');
     former.to(leader).hold();
@@ -93,7 +93,7 @@ describe.runIf(isPinned)('a former leader with an entry that was never committed
     await expect(write).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   });
 
-  it('does not acknowledge a write by a synthetic response', async () => {
+  it('does not acknowledge a write because of a synthetic response', async () => {
     const { former, leader, follower, writer } = await depose(100);
     await writer.query('SELECT count(*) FROM t');
     // Concurrent dumps keep the engine busy for several heartbeat intervals.

@@ -15,7 +15,7 @@ it.each([
      SELECT zeroblob(1000000) FROM n`,
     201n,
   ],
-])('goes on leading while %s longer than an election timeout', async (_what, rows, count) => {
+])('keeps its leadership while %s longer than an election timeout', async (_what, rows, count) => {
   const { client, leader } = await threeVoters(60);
   await client.exec('INSERT INTO t VALUES (0)');
   const { term } = await readVote(leader.directory);

@@ -1,12 +1,12 @@
 /**
  * Keeps a leader and its followers in contact while libdqlite handles a very large transaction.
  *
- * libdqlite encodes, checks and applies a log entry on the thread that also sends heartbeats, and sends it on the
- * same connection. If that takes longer than an election timeout, the leader is replaced and the transaction is lost:
- * a backup of 400 MB could not be restored.
+ * libdqlite encodes, checks and applies a log entry on the thread that also sends heartbeats, and sends it on the same
+ * connection. If that takes longer than an election timeout, the leader is replaced and the transaction is lost.
+ * Restoring a 400 MB backup is enough to cause this.
  *
- * This is for the pinned engine only. Other libraries also run statements on that thread, and a statement that never
- * ends must cost its node the leadership.
+ * This is for the pinned engine only. Other libraries also run statements on that thread, and a node that runs an
+ * endless statement must lose its leadership.
  */
 import { timeLimit } from '../../time-limit.js';
 import { clearInterval, performance, setInterval } from '../../timers.js';
@@ -17,12 +17,12 @@ import { viewOf, type OwnNode } from './local-node.js';
 /** In units of the network latency: libdqlite sends a heartbeat every 1.5, and the election timeout is 15. */
 const SILENCE_LATENCIES = 4;
 const ELECTION_LATENCIES = 15;
-/** How long a busy engine is covered, in milliseconds. An engine that spins blocks the cluster for this long. */
+/** How long heartbeats are sent for a busy engine. An engine that spins blocks the cluster for this long. */
 const LONGEST_BUSY_MS = 60_000;
 /** An engine that uses a smaller share of one CPU is blocked rather than busy. */
 const LEAST_CPU_SHARE = 0.02;
 
-/** What decides whether one peer gets a synthetic message now. */
+/** The inputs that decide whether a peer gets a synthetic message now. */
 export interface ContactFacts {
   readonly latencyMs: number;
   /** Milliseconds since libdqlite last began to send a message to the peer. */
@@ -50,7 +50,7 @@ export class BusyEngine {
   readonly #latencyMs: number;
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
-  /** When the engine got the request that it has not responded to yet, by `performance.now()`. */
+  /** When the outstanding probe was sent to the engine, from `performance.now()`. */
   #probedAt: number | undefined;
   #cpu = { at: 0, microseconds: 0 };
 
@@ -106,7 +106,7 @@ export class BusyEngine {
     }
   }
 
-  /** Since the previous call. */
+  /** Whether this process has used the CPU since the previous call. */
   #usesCpu(): boolean {
     const { user, system } = process.cpuUsage();
     const now = { at: performance.now(), microseconds: user + system };

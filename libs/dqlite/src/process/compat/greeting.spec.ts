@@ -1,4 +1,4 @@
-/** A node whose peer was started again, as the peer's address sees it. */
+/** Tests how a node reacts to the greeting of a restarted peer. */
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
@@ -15,7 +15,7 @@ const dial: PeerDial = async (address, signal) => ({
   fingerprint: undefined,
 });
 
-/** The place of the peer: what connects to it, and nothing that answers. */
+/** Stands in for the peer: records connections and never responds. */
 async function listen(address: string): Promise<{ server: Server; sockets: Socket[] }> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
@@ -26,7 +26,7 @@ async function listen(address: string): Promise<{ server: Server; sockets: Socke
   return { server, sockets };
 }
 
-it('makes a node replace the connection that ended with the last run of its peer', async () => {
+it('makes a node replace its dead connection to a restarted peer', async () => {
   const directory = temporaryDirectory();
   const [address, peerAddress] = [await freeAddress(), await freeAddress()];
   const node = tcpNode(address, directory.path);
@@ -55,7 +55,7 @@ it('makes a node replace the connection that ended with the last run of its peer
   }
 });
 
-it('passes over a node that cannot be reached', async () => {
+it('skips an unreachable node', async () => {
   const peer = { id: 5n, address: await freeAddress() };
 
   await expect(greet(peer, [await freeAddress()], dial, soon())).resolves.toBeUndefined();

@@ -1,9 +1,10 @@
 /**
- * Makes the others notice that their connections to a node that has started again are dead.
+ * Makes peers notice that their connections to a restarted node are dead.
  *
- * libdqlite only writes to the connections that it opens, and finds out that one has ended when a message gets lost on it.
- * Where that is a vote, nobody leads until the next election: a transfer of leadership soon after a restart took 3 to 12 s.
- * So a node that has started asks everybody for something that they refuse, with an answer that may get lost.
+ * libdqlite only writes to the connections that it opens, and detects a dead one only by losing a message on it. If
+ * that message is a vote, there is no leader until the next election, so a leadership transfer soon after a restart
+ * takes 3 to 12 s. A node that has started therefore sends each peer a request that the peer rejects. Losing that
+ * response is harmless.
  */
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
@@ -11,13 +12,13 @@ import type { PeerDial } from '../peers/peer-dialer.js';
 import { introduction, refusedVote, type RaftPeer } from './raft-messages.js';
 
 /**
- * Pauses after each of the questions, milliseconds. The first answer makes the other kernel learn that the connection is gone,
- * the second one libdqlite; in between is the way there and back, whatever it takes.
+ * The delay after each request. The first response makes the peer's kernel notice that the connection is dead, and a
+ * second makes libdqlite notice. A round trip of unknown length must pass between the two.
  */
 const PAUSES_MS = [20, 100, 500, 100];
 const DIAL_MS = 5_000;
 
-/** Greets the nodes at `peers`, all at once. Never rejects: who cannot be reached has no connection either. */
+/** Greets all `peers` concurrently. Never rejects, because an unreachable peer has no connection to replace. */
 export async function greet(
   self: RaftPeer,
   peers: readonly string[],

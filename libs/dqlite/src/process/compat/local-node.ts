@@ -1,4 +1,4 @@
-/** The node of this process, as those see it who look after its elections. */
+/** The node in this process, as the Raft workarounds see it. */
 import type { Duplex } from 'node:stream';
 import { EngineRequests, type EngineMember } from '../engine-requests.js';
 import type { PeerDial } from '../peers/peer-dialer.js';
@@ -6,23 +6,25 @@ import { introduction, type RaftPeer } from './raft-messages.js';
 
 export interface OwnNode extends RaftPeer {
   readonly directory: string;
-  /** A connection to its engine for a client. */
+  /** Opens a client connection to the engine. */
   readonly openEngine: (signal: AbortSignal) => Promise<Duplex>;
-  /** A connection to its engine for a peer. */
+  /** Opens a peer connection to the engine. */
   readonly openEngineForPeer: () => Duplex;
   readonly dial: PeerDial;
-  /** The number of the node that the member at an address hears leading; 0 for none. Rejects where it cannot be asked. */
+  /**
+   * Returns the ID of the leader that the member at `address` is in contact with, or 0. Rejects if it cannot be polled.
+   */
   readonly askForLeader: (address: string, signal: AbortSignal) => Promise<bigint>;
 }
 
-/** What an engine says about its cluster. */
+/** An engine's view of its cluster. */
 export interface EngineView {
-  /** 0 and empty when it knows none. */
+  /** The ID is 0 and the address is empty if the engine knows no leader. */
   readonly leader: RaftPeer;
   readonly members: readonly EngineMember[];
 }
 
-/** Asks an engine over a connection for a client, which it closes. */
+/** Reads an engine's view over a client connection, and closes the connection. */
 export async function viewOf(stream: Duplex, signal: AbortSignal): Promise<EngineView> {
   const engine = new EngineRequests(stream, signal);
   try {
@@ -32,7 +34,7 @@ export async function viewOf(stream: Duplex, signal: AbortSignal): Promise<Engin
   }
 }
 
-/** Tells the own engine something as `peer` would. */
+/** Sends a Raft message to the local engine in the name of `peer`. */
 export function tellAs(peer: RaftPeer, { openEngineForPeer }: OwnNode, message: Buffer): void {
   const engine = openEngineForPeer();
   engine.on('error', () => engine.destroy());

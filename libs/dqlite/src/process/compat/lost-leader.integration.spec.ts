@@ -1,4 +1,4 @@
-/** Three members whose Raft is so patient that an election after a timeout takes a quarter of a minute and more. */
+/** Tests early elections on three members whose Raft election timeout is at least 15 s. */
 import { createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
@@ -6,13 +6,13 @@ import { readVote } from '../../native/raft-vote.js';
 import { clientOf, fallSilent, speak, threeVoters, type Voter } from './voters.fixture.js';
 
 const LATENCY_MS = 1_000;
-/** Raft's own election begins no sooner. */
+/** Raft starts no election by itself before this timeout. */
 const ELECTION_TIMEOUT_MS = 15 * LATENCY_MS;
 
 it.each([
   ['the database process of the leader', false],
-  ['the leader as a whole', true],
-])('elects another leader at once when %s has ended', async (_what, isWhole) => {
+  ['the whole leader', true],
+])('elects another leader immediately when %s has exited', async (_what, isWhole) => {
   const { leader, others } = await threeVoters(LATENCY_MS);
   const killedAt = performance.now();
   if (isWhole) leader.server.close();
@@ -27,15 +27,15 @@ it.each([
 });
 
 it.each([
-  ['ended', ({ process }: Voter) => process.suspend()],
-  ['fallen silent', fallSilent],
+  ['exited', ({ process }: Voter) => process.suspend()],
+  ['frozen', fallSilent],
 ])(
-  'elects the one with the newer log where the first in turn has an older one, and the leader has %s',
+  'elects the voter with the newer log if the first candidate has an older one and the leader has %s',
   async (_what, lose) => {
     const { client, leader, others } = await threeVoters(LATENCY_MS);
     const [first, second] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
     if (first === undefined || second === undefined) throw new Error('no members');
-    // More than fits between the leader and one that stands still.
+    // More data than the buffers between the leader and a frozen follower can hold.
     const rows = 12;
     const pid = fallSilent(first);
     for (let row = 0; row < rows; row += 1) {
@@ -55,23 +55,23 @@ it.each([
   },
 );
 
-it('leaves a leader alone that has only ended its connections', async () => {
+it('keeps a leader that has only closed its connections', async () => {
   const { client, leader, identities } = await threeVoters(LATENCY_MS);
   const vote = await readVote(leader.directory);
   const asked = leader.seen.raw;
 
-  // Somebody has lost trust, for which the leader ends all connections that it had opened.
+  // When any peer loses trust, the leader closes all its outbound connections.
   await leader.host.updateTrust(leader.trustOf(identities.slice(0, 3)));
-  await eventually('both others to have asked the leader', () => leader.seen.raw >= asked + 2);
+  await eventually('both followers to probe the leader', () => leader.seen.raw >= asked + 2);
   await client.exec('INSERT INTO t VALUES (1)');
 
   expect(await client.integer('SELECT count(*) FROM t')).toBe(1n);
   expect(await readVote(leader.directory)).toEqual(vote);
 });
 
-it('leaves a leader alone that only one voter cannot reach', async () => {
+it('keeps a leader that only one voter cannot reach', async () => {
   const { client, leader, others, identities } = await threeVoters(300);
-  // The first in turn polls at once. The second waits so long that Raft's own timeout can come first.
+  // The first candidate polls immediately. The second waits so long that Raft's timeout can expire first.
   const [lonely, other] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
   if (lonely === undefined || other === undefined) throw new Error('no members');
   const silence = createServer().listen(0, '127.0.0.1');
@@ -86,7 +86,7 @@ it('leaves a leader alone that only one voter cannot reach', async () => {
     ...trust,
     routes: { [leader.address]: `127.0.0.1:${bound.port}` },
   });
-  await eventually('the lonely one to have asked the other twice', () => {
+  await eventually('the isolated voter to poll the other twice', () => {
     return other.seen.raw >= asked + 2;
   });
   await client.exec('INSERT INTO t VALUES (1)');

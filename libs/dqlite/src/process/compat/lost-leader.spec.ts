@@ -1,4 +1,4 @@
-/** Who follows a leader that has ended. */
+/** Tests the decisions that replace a lost leader. */
 import { expect, it } from 'vitest';
 import { defeatsSince, hasLostLeader, heirsOf } from './lost-leader.js';
 
@@ -9,18 +9,18 @@ const members = [
   { id: 1n, address: '10.0.0.1:1', isVoter: true },
 ];
 
-it('names the other voters, in an order on which all members agree', () => {
+it('lists the other voters in an order that all members agree on', () => {
   const leader = { id: 7n, address: '10.0.0.2:1' };
 
   expect(heirsOf(leader, members)).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
   expect(heirsOf(leader, members.toReversed())).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
 });
 
-it('names nobody while nobody leads, as an election is under way', () => {
+it('lists no candidates while there is no leader, because an election is in progress', () => {
   expect(heirsOf({ id: 0n, address: '' }, members)).toEqual([]);
 });
 
-it('counts the candidates that were refused', () => {
+it('counts the candidates that were denied a vote', () => {
   const first = { term: 3n, candidate: 9n };
   const refused = { term: 5n, candidate: 0n };
 
@@ -28,9 +28,9 @@ it('counts the candidates that were refused', () => {
 });
 
 it.each([
-  ['nobody stood', { term: 3n, candidate: 0n }, { term: 3n, candidate: 0n }],
+  ['no candidate has campaigned', { term: 3n, candidate: 0n }, { term: 3n, candidate: 0n }],
   ['the vote may not be written yet', { term: 3n, candidate: 0n }, { term: 4n, candidate: 0n }],
-  ['one got the vote', { term: 4n, candidate: 8n }, { term: 4n, candidate: 8n }],
+  ['a candidate got the vote', { term: 4n, candidate: 8n }, { term: 4n, candidate: 8n }],
 ])('counts none while %s', (_why, before, now) => {
   expect(defeatsSince({ term: 3n, candidate: 0n }, before, now)).toBe(0);
 });

@@ -17,21 +17,22 @@ import type { HeardPeers } from './peer-failure-detector.js';
 import { standForElection, type RaftPeer } from './raft-messages.js';
 
 /**
- * How long each voter leaves the election to the one before it, in milliseconds; one that loses makes way at once.
- * Lower: on a busy machine two candidates split the vote. Higher: failover is slower if the first one is down too.
+ * How long each voter waits for the previous candidate to win. If that candidate loses, the wait ends early. With a
+ * lower value, two candidates split the vote on a busy machine. With a higher one, failover is slower if the first
+ * candidate is down too.
  */
 const TURN_MS = 3_000;
-/** The pause between two attempts grows from the first value to the second, in milliseconds. */
+/** The delay between two attempts grows from the first value to the second. */
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 250;
-/** By then Raft's own election has begun. */
+/** By this time, Raft has started an election by itself. */
 const GIVE_UP_MS = 10_000;
 /** Timeout of a request to an engine. A voter that is polled makes two of them. */
 const RESPONSE_MS = 1_000;
-/** What a dial fails with when the leader's daemon or its database process has ended. */
+/** The dial errors that indicate that the leader's daemon or database process has exited. */
 const REFUSALS = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
-/** The result of asking the leader whether it still leads. `leads` includes an engine that is too busy to say. */
+/** The result of probing the leader. `leads` includes an engine that is too busy to respond. */
 export type Probe = 'leads' | 'resigned' | 'refused' | 'unreachable';
 
 /** What one voter knows about its leader. */
@@ -48,7 +49,7 @@ export function hasLostLeader({ probe, isConnected, isSilent }: LeaderFacts): bo
   return probe === 'resigned' || isSilent || (probe === 'refused' && !isConnected);
 }
 
-/** Watches the leader for one node, until it is closed. */
+/** Monitors the leader for one node until it is closed. */
 export class LostLeader {
   readonly #node: OwnNode;
   readonly #heard: Pick<HeardPeers, 'misses' | 'isConnected'>;
@@ -63,21 +64,21 @@ export class LostLeader {
     this.#heard = heard;
   }
 
-  /** Call this when a peer's Raft connection has ended, or a peer has fallen silent. */
+  /** Call this when a peer's Raft connection has closed, or a peer has gone silent. */
   checkLeader(): void {
     this.#isRequested = true;
     if (!this.#isChecking) void this.#check();
   }
 
   /**
-   * The response to another voter's poll: the id of the leader, or 0 if this node has lost it.
+   * Responds to another voter's poll with the ID of the leader, or 0 if this node has lost it.
    *
-   * @throws Error when the engine does not respond
+   * @throws Error if the engine does not respond
    */
   async heardLeader(): Promise<bigint> {
     const { leader } = await this.#askEngine();
     if (leader.id === 0n || leader.address === this.#node.address) return leader.id;
-    // A probe of a silent leader would only wait for its timeout, and the voter that polls has made one.
+    // Probing a silent leader would only time out, and the polling voter has already probed it.
     const isLost =
       this.#heard.misses(leader.address) || this.#hasLost(leader, await this.#probe(leader));
     return isLost ? 0n : leader.id;
@@ -123,7 +124,7 @@ export class LostLeader {
       await pause(pauseMs, undefined, { signal: this.#closing.signal });
       // Another voter was elected, or this node is a candidate.
       if ((await this.#askEngine()).leader.id !== leader.id) return;
-      // The leader may be back. One that was unreachable shows that by its messages.
+      // The leader may have recovered. An unreachable leader needs no probe, because its messages resume.
       if (probe !== 'unreachable') probe = await this.#probe(leader);
     }
   }
@@ -153,7 +154,9 @@ export class LostLeader {
     }
   }
 
-  /** Polls the other voters, and resolves as soon as the result is certain. This node has lost the leader itself. */
+  /**
+   * Polls the other voters, and resolves as soon as the result is certain. This node counts as having lost the leader.
+   */
   async #isLostByMajority(leader: RaftPeer, members: readonly EngineMember[]): Promise<boolean> {
     const voters = members.filter(({ isVoter }) => isVoter).length;
     const others = heirsOf(leader, members).filter((address) => address !== this.#node.address);
@@ -189,8 +192,8 @@ export function heirsOf(leader: RaftPeer, members: readonly EngineMember[]): rea
 }
 
 /**
- * How many candidates this node has refused its vote since `first`, because its log is newer. Each brings its own turn
- * forward. Two readings must agree, because the vote is written after the term.
+ * Counts the candidates that this node has denied its vote since `first` because its log is newer. Each one moves this
+ * node's turn forward. Two readings must agree, because the vote is written after the term.
  */
 export function defeatsSince(first: Vote, before: Vote, now: Vote): number {
   const isRefused = now.candidate === 0n && before.candidate === 0n && now.term === before.term;

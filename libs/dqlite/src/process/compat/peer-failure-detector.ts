@@ -1,15 +1,18 @@
-/** Tracks which peers are sending Raft messages. A host that has lost power, is cut off or is frozen closes no connection. */
+/**
+ * Tracks which peers are sending Raft messages. A host that loses power, is partitioned or freezes closes no
+ * connection.
+ */
 import type { Duplex } from 'node:stream';
 import { clearInterval, setInterval } from '../../timers.js';
 
 /**
- * Silence is counted in checks, one for each network latency; a leader sends something in every second one. After this
- * many, and after each further multiple, the silence is reported. Lower: more needless probes. Higher: slower failover.
+ * Silence is counted in checks, one per network latency. A leader sends a message at least every second check. Silence
+ * is reported at each multiple of this count. A lower value causes needless probes, and a higher one slows failover.
  */
 const NOTICED_AFTER = 4;
-/** After this many checks the peer counts as lost. Lower: a network that drops packets causes elections. */
+/** After this many checks, the peer counts as lost. With a lower value, packet loss causes elections. */
 const MISSED_AFTER = 8;
-/** Raft's own election timeout. */
+/** Raft's election timeout, in checks. */
 const ELECTION_TIMEOUT = 15;
 /** The shortest interval between two checks, in milliseconds. */
 export const SHORTEST_LOOK_MS = 20;
@@ -17,19 +20,19 @@ export const SHORTEST_LOOK_MS = 20;
 /** Peers are identified by their address in the Raft configuration. */
 export class HeardPeers {
   readonly #streams = new Map<Duplex, string>();
-  /** Counts checks rather than time: a process that was not scheduled has heard nothing, through no fault of its peers. */
+  /** Counts checks rather than time, so that a pause of this process does not count as silence of its peers. */
   readonly #silentChecks = new Map<string, number>();
   readonly #onSilence: () => void;
   readonly #timer: NodeJS.Timeout;
 
-  /** @param onSilence - called when a peer has fallen silent, and again until Raft has noticed it too */
+  /** @param onSilence - called when a peer has gone silent, and repeatedly until Raft's election timeout */
   constructor(latencyMs: number, onSilence: () => void) {
     this.#onSilence = onSilence;
     this.#timer = setInterval(() => this.#check(), Math.max(latencyMs, SHORTEST_LOOK_MS));
     this.#timer.unref();
   }
 
-  /** Attributes what `stream` receives to `peer`. */
+  /** Attributes the data that `stream` receives to `peer`. */
   listen(stream: Duplex, peer: string): void {
     const hear = (): void => {
       this.#silentChecks.set(peer, 0);
@@ -45,7 +48,7 @@ export class HeardPeers {
     return [...this.#streams.values()].includes(peer);
   }
 
-  /** Whether a peer that was heard before has been silent for about half an election timeout. */
+  /** Whether a previously active peer has been silent for about half an election timeout. */
   misses(peer: string): boolean {
     return (this.#silentChecks.get(peer) ?? 0) >= MISSED_AFTER;
   }
@@ -66,7 +69,7 @@ export class HeardPeers {
       this.#silentChecks.set(peer, now);
       isNews ||= now <= ELECTION_TIMEOUT && now % NOTICED_AFTER === 0;
     }
-    // A paused stream has data that our own engine has not taken yet.
+    // A paused stream has data that the local engine has not read yet.
     for (const [stream, peer] of this.#streams) {
       if (stream.isPaused()) this.#silentChecks.set(peer, 0);
     }

@@ -8,14 +8,14 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-it('does not ask again at once for each message that was sent while a host did not answer', async () => {
+it('does not redial for each message that was queued while a dial timed out', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   const engine = new PassThrough();
   let dials = 0;
   const dial = async () => {
     dials += 1;
     vi.advanceTimersByTime(5_000);
-    throw new Error('nobody answers');
+    throw new Error('the dial timed out');
   };
   const link = new PeerLink({ address: '127.0.0.1:1', engine, dial, isLost: false });
   const send = async (count: number) => {

@@ -1,9 +1,11 @@
 /**
- * What libdqlite takes for a connection to a peer. It outlives the ones that carry it.
+ * libdqlite's connection to a peer. It outlives the network connections that carry it, for two reasons:
  *
- * libdqlite finds out by a lost message that a connection has ended, and that may be a vote. And a leader that could not send
- * something to a member that it has not heard of yet sends it the whole log, or all of the database, as soon as it is back;
- * one whose messages got lost on their way asks how far it is. So messages to nobody get lost here.
+ * - libdqlite detects a closed connection only by losing a message, which may be a vote.
+ * - If a leader fails to send to a member that it has not heard from yet, it sends the whole log or a snapshot when the
+ *   member returns. If its messages are merely lost in transit, it probes for the member's last index instead.
+ *
+ * Messages to an offline peer are therefore dropped here, without an error.
  */
 import type { Duplex } from 'node:stream';
 import { performance } from '../../timers.js';
@@ -11,14 +13,14 @@ import { RaftStream } from './raft-stream.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 /**
- * As much of one message may get lost, bytes. Lower: a member that comes back after a few writes gets the whole log. Higher:
- * a leader that repeats what a member has missed, three times a second, is kept busy by that for longer.
+ * How many bytes of one message may be dropped silently. With a lower value, a member that missed a few writes gets the
+ * whole log. With a higher one, the leader spends longer resending the missed entries three times a second.
  */
 const MAX_LOST_BYTES = 16 * 1024 * 1024;
 
 /**
- * Longest time without another attempt after one that has failed, milliseconds: what was sent while a host did not answer
- * must not wait for an answer one by one.
+ * The longest delay after a failed dial. Without it, each message that was queued during a slow dial would wait for
+ * another dial.
  */
 const LONGEST_PAUSE_MS = 500;
 
@@ -29,17 +31,17 @@ export interface Dialled {
 }
 
 export interface PeerLinkDeps {
-  /** Of the peer, as the Raft configuration has it. */
+  /** The peer's address in the Raft configuration. */
   readonly address: string;
   /** Our end of libdqlite's connection. */
   readonly engine: Duplex;
   readonly dial: () => Promise<Dialled>;
-  /** Whether nobody has been there for long: libdqlite then learns at once that a dial has failed. */
+  /** Whether the peer has been offline for a long time. If so, a failed dial is reported to libdqlite immediately. */
   readonly isLost: boolean;
 }
 
 export class PeerLink {
-  /** Resolves when libdqlite or this has given up the connection, with whether the peer is lost. */
+  /** Resolves when either side has closed the link. The value says whether the peer is lost. */
   readonly ended: Promise<boolean>;
   readonly #deps: PeerLinkDeps;
   readonly #heartbeats: SyntheticHeartbeats;
@@ -47,10 +49,10 @@ export class PeerLink {
   #peer: Dialled | undefined;
   #isLost: boolean;
   #lostBytes = 0;
-  /** On the clock of `performance.now()`. */
+  /** From `performance.now()`. */
   #pauseEnd = 0;
   #lastChunkAt = 0;
-  /** Whether the peer was sent a snapshot, for whose arrival a leader would wait half a minute. */
+  /** Whether a snapshot was sent on this connection. If it is lost silently, the leader waits 30 s for it to arrive. */
   #hasSnapshot = false;
 
   constructor(deps: PeerLinkDeps) {
@@ -67,7 +69,7 @@ export class PeerLink {
           return;
         }
         stream.once('close', () => resolve(this.#isLost));
-        // What libdqlite has sent still gets to the peer.
+        // Data that libdqlite has already sent still reaches the peer.
         stream.end(() => stream.destroy());
       });
     });
@@ -96,17 +98,17 @@ export class PeerLink {
     if (introduction !== undefined) void this.#heartbeats.send(introduction);
   }
 
-  /** libdqlite sends its own messages again. */
+  /** Call this when libdqlite sends messages again. */
   endHeartbeats(): void {
     this.#heartbeats.disconnect();
   }
 
-  /** The recorded messages no longer describe this node's role. */
+  /** Call this when the recorded messages no longer describe this node's role. */
   forgetHeartbeats(): void {
     this.#heartbeats.reset();
   }
 
-  /** Ends the connection to a peer that `condemned` picks by its fingerprint. The next message opens another. */
+  /** Closes the network connection if its fingerprint matches `shouldClose`. The next message reconnects. */
   cut(condemned: (fingerprint: string | undefined) => boolean): void {
     if (this.#peer !== undefined && condemned(this.#peer.fingerprint)) this.#peer.stream.destroy();
   }
@@ -133,7 +135,7 @@ export class PeerLink {
     } else if (introduction === undefined && this.#messages.introduction !== undefined) {
       void this.#open(Buffer.alloc(0));
     } else if (introduction !== undefined) {
-      // The rest of a message whose beginning got lost.
+      // The rest of a message whose beginning was dropped.
       this.#lose(chunk.length);
     }
   }
@@ -158,7 +160,7 @@ export class PeerLink {
   #carryOver(peer: Dialled): void {
     const { engine } = this.#deps;
     const { stream } = peer;
-    // What was said before got lost.
+    // The messages that were recorded so far never reached the peer.
     this.#heartbeats.reset();
     this.#peer = peer;
     this.#isLost = false;
@@ -173,7 +175,7 @@ export class PeerLink {
     };
     stream.on('error', over).on('end', over).on('close', over);
     stream.on('drain', () => engine.resume());
-    // Raft's answers come over another connection.
+    // Raft's responses arrive on another connection.
     stream.resume();
     if (engine.destroyed) stream.destroy();
   }

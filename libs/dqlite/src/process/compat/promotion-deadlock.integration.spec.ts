@@ -1,4 +1,4 @@
-/** A sole voter that has given a vote to a second member, which ended in the moment in which it was to hear of it. */
+/** Tests a sole voter that promotes a second member, which crashes before it receives the promotion. */
 import { afterEach, expect, it } from 'vitest';
 import { describeLastEntry } from '../../native/last-entry.js';
 import { BOOTSTRAP_ID } from '../../native/node-id.js';
@@ -19,7 +19,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close();
 });
 
-it('leads again as soon as the second is back', async () => {
+it('elects the first voter again as soon as the second member restarts', async () => {
   const cluster = clusterIdentity();
   const [one, two] = [selfSigned('one'), selfSigned('two')];
   const start = async (identity: TlsIdentity, id: bigint) => {

@@ -1,10 +1,12 @@
 /**
- * Ends the stalemate after a promotion that the new voter never heard of, since it ended in that moment.
+ * Resolves the deadlock that occurs when a member crashes just as it is promoted to be the second voter.
  *
- * Where it was to be the second voter, nobody can lead any more: the first one needs its vote, and it refuses, for it takes
- * itself for no voter. Nothing can have been committed without the first one, and nobody else can have been elected: its
- * log is whole, and the vote of the other can do no harm. So this process gives it to its own engine in the other's name,
- * as soon as the other has said that it knows nothing of it.
+ * The first voter now needs the second one's vote to be elected. The second never received the promotion, considers
+ * itself a non-voter, and denies the vote. No leader can be elected.
+ *
+ * Nothing can have been committed without the first voter, and no other node can have been elected. Its log is
+ * therefore complete, and the missing vote is safe. Once the second node confirms that it does not know of its
+ * promotion, this process sends that vote to the local engine in the second node's name.
  */
 import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
@@ -13,15 +15,17 @@ import type { EngineMember } from '../engine-requests.js';
 import { tellAs, viewOf, type EngineView, type OwnNode } from './local-node.js';
 import { grantedVote } from './raft-messages.js';
 
-/** Pause between two looks. */
+/** The interval between two checks. */
 const LOOK_MS = 2_000;
-/** Longest wait for an answer of an engine. */
+/** The timeout of a request to an engine. */
 const ANSWER_MS = 1_000;
-/** How long to take part in elections after the other was asked, and the pause between two looks at them. */
+/**
+ * How long to take part in elections after the other node's confirmation, and the polling interval during that time.
+ */
 const ELECTION_MS = 1_000;
 const ELECTION_LOOK_MS = 50;
 
-/** Looks after such promotions for one node, until it is closed. */
+/** Detects and resolves the deadlock for one node until it is closed. */
 export class UnheardPromotion {
   readonly #node: OwnNode;
   readonly #closing = new AbortController();
@@ -30,11 +34,11 @@ export class UnheardPromotion {
     this.#node = node;
   }
 
-  /** Looks again and again, for a leader costs nothing but a question to the own engine. */
+  /** Checks periodically. While there is a leader, a check costs only a request to the local engine. */
   async watch(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
-      // An engine that does not answer now may do so at the next look.
+      // If the engine does not respond, the next check retries.
       await pause(LOOK_MS, undefined, { signal, ref: false })
         .then(() => this.#look())
         .catch(() => undefined);
@@ -54,13 +58,13 @@ export class UnheardPromotion {
     if (knowsNoOtherVoter(await viewOf(stream, limit), address)) await this.#elect(pair);
   }
 
-  /** A node that has voted for itself stands for election, or has led; new versions talk about an election before it. */
+  /** A node that has voted for itself is a candidate or a former leader. Newer libraries need a pre-vote first. */
   async #elect({ self, other }: Pair): Promise<void> {
     const limit = AbortSignal.any([this.#closing.signal, timeLimit(ELECTION_MS)]);
     while (!limit.aborted) {
       const vote = await readVote(this.#node.directory);
       if (vote.candidate === self.id) {
-        // It has given its vote to nobody else in this term, so that there is no second leader.
+        // The node has voted for no other candidate in this term, so there can be no second leader.
         tellAs(other, this.#node, grantedVote(vote.term, false));
         await pause(ELECTION_LOOK_MS, undefined, { signal: limit });
         if ((await this.#askEngine()).leader.id !== 0n) return;
@@ -86,7 +90,7 @@ interface Pair {
   readonly other: EngineMember;
 }
 
-/** The only two voters, where nobody leads and the node at `address` is one of them. */
+/** Returns both voters if there are exactly two, there is no leader, and the node at `address` is one of them. */
 export function pairOf({ leader, members }: EngineView, address: string): Pair | undefined {
   const voters = members.filter(({ isVoter }) => isVoter);
   const self = voters.find((voter) => voter.address === address);
@@ -95,7 +99,9 @@ export function pairOf({ leader, members }: EngineView, address: string): Pair |
   return { self, other };
 }
 
-/** Whether a node knows no voter but the one at `address`, nor another leader. It may still take that one for its leader. */
+/**
+ * Whether a node knows no voter and no leader other than the node at `address`, which it may still consider the leader.
+ */
 export function knowsNoOtherVoter({ leader, members }: EngineView, address: string): boolean {
   const others = members.filter((member) => member.address !== address);
   return (leader.id === 0n || leader.address === address) && !others.some(({ isVoter }) => isVoter);

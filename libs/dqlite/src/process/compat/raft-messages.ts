@@ -1,4 +1,4 @@
-/** What this process sends to an engine as a peer would: votes, and `raft_timeout_now`, as libraft has them. */
+/** Encodes, in libraft's format, the Raft messages that this process synthesizes. */
 import { PROTOCOL_VERSION, WORD } from '../../wire/constants.js';
 import { CONNECT_REQUEST } from '../peers/connection-kind.js';
 
@@ -7,19 +7,19 @@ const APPEND_ENTRIES_RESULT = 2n;
 const REQUEST_VOTE = 3n;
 const REQUEST_VOTE_RESULT = 4n;
 const TIMEOUT_NOW = 6n;
-/** Flags of a vote that is only talked about: of the request, and of the answer. */
+/** The pre-vote flags of a request and of a response. */
 const PRE_VOTE = 2n;
 const PRE_VOTE_RESULT = 1n;
-/** In a response to AppendEntries: after type, size, term and the rejected index. */
+/** In an AppendEntries response, this field follows the type, size, term and rejected index. */
 const LAST_LOG_INDEX_OFFSET = 4 * WORD;
 
-/** A node as its peers know it. */
+/** A node's identity in the Raft configuration. */
 export interface RaftPeer {
   readonly id: bigint;
   readonly address: string;
 }
 
-/** How a connection for Raft begins (dqlite-protocol.md, "Connections"). */
+/** The first bytes of a Raft connection (dqlite-protocol.md, "Connections"). */
 export function introduction({ id, address }: RaftPeer): Buffer {
   const text = Buffer.alloc(Math.ceil((Buffer.byteLength(address) + 1) / WORD) * WORD);
   text.write(address);
@@ -29,16 +29,16 @@ export function introduction({ id, address }: RaftPeer): Buffer {
   return Buffer.concat([words(PROTOCOL_VERSION), header, words(id), text]);
 }
 
-/** Asks for a vote in term 0, which is over: Raft answers no, and changes nothing. */
+/** A pre-vote request for term 0. Every node rejects it without changing its state. */
 export function refusedVote({ id }: RaftPeer): Buffer {
   const [term, lastIndex, lastTerm] = [0n, 0n, 0n];
   return message(REQUEST_VOTE, term, id, lastIndex, lastTerm, PRE_VOTE);
 }
 
 /**
- * Says that somebody leads in `term`, to a follower that has this entry.
+ * An empty AppendEntries request from the leader of `term`, for a follower that has `entry`.
  *
- * @param entryTerm - the term of the entry
+ * @param entryTerm - the term of that entry
  */
 export function heartbeat(term: bigint, entry: bigint, entryTerm: bigint): Buffer {
   const [committed, entries, unused] = [0n, 0n, 0n];
@@ -60,14 +60,12 @@ export function withoutProgress(response: Buffer): Buffer {
   return copy;
 }
 
-/** Gives a candidate a vote in `term`, or says that it would get it. */
+/** A response that grants a vote or a pre-vote in `term`. */
 export function grantedVote(term: bigint, isTalk: boolean): Buffer {
   return message(REQUEST_VOTE_RESULT, term, 1n, isTalk ? PRE_VOTE_RESULT : 0n);
 }
 
-/**
- * Tells a follower to stand for election now. It obeys its leader only, and only where `last` is the last entry that it has.
- */
+/** Makes a follower start an election now. The follower obeys only its leader, and only if `last` is its last entry. */
 export function standForElection(
   term: bigint,
   last: { readonly index: bigint; readonly term: bigint },

@@ -6,7 +6,7 @@ const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
 
 const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
-/** As libdqlite 1.11 sends them; the word at the end of their headers may hold anything. */
+/** As libdqlite 1.11 sends them. The last word of each header is uninitialized. */
 const HEARTBEAT = words(1, 48, 1, 5, 1, 5, 0, 0x78755700337466n);
 const ENTRIES = Buffer.concat([
   words(1, 80, 1, 0, 0, 2, 2, 1, 0x2800000003n, 1, 0x4000000003n, 0),
@@ -18,8 +18,8 @@ const SNAPSHOT = Buffer.concat([
 ]);
 const MESSAGES = [HEARTBEAT, ENTRIES, grantedVote(3n, true), SNAPSHOT, HEARTBEAT];
 
-describe('the stream of an engine to a peer', () => {
-  it.each([1, 7, 16, 100, 5000])('is taken apart in pieces of %i bytes', (size) => {
+describe('RaftStream', () => {
+  it.each([1, 7, 16, 100, 5000])('finds the messages in chunks of %i bytes', (size) => {
     const all = Buffer.concat([SELF, ...MESSAGES]);
     const stream = new RaftStream();
     const starts: number[] = [];
@@ -34,7 +34,7 @@ describe('the stream of an engine to a peer', () => {
     expect(stream.isForeign).toBe(false);
   });
 
-  it("reads libcowsql's messages, which have a version beside their type", () => {
+  it("reads libcowsql's messages, whose type word includes a version", () => {
     const stream = new RaftStream();
     const versioned = Buffer.from(ENTRIES);
     versioned[2] = 1;
@@ -43,7 +43,7 @@ describe('the stream of an engine to a peer', () => {
     expect(stream.isForeign).toBe(false);
   });
 
-  it('tells a snapshot from the rest', () => {
+  it('recognizes a snapshot', () => {
     const stream = new RaftStream();
     stream.read(Buffer.concat([SELF, HEARTBEAT]));
     expect(stream.isSnapshot).toBe(false);
@@ -57,9 +57,9 @@ describe('the stream of an engine to a peer', () => {
 
   it.each([
     ['a message of an unknown type', words(9, 8, 1)],
-    ['a header without end', words(3, 2n ** 40n)],
-    ['more entries than there is room for', words(1, 40, 1, 0, 0, 2, 1000)],
-  ])('is left alone after %s', (_what, message) => {
+    ['an oversized header', words(3, 2n ** 40n)],
+    ['more entries than the header can hold', words(1, 40, 1, 0, 0, 2, 1000)],
+  ])('stops parsing after %s', (_what, message) => {
     const stream = new RaftStream();
     expect(stream.read(Buffer.concat([SELF, message]))).toEqual([SELF.length]);
     expect(stream.isForeign).toBe(true);

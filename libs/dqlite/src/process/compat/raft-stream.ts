@@ -1,7 +1,8 @@
 /**
- * Finds the messages in what an engine sends to a peer: an introduction, and then any number of them, as libraft has them.
+ * Finds the message boundaries in the stream that an engine sends to a peer: a connection preamble, followed by any
+ * number of messages in libraft's format.
  *
- * A message is its type, the size of its header, that header, and data, whose size the header tells.
+ * A message consists of its type, the size of its header, the header, and a payload whose size the header gives.
  */
 import { WORD } from '../../wire/constants.js';
 
@@ -9,42 +10,48 @@ const APPEND_ENTRIES = 1;
 const APPEND_ENTRIES_RESULT = 2;
 const INSTALL_SNAPSHOT = 5;
 const LAST_TYPE = 6;
-/** Of a message: type and size of its header. Of the introduction: the protocol's version, and a request with its words. */
+/**
+ * A message starts with its type and header size. A connection starts with the protocol version and a request header.
+ */
 const PREAMBLE_BYTES = 2 * WORD;
-/** Of `APPEND_ENTRIES`: where the number of entries is. Term, type and size of each of them follow, and a word for something else. */
+/**
+ * The offset of the entry count in `APPEND_ENTRIES`. Each entry's term, type and size follow, and then one more word.
+ */
 const COUNT_OFFSET = PREAMBLE_BYTES + 4 * WORD;
 const ENTRY_BYTES = 2 * WORD;
-/** Of `INSTALL_SNAPSHOT`: where the length of the members' list is. The list follows, and then the length of the database. */
+/**
+ * The offset of the configuration's length in `INSTALL_SNAPSHOT`. The configuration and the database's length follow.
+ */
 const LIST_OFFSET = PREAMBLE_BYTES + 4 * WORD;
-/** No header is longer, unless this is something else, bytes. */
+/** A header of more bytes than this means that the stream is not Raft. */
 const LONGEST_HEADER = 64 * 1024 * 1024;
 
 export class RaftStream {
-  /** What the connection began with, once all of it was seen. */
+  /** The first bytes of the connection, once they are complete. */
   introduction: Buffer | undefined;
-  /** Whether this is no such stream, so that nothing else here means anything. */
+  /** Whether the stream is in an unknown format. If so, the other properties are meaningless. */
   isForeign = false;
-  /** Whether there was something of a snapshot in the last chunk: of the whole database. */
+  /** Whether the last chunk contained part of a snapshot. */
   isSnapshot = false;
   #type = 0;
-  /** What was seen of the preamble, and then also of the header, and how long that is in all. */
+  /** The bytes read so far of the current prefix and header, and their expected total length. */
   #head: Buffer = Buffer.alloc(0);
   #headBytes = PREAMBLE_BYTES;
-  /** Bytes to come of the message's data. */
+  /** The remaining bytes of the message's payload. */
   #left = 0;
   readonly #onAppend: (header: Buffer) => void;
 
-  /** @param onAppend - told of each `APPEND_ENTRIES` and of each answer to one: its header, with type and size in front */
+  /** @param onAppend - receives the header of each AppendEntries request and response, including its type and size */
   constructor(onAppend: (header: Buffer) => void = () => undefined) {
     this.#onAppend = onAppend;
   }
 
-  /** Whether the rest of a message is still to come. */
+  /** Whether a message has been read only in part. */
   get isWithinMessage(): boolean {
     return this.#left > 0 || this.#head.length > 0;
   }
 
-  /** @returns where in `chunk`, the next that was sent, messages begin */
+  /** Parses the next chunk. @returns the offsets in `chunk` at which messages begin */
   read(chunk: Buffer): readonly number[] {
     const starts: number[] = [];
     this.isSnapshot = this.#left > 0 && this.#type === INSTALL_SNAPSHOT;
@@ -95,7 +102,7 @@ export class RaftStream {
     const end = entries + at(COUNT_OFFSET) * ENTRY_BYTES;
     let bytes = 0;
     for (let entry = entries; entry < end && !this.isForeign; entry += ENTRY_BYTES) {
-      // Its type comes before that in the same word.
+      // The size is the upper half of the word, after the entry's type.
       bytes += Math.floor(at(entry + WORD) / 2 ** 32);
     }
     return bytes;

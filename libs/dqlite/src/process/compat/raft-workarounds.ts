@@ -1,4 +1,7 @@
-/** Everything that synthesizes a Raft message, and which library gets it. docs/reference/engine.md lists the messages. */
+/**
+ * Enables each workaround that synthesizes a Raft message, depending on the library. docs/reference/engine.md lists the
+ * messages.
+ */
 import type { LibraryProfile } from '../../native/library-profile.js';
 import { timeLimit } from '../../time-limit.js';
 import { HeardPeers } from './peer-failure-detector.js';
@@ -9,11 +12,11 @@ import { LostLeader } from './lost-leader.js';
 import { viewOf, type OwnNode } from './local-node.js';
 import { UnheardPromotion } from './promotion-deadlock.js';
 
-/** Timeout of the request for the members to greet. The engine replays its log first. */
+/** The timeout for reading the members to greet. The engine replays its log first. */
 const ENGINE_MS = 8_000;
 
 export class RaftWorkarounds {
-  /** What the listener of the node reports to, and asks. */
+  /** The callbacks for the node's listener. */
   readonly inbound: Required<Pick<GatedNode, 'heardLeader' | 'raftWatch'>>;
   readonly #library: LibraryProfile;
   readonly #node: OwnNode;
@@ -43,7 +46,7 @@ export class RaftWorkarounds {
     };
   }
 
-  /** Call this when the node runs. */
+  /** Call this once the node is running. */
   start(): void {
     if (!this.#library.hasKnownFormats) return;
     // Without a greeting, the first message of each peer is lost, and Raft sends it again.

@@ -7,7 +7,9 @@ const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
 
 const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
-/** What a leader of `term` sends to a follower that has this entry; here with an entry of 40 bytes. */
+/**
+ * The header of an AppendEntries request from the leader of `term`, with one entry of 40 bytes that follows `entry`.
+ */
 const append = (term: number, entry: number, entryTerm: number) =>
   words(1, 64, term, entry, entryTerm, entry, 1, term, 0x2800000001n, 5);
 const answer = (term: number, rejected: number, last: number) => words(2, 24, term, rejected, last);
@@ -19,7 +21,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** What is sent after these messages and two silent seconds. */
+/** Returns the synthetic message that is sent after `messages` and two seconds of silence. */
 async function repeatedAfter(messages: readonly Buffer[]): Promise<Buffer | undefined> {
   const stream = new PassThrough();
   const heartbeats = new SyntheticHeartbeats(async () => ({ stream, fingerprint: undefined }));
@@ -33,22 +35,22 @@ async function repeatedAfter(messages: readonly Buffer[]): Promise<Buffer | unde
   return all.length > 0 ? all.subarray(SELF.length) : undefined;
 }
 
-it('repeats what a follower has accepted, without the entries', async () => {
+it('repeats a request that the follower has accepted, without its entries', async () => {
   const sent = await repeatedAfter([append(3, 8, 2), append(3, 9, 3), append(3, 10, 3)]);
 
   expect(sent).toEqual(words(1, 48, 3, 9, 3, 0, 0, 0));
 });
 
 it.each([
-  ['the leader has not gone on from there', [append(3, 9, 3), append(3, 9, 3)]],
-  ['the follower may have entries of others behind it', [append(3, 7, 2), append(3, 8, 2)]],
+  ['the leader has not advanced past the entry', [append(3, 9, 3), append(3, 9, 3)]],
+  ['the follower may have stale entries after it', [append(3, 7, 2), append(3, 8, 2)]],
   [
-    'the follower had less than the leader thought',
+    'the follower had fewer entries than the leader assumed',
     [append(3, 8, 2), append(3, 9, 3), append(3, 5, 1)],
   ],
-  ['the leader has been elected anew', [append(3, 8, 2), append(3, 9, 3), append(4, 9, 3)]],
-  ['the follower has refused it', [answer(3, 0, 9), answer(3, 12, 9)]],
-])('repeats nothing where %s', async (_why, messages) => {
+  ['the leader has been re-elected', [append(3, 8, 2), append(3, 9, 3), append(4, 9, 3)]],
+  ['the follower rejected the last request', [answer(3, 0, 9), answer(3, 12, 9)]],
+])('sends nothing if %s', async (_why, messages) => {
   expect(await repeatedAfter(messages)).toBeUndefined();
 });
 
@@ -56,8 +58,8 @@ it('reports no stored entry in a synthetic response', async () => {
   expect(await repeatedAfter([answer(3, 0, 9), answer(3, 0, 10)])).toEqual(answer(3, 0, 0));
 });
 
-it('does not repeat what may still be on its way', () => {
-  const heartbeats = new SyntheticHeartbeats(() => Promise.reject(new Error('not dialled')));
+it('does not refer to an entry that may still be in transit', () => {
+  const heartbeats = new SyntheticHeartbeats(() => Promise.reject(new Error('not dialed')));
   heartbeats.record(append(3, 8, 2));
   heartbeats.record(append(3, 9, 3));
   vi.advanceTimersByTime(900);

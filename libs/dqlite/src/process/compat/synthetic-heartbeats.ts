@@ -1,6 +1,6 @@
 /**
- * Synthetic heartbeats to one follower, or a follower's synthetic responses to its leader. They use a connection of
- * their own, because libdqlite's may be occupied by a large message.
+ * Synthetic heartbeats to one follower, or a follower's synthetic responses to its leader. They use a separate
+ * connection, because libdqlite's may be occupied by a large message.
  *
  * Neither message can commit an entry, so either may arrive at any time. docs/reference/engine.md has the argument.
  */
@@ -14,9 +14,9 @@ const ARRIVAL_MS = 1_000;
 
 export class SyntheticHeartbeats {
   readonly #dial: () => Promise<Dialled>;
-  /** Of the last AppendEntries request: the leader's term, and the entry that the follower must already have. */
+  /** From the last AppendEntries request: the leader's term, and the entry that the follower must already have. */
   #last: { readonly term: bigint; readonly entry: bigint } | undefined;
-  /** When libdqlite last began to send a message, by `performance.now()`. */
+  /** When libdqlite last began to send a message, from `performance.now()`. */
   #lastAt = 0;
   #prepared: { readonly message: Buffer; readonly validFrom: number } | undefined;
   #connection: Promise<Dialled | undefined> | undefined;
@@ -69,8 +69,8 @@ export class SyntheticHeartbeats {
   }
 
   /**
-   * A heartbeat refers to an entry of the leader's own term. A follower that accepts it has only this leader's
-   * entries from there on, so its real response is true.
+   * A heartbeat refers to an entry of the leader's current term. A follower that accepts it has only this leader's
+   * entries from there on, so its real response is accurate.
    */
   #recordRequest(header: Buffer): void {
     const [term = 0n, entry = 0n, entryTerm = 0n] = [2, 3, 4].map((at) =>

@@ -1,4 +1,4 @@
-/** Three voters in tunnel mode, each with its database in a process of its own. */
+/** Three voters in tunnel mode, each with a separate database process. */
 import { afterEach } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
 import { RawClient } from '../../native/raw-client.fixture.js';
@@ -14,7 +14,7 @@ export interface Voter extends Member {
 
 const voters: Voter[] = [];
 const clients: RawClient[] = [];
-/** Numbers of the database processes that stand still. */
+/** The IDs of the frozen database processes. */
 const silent = new Set<number>();
 
 afterEach(async () => {
@@ -23,7 +23,11 @@ afterEach(async () => {
   await Promise.all(voters.splice(0).map((voter) => voter.close()));
 });
 
-/** Lets the database process of a voter stand still: nothing ends, and nothing is said. @returns its number, for {@link speak} */
+/**
+ * Freezes a voter's database process. Its connections stay open, but it sends nothing.
+ *
+ * @returns the process ID, for {@link unfreeze}
+ */
 export function fallSilent(voter: Voter): number {
   const { pid } = voter.process;
   if (pid === undefined) throw new Error('no process');
@@ -32,20 +36,23 @@ export function fallSilent(voter: Voter): number {
   return pid;
 }
 
-/** Lets it go on. The end of the test does that for all. */
+/** Resumes a frozen process. The cleanup after each test resumes all of them. */
 export function speak(pid: number): void {
   silent.delete(pid);
   process.kill(pid, 'SIGCONT');
 }
 
-/** A client of a voter's own database process, which the end of the test closes. */
+/** Connects a client to a voter's database process. The client is closed after the test. */
 export async function clientOf(voter: Voter): Promise<RawClient> {
   const client = new RawClient(await voter.host.dialLocal(timeLimit(60_000)));
   clients.push(client);
   return client;
 }
 
-/** Starts them; the first leads, has a table `t (a)`, and is whom the client talks to. The end of the test stops them. */
+/**
+ * Starts the voters, which are stopped after the test. The first is the leader and has a table `t (a)`. `client` is
+ * connected to it.
+ */
 export async function threeVoters(networkLatencyMs: number): Promise<{
   readonly leader: Voter;
   readonly others: readonly Voter[];
@@ -53,7 +60,7 @@ export async function threeVoters(networkLatencyMs: number): Promise<{
   readonly identities: readonly TlsIdentity[];
 }> {
   const cluster = clusterIdentity();
-  const identities = ['one', 'two', 'three', 'stranger'].map(selfSigned);
+  const identities = ['one', 'two', 'three', 'extra'].map(selfSigned);
   for (const [at, identity] of identities.slice(0, 3).entries()) {
     const host = new DqliteProcess();
     const member = await startMember(host, cluster, identities, identity, {

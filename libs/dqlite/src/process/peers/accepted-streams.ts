@@ -1,4 +1,7 @@
-/** Streams that somebody else accepted and authenticated for us: joined to the engine until their trust ends. */
+/**
+ * Streams that the application has already accepted and authenticated. Each is piped to the engine while its peer is
+ * trusted.
+ */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { endLostPeers } from '../../native/lost-peers.js';
@@ -7,14 +10,14 @@ import { timeLimit } from '../../time-limit.js';
 import { fingerprintOfPem, type Fingerprint } from '../../transport/certificates.js';
 import { Connections } from './connections.js';
 
-/** Longest wait for the engine. */
+/** The timeout for connecting to the engine. */
 const DIAL_MS = 10_000;
 
 export class AcceptedStreams {
   readonly #connections = new Connections<Fingerprint>();
   readonly #dial: (signal: AbortSignal) => Promise<Duplex>;
   #trusted: ReadonlySet<Fingerprint> = new Set();
-  /** Where they came in. The other connections of the application are none of our business. */
+  /** The local ports of the streams. The application's other connections must not be monitored. */
   readonly #ports = new Set<number>();
   #endWatch: (() => void) | undefined;
 
@@ -23,7 +26,7 @@ export class AcceptedStreams {
     this.#dial = dial;
   }
 
-  /** Joins `stream` to the engine; closes it when its certificate is not trusted or no engine runs. */
+  /** Pipes `stream` to the engine. Closes it if its certificate is not trusted or the engine is not running. */
   accept(stream: Duplex, peerCertificate: string): void {
     stream.on('error', () => stream.destroy());
     stream.pause();
@@ -33,7 +36,7 @@ export class AcceptedStreams {
     void this.#join(stream, peerCertificate);
   }
 
-  /** Replaces the trusted peers and ends the streams of all others. */
+  /** Replaces the trusted peers, and closes the streams of all other peers. */
   setTrust(trust: TunnelTrust | undefined): void {
     this.#trusted = new Set(trust?.trustedPeers.map(fingerprintOfPem));
     this.#connections.cut((fingerprint) => !this.#trusted.has(fingerprint));

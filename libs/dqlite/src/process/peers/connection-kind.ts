@@ -1,4 +1,4 @@
-/** Tells Raft peers from SQL clients by the first bytes of a connection (dqlite-protocol.md, "Connections"). */
+/** Distinguishes Raft peers from SQL clients by the first bytes of a connection (dqlite-protocol.md, "Connections"). */
 import type { Duplex } from 'node:stream';
 import { HEADER_BYTES, WORD } from '../../wire/constants.js';
 
@@ -11,13 +11,13 @@ export const CONNECT_REQUEST = 11;
 const BODY_OFFSET = WORD + HEADER_BYTES;
 const TYPE_OFFSET = WORD + 4;
 const ADDRESS_OFFSET = BODY_OFFSET + WORD;
-/** More than a host name with a port needs. */
+/** Long enough for any host name and port. */
 const LONGEST_BEGINNING = ADDRESS_OFFSET + 512;
 
 /**
- * Watches what `stream` receives until its kind is known; does not consume anything.
+ * Inspects the data that `stream` receives until its kind is known. Consumes nothing.
  *
- * @param decide - receives the kind, and for Raft the address of the peer
+ * @param decide - receives the kind and, for Raft, the peer's address
  */
 export function watchKind(
   stream: Duplex,

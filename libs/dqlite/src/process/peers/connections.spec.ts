@@ -1,18 +1,18 @@
-/** How connections end when a node stops. */
+/** Tests how connections are closed when a node stops. */
 import { once } from 'node:events';
 import { duplexPair, type Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Connections } from './connections.js';
 
 const LONG_MS = 60_000;
-/** The protocol's version, and a request of a client, which has no type 11. */
+/** The protocol version and a client request, which is any request whose type is not 11. */
 const REQUEST = Buffer.concat([
   Buffer.alloc(8, 1),
   Buffer.from([1, 0, 0, 0, 8, 0, 0, 0]),
   Buffer.alloc(8),
 ]);
 
-describe('dismissing clients', () => {
+describe('draining clients', () => {
   let connections: Connections<string>;
   let client: Duplex;
   let engine: Duplex;
@@ -29,7 +29,7 @@ describe('dismissing clients', () => {
   });
   afterEach(() => connections.cut(() => true));
 
-  it('waits for the answer that the engine owes', async () => {
+  it('waits for an outstanding response', async () => {
     const answer = once(client, 'data');
     const dismissed = connections.dismissClients(LONG_MS);
     engine.write('committed');
@@ -38,14 +38,14 @@ describe('dismissing clients', () => {
     expect(connections.size).toBe(0);
   });
 
-  it('ends who has been answered', async () => {
+  it('disconnects a client that has received its response', async () => {
     engine.write('committed');
     await once(client, 'data');
     await connections.dismissClients(LONG_MS);
     expect(connections.size).toBe(0);
   });
 
-  it('gives up on an answer that does not come', async () => {
+  it('stops waiting for a response on timeout', async () => {
     await connections.dismissClients(20);
     expect(connections.size).toBe(1);
   });

@@ -1,30 +1,33 @@
-/** The connections that we carry for a node, and whose they are: what has to be cut when trust ends or the node stops. */
+/**
+ * Tracks the connections that are proxied to a node, so that they can be closed when a peer loses trust or the node
+ * stops.
+ */
 import type { Duplex } from 'node:stream';
 import { performance, sleep as pause } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
 import { endWhenSilent } from './silent-writers.js';
 
-/** Pause between two looks at who waits for an answer, milliseconds. */
+/** The polling interval while clients are drained. */
 const LOOK_MS = 5;
 
 interface Carried<Owner> {
   readonly owner: Owner;
-  /** The peer's and the engine's. */
+  /** The peer's stream and the engine's stream. */
   readonly ends: readonly [Duplex, Duplex];
   kind: ConnectionKind;
-  /** Whether the peer has sent something since the engine did. */
+  /** Whether the peer has sent data since the engine last did. */
   isWaiting: boolean;
 }
 
-/** Told of the connections over which a peer sends Raft's messages. */
+/** Callbacks for inbound connections that carry Raft messages. */
 export interface RaftWatch {
-  /** @param peer - the address of the node that sends them */
+  /** @param peer - the address of the sending node */
   readonly began: (stream: Duplex, peer: string) => void;
   readonly ended: () => void;
 }
 
-/** Joined pairs of streams, each with an owner. */
+/** Pairs of piped streams, each with an owner. */
 export class Connections<Owner> {
   readonly #carried = new Set<Carried<Owner>>();
   readonly #raftWatch: RaftWatch | undefined;
@@ -37,7 +40,7 @@ export class Connections<Owner> {
     return this.#carried.size;
   }
 
-  /** Joins a peer's stream and the engine's until either ends. */
+  /** Pipes a peer's stream and the engine's stream to each other until either closes. */
   join(owner: Owner, peer: Duplex, engine: Duplex): void {
     const ends = [peer, engine] as const;
     const carried: Carried<Owner> = { owner, ends, kind: 'unknown', isWaiting: false };
@@ -56,7 +59,7 @@ export class Connections<Owner> {
     void splice(peer, engine).then(() => this.#forget(carried));
   }
 
-  /** Cuts the connections that `condemned` picks. */
+  /** Closes the connections that match `shouldClose`. */
   cut(condemned: (owner: Owner, kind: ConnectionKind) => boolean): void {
     for (const { owner, kind, ends } of this.#carried) {
       if (condemned(owner, kind)) for (const end of ends) end.destroy();
@@ -64,17 +67,17 @@ export class Connections<Owner> {
   }
 
   /**
-   * Ends the connection of each client once it has its answer: one that is cut before cannot know whether its write was
-   * committed. Resolves when all that there are have ended, at the latest after `limitMs`.
+   * Disconnects each client once it has its response. A client that is disconnected earlier cannot know whether its
+   * write was committed. Resolves when all current clients are disconnected, or after `timeoutMs`.
    */
   async dismissClients(limitMs: number): Promise<void> {
     const end = performance.now() + limitMs;
     const clients = [...this.#carried].filter(({ kind }) => kind === 'client');
     while (clients.some((client) => this.#carried.has(client)) && performance.now() < end) {
-      // A request may have come that we have not read yet.
+      // A request may have arrived that has not been read yet.
       await pause(LOOK_MS);
       for (const { ends, isWaiting } of clients) {
-        // What the engine has sent still gets to the peer.
+        // Data that the engine has already sent still reaches the peer.
         if (!isWaiting) ends[1].destroy();
       }
     }

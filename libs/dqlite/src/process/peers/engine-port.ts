@@ -2,12 +2,12 @@
 import { Socket } from 'node:net';
 import { connectAbstract } from '../../native/dial-fd.js';
 
-/** A stream to the engine for somebody else's connection; told from local ones by its name. */
+/** Opens a socket to the engine for a proxied connection. It is named, which distinguishes it from local clients. */
 export function openEngineForPeer(bindAddress: string): Socket {
   return wrap(connectAbstract(bindAddress, true));
 }
 
-/** A stream to the engine for a client of ours; may be passed on to another process. */
+/** Opens a socket to the engine for a local client. It can be passed to another process. */
 export function openEngineForClient(bindAddress: string): Socket {
   return wrap(connectAbstract(bindAddress, false));
 }

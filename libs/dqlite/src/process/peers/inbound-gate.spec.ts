@@ -1,4 +1,4 @@
-/** The gate for raw sockets, while strangers hold handshakes open. */
+/** Tests the gate while unauthenticated clients hold handshakes open. */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
@@ -8,7 +8,7 @@ import { DQLITE_ALPN } from '../../transport/upgrade.js';
 import { InboundGate } from './inbound-gate.js';
 import { Trust } from './trust.js';
 
-/** As many handshakes as the gate lets be under way. */
+/** The gate's limit on concurrent handshakes. */
 const FULL = 128;
 
 const cluster = selfSigned('cluster.test');
@@ -25,7 +25,7 @@ describe('InboundGate', () => {
       trustedServers: [cluster.certificate],
       trustedPeers: [member.certificate],
     }),
-    { bindAddress: () => '@nobody', heardLeader: () => Promise.resolve(0n) },
+    { bindAddress: () => '@unused', heardLeader: () => Promise.resolve(0n) },
   );
   const server = createServer((socket) => {
     accepted += 1;
@@ -66,7 +66,7 @@ describe('InboundGate', () => {
     return socket;
   }
 
-  it('lets a member in while as many silent strangers as it bears hold their handshakes open', async () => {
+  it('admits a member while idle unauthenticated clients occupy all handshake slots', async () => {
     const first = dial();
     await expect.poll(() => accepted).toBe(1);
     const ended = once(first.resume(), 'close');
@@ -78,7 +78,7 @@ describe('InboundGate', () => {
     await once(peer, 'secureConnect');
 
     expect(peer.alpnProtocol).toBe(DQLITE_ALPN);
-    // The oldest of the strangers has made room.
+    // The oldest handshake was evicted.
     await ended;
     expect(dialled.filter(({ destroyed }) => destroyed)).toContain(first);
   });

@@ -1,4 +1,4 @@
-/** Takes over raw TCP sockets that offered our ALPN name: TLS, trust, then bytes to the engine. */
+/** Handles raw TCP sockets that offered our ALPN name: terminates TLS, checks trust, and pipes them to the engine. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { clearTimeout, setTimeout } from '../../timers.js';
@@ -10,25 +10,25 @@ import { openEngineForPeer } from './engine-port.js';
 import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-poll.js';
 import type { Trust } from './trust.js';
 
-/** Longest wait for the rest of a TLS handshake. */
+/** The timeout for the rest of a TLS handshake. */
 const HANDSHAKE_MS = 10_000;
 /**
- * Strangers can make us start handshakes; no more than this many at once. One more ends the oldest: to refuse
- * the newest would let silent strangers lock out the members.
+ * The limit on concurrent handshakes, which any unauthenticated client can start. A new one evicts the oldest, because
+ * rejecting the newest would let idle clients lock out the members.
  */
 const MAX_HANDSHAKES = 128;
 
-/** What a gate needs of the node behind it. */
+/** What a gate needs from its node. */
 export interface GatedNode {
   readonly bindAddress: () => string;
-  /** The number of the node that leads, as far as this one hears; 0 for none. */
+  /** Returns the ID of the leader that this node is in contact with, or 0. */
   readonly heardLeader: () => Promise<bigint>;
   readonly raftWatch?: RaftWatch;
 }
 
-/** The way in of a node in `tunnel` mode. */
+/** Accepts the inbound connections of a node in `tunnel` mode. */
 export class InboundGate {
-  /** By the fingerprint of the peer's certificate. */
+  /** The owner of a connection is the fingerprint of the peer's certificate. */
   readonly connections: Connections<string>;
   readonly #node: GatedNode;
   readonly #handshakes = new Set<TLSSocket>();
@@ -41,12 +41,12 @@ export class InboundGate {
     this.#node = node;
   }
 
-  /** Who is accepted from now on; does not look at connections that exist. */
+  /** Sets the trust list for new connections. Existing connections are not affected. */
   set trust(trust: Trust) {
     this.#trust = trust;
   }
 
-  /** @param head what was already read from the socket */
+  /** @param head the bytes that were already read from the socket */
   accept(socket: Socket, head: Buffer): void {
     socket.on('error', () => socket.destroy());
     if (!this.#isOpen) {
@@ -62,9 +62,9 @@ export class InboundGate {
       isServer: true,
       secureContext: contextOf(this.#trust.source.serving),
       requestCert: true,
-      // Judged below by fingerprint, never by chain.
+      // The certificate is verified by fingerprint below, never by chain.
       rejectUnauthorized: false,
-      // Who asks the question offers both.
+      // A client that polls for the leader offers both names.
       ALPNProtocols: [LEADER_QUESTION_ALPN, DQLITE_ALPN],
     });
     this.#handshakes.add(secure);
@@ -81,7 +81,7 @@ export class InboundGate {
     });
   }
 
-  /** Refuses everybody from now on, and ends what is under way or carried. */
+  /** Rejects new connections, and closes pending handshakes and established connections. */
   close(): void {
     this.#isOpen = false;
     for (const secure of this.#handshakes) secure.destroy();
@@ -114,7 +114,7 @@ export class InboundGate {
       const engine = openEngineForPeer(this.#node.bindAddress());
       this.connections.join(fingerprintOf(certificate), secure, engine);
     } catch {
-      // The engine does not listen: it is starting or stopping. The peer dials again.
+      // The engine is starting or stopping, and is not listening. The peer will reconnect.
       secure.destroy();
     }
   }

@@ -1,8 +1,8 @@
 /**
- * What the database process of a member asks that of another: whom do you hear leading? An engine would name a leader that has
- * been silent for as long as an election timeout.
+ * The leader poll: one database process asks another which leader it is in contact with. The engine cannot be asked
+ * instead, because it keeps reporting a silent leader for a whole election timeout.
  *
- * The question is the ALPN name, the answer the number of a node, or 0 (protocol.md, "Database tunnel").
+ * The ALPN name is the request. The response is a node ID, or 0 (protocol.md, "Database tunnel").
  */
 import { addAbortSignal, type Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -10,7 +10,7 @@ import { WORD } from '../../wire/constants.js';
 
 export const LEADER_QUESTION_ALPN = 'x-microcluster-leader';
 
-/** Writes the answer, and ends the connection; without one it only does that. */
+/** Writes the response and closes the connection. On failure, closes it without a response. */
 export async function answerLeaderQuestion(
   stream: Duplex,
   heardLeader: () => Promise<bigint>,
@@ -25,7 +25,7 @@ export async function answerLeaderQuestion(
   }
 }
 
-/** Reads the answer, and ends the connection. @throws Error when none comes before `signal` fires */
+/** Reads the response and closes the connection. @throws Error if `signal` aborts first or there is no response */
 export async function readLeaderAnswer(stream: Duplex, signal: AbortSignal): Promise<bigint> {
   const answer = await buffer(addAbortSignal(signal, stream));
   return answer.readBigUInt64LE(0);

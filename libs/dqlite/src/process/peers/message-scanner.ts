@@ -43,7 +43,7 @@ export class MessageScanner {
     }
   }
 
-  /** The length of the current message; that of a header until the header is complete. */
+  /** The length of the current message, or of a header while the header is incomplete. */
   get #length(): number {
     return HEADER_BYTES + (this.#seen < HEADER_BYTES ? 0 : this.#head.readUInt32LE(0) * WORD);
   }

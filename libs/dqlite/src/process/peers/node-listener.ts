@@ -1,4 +1,4 @@
-/** A listener of our own on a node's address, for TLS or for addresses that libdqlite cannot bind to. */
+/** A listener on the node's address that replaces libdqlite's, for TLS or for addresses that libdqlite cannot bind. */
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { DqliteError } from '../../errors/index.js';
@@ -23,7 +23,8 @@ export class OwnListener {
   readonly #sockets = new Set<Socket>();
 
   /**
-   * @param tls - present: mutual TLS, each side's certificate signed by or equal to `trusted` (dqlite-protocol.md, "Connections")
+   * @param tls - enables mutual TLS. Each side's certificate must be `trusted` or be signed by it (dqlite-protocol.md,
+   * "Connections").
    */
   constructor(
     { bindAddress, heardLeader, raftWatch }: GatedNode,
@@ -65,7 +66,7 @@ export class OwnListener {
     });
   }
 
-  /** @throws DqliteError `NODE_START_FAILED` when the address cannot be listened on */
+  /** @throws DqliteError `NODE_START_FAILED` if the address cannot be bound */
   async listen(address: string): Promise<void> {
     const target = parseHostAndPort(address);
     if (target === undefined) {
@@ -80,7 +81,7 @@ export class OwnListener {
     });
   }
 
-  /** Stops listening and ends every connection. */
+  /** Stops listening and closes every connection. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => {
       this.#server.close(() => resolve());

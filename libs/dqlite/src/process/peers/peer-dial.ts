@@ -1,4 +1,4 @@
-/** Opens streams to the peers of a node, in the way that its transport asks for, and only to those that are trusted. */
+/** Opens streams to a node's trusted peers over its configured transport. */
 import type { Duplex } from 'node:stream';
 import type { NodeTransport } from '../../node-host.js';
 import {
@@ -15,10 +15,10 @@ import { LEADER_QUESTION_ALPN, readLeaderAnswer } from './leader-poll.js';
 import type { PeerDial } from './peer-dialer.js';
 import type { Trust } from './trust.js';
 
-/** Asked at each dial, since trust changes while a node runs. */
+/** Called for each dial, because the trust list changes while a node runs. */
 type CurrentTrust = () => Trust | undefined;
 
-/** @param trust - only asked in `tunnel` mode */
+/** @param trust - used only in `tunnel` mode */
 export function dialOver(transport: NodeTransport, trust: CurrentTrust): PeerDial {
   if (transport.kind === 'tunnel') {
     return (address, signal) => dialTrusted(trust, address, signal, dialPinned);
@@ -33,8 +33,8 @@ export function dialOver(transport: NodeTransport, trust: CurrentTrust): PeerDia
 }
 
 /**
- * Returns a function that asks the member at an address which leader it hears: its id, or 0 for none. The function
- * rejects where the member cannot be asked, which is always the case over plain TCP.
+ * Returns a function that polls the member at an address for the ID of its leader, which is 0 if it has none. The
+ * function rejects if the member cannot be polled, which is always the case over plain TCP.
  */
 export function askForLeaderOver(
   transport: NodeTransport,
@@ -60,7 +60,7 @@ async function dialTrusted(
   dial: (options: TlsDialOptions) => Promise<PinnedConnection>,
 ): Promise<PinnedConnection> {
   const trust = currentTrust();
-  if (trust === undefined) throw new Error('the node has no trust');
+  if (trust === undefined) throw new Error('the node has no trust list');
   const { identity, trustedServers } = trust.source;
   const dialled = await dial({
     address: routeTo(address, trust.source),
@@ -68,7 +68,7 @@ async function dialTrusted(
     trusted: trustedServers,
     signal,
   });
-  // Trust may have been replaced while we dialled.
+  // The trust list may have changed during the dial.
   if (currentTrust()?.trustsServer(dialled.fingerprint) !== true) {
     dialled.stream.destroy();
     throw new Error('the peer is not trusted');

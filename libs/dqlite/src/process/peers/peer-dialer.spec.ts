@@ -12,7 +12,7 @@ const [APPEND_ENTRIES, INSTALL_SNAPSHOT] = [1n, 5n];
 const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
 
-/** With one entry of that many bytes. */
+/** An AppendEntries request with one entry of `bytes` bytes. */
 function appendEntries(bytes: number): Buffer {
   const entry = words(3, BigInt(bytes) << 32n);
   return Buffer.concat([
@@ -67,7 +67,7 @@ afterEach(() => {
   server.close();
 });
 
-it('sends what follows the end of a connection over another one, introduced as the first', async () => {
+it('reconnects after a connection closes, and repeats the preamble', async () => {
   const [one, two, three] = [grantedVote(1n, false), grantedVote(2n, true), grantedVote(3n, false)];
   engine.write(Buffer.concat([SELF, one]));
   const first = await accept();
@@ -83,7 +83,7 @@ it('sends what follows the end of a connection over another one, introduced as t
   expect(await both).toEqual(Buffer.concat([SELF, two, three]));
 });
 
-it('leaves out the rest of a message that nobody has heard the beginning of', async () => {
+it('drops the rest of a message whose beginning was lost', async () => {
   const long = appendEntries(100_000);
   engine.write(Buffer.concat([SELF, long.subarray(0, 50_000)]));
   const first = await accept();
@@ -97,7 +97,7 @@ it('leaves out the rest of a message that nobody has heard the beginning of', as
   expect(await received(await accept(), SELF.length + 1)).toEqual(Buffer.concat([SELF, vote]));
 });
 
-it('lets messages to nobody get lost, and reaches the peer as soon as it is there', async () => {
+it('drops messages to an offline peer, and connects as soon as it is online', async () => {
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
@@ -120,8 +120,8 @@ it.each([
     'a snapshot',
     Buffer.concat([words(INSTALL_SNAPSHOT, 64, 3, 80, 3, 5, 8, 0, 80, 0), Buffer.alloc(80)]),
   ],
-  ['too much', appendEntries(17 * 1024 * 1024)],
-])('tells the engine that %s got lost', async (_what, message) => {
+  ['a very large entry', appendEntries(17 * 1024 * 1024)],
+])('disconnects the engine after dropping %s', async (_what, message) => {
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
@@ -129,7 +129,7 @@ it.each([
   engine.write(Buffer.concat([SELF, message]));
 
   await told;
-  // From now on it learns so at once.
+  // From now on, a failed dial is reported immediately.
   const next = wrap(dialler.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
   const toldAgain = ended(next);
   next.write(Buffer.concat([SELF, grantedVote(4n, false)]));

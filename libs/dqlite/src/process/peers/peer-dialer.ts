@@ -1,4 +1,7 @@
-/** Gives libdqlite sockets to its peers where bytes pass through us: over TLS, a tunnel, or an address that needs resolving. */
+/**
+ * Provides libdqlite's outbound connections when they need a proxy: for TLS, a tunnel, or a host name that must be
+ * resolved.
+ */
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { wrap } from './engine-port.js';
@@ -9,13 +12,13 @@ import type { RaftPeer } from '../compat/raft-messages.js';
 /** Opens a stream to a peer. */
 export type PeerDial = (address: string, signal: AbortSignal) => Promise<Dialled>;
 
-/** As long as libdqlite's own dialling may take. */
+/** The same as libdqlite's dial timeout. */
 const DIAL_MS = 5_000;
 
 export class PeerDialler {
   readonly #dial: PeerDial;
   readonly #links = new Set<PeerLink>();
-  /** Addresses where nobody has been for long. */
+  /** The addresses of peers that have been offline for a long time. */
   readonly #lost = new Set<string>();
   readonly #closing = new AbortController();
 
@@ -27,7 +30,9 @@ export class PeerDialler {
     return this.#links;
   }
 
-  /** The connect function of a node: returns one end of a socket pair at once, whose other end is a {@link PeerLink}. */
+  /**
+   * The node's connect function. Synchronously returns one end of a socket pair, whose other end is a {@link PeerLink}.
+   */
   readonly connect = (address: string): number => {
     if (this.#closing.signal.aborted) throw new Error('the node is stopping');
     const [theirs, ours] = connectedPair();
@@ -41,17 +46,17 @@ export class PeerDialler {
     return theirs;
   };
 
-  /** Makes the nodes at `peers` notice that earlier connections to this one are dead. Never rejects. */
+  /** Makes `peers` notice that their earlier connections to this node are dead. Never rejects. */
   greet(self: RaftPeer, peers: readonly string[]): Promise<void> {
     return greet(self, peers, this.#dial, this.#closing.signal);
   }
 
-  /** Ends the connections to peers that `condemned` picks by the fingerprint of their certificate. */
+  /** Closes the connections whose certificate fingerprint matches `shouldClose`. */
   cut(condemned: (fingerprint: string | undefined) => boolean): void {
     for (const link of this.#links) link.cut(condemned);
   }
 
-  /** Ends every connection and refuses new ones. */
+  /** Closes every connection and rejects new ones. */
   close(): void {
     this.#closing.abort();
     for (const link of this.#links) link.close();

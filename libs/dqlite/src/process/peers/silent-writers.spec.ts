@@ -1,4 +1,4 @@
-/** Clients of other members that begin to write and go silent. */
+/** Tests clients of other members that start a write transaction and then go silent. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
@@ -11,7 +11,7 @@ import { InProcessNode } from '../in-process-node.js';
 import { clusterIdentity, startMember, type Member } from '../member.fixture.js';
 import { SILENT_BRIEF_WRITER_MS, SILENT_WRITER_MS } from './silent-writers.js';
 
-describe('a client of another member that is silent', () => {
+describe('a silent client of another member', () => {
   const cluster = clusterIdentity();
   const peer = selfSigned('two');
   let member: Member;
@@ -48,7 +48,7 @@ describe('a client of another member that is silent', () => {
     silent.close();
   });
 
-  /** The engine ends a transaction a moment after it has lost its client. */
+  /** Retries a write. The engine rolls back a transaction shortly after its client has disconnected. */
   async function writes(): Promise<void> {
     while (!(await writer.exec('INSERT INTO t VALUES (0)').catch(() => undefined))) await turn();
   }
@@ -57,10 +57,10 @@ describe('a client of another member that is silent', () => {
     ['an immediate transaction', ['BEGIN IMMEDIATE']],
     ['a deferred transaction that has written', ['BEGIN', 'INSERT INTO t VALUES (1)']],
     [
-      'what follows a savepoint',
+      'a transaction that rolled back to a savepoint',
       ['BEGIN IMMEDIATE', 'SAVEPOINT a', 'ROLLBACK TRANSACTION TO SAVEPOINT a'],
     ],
-  ])('loses %s, and others write again', async (_, statements) => {
+  ])('loses %s, which unblocks other writers', async (_, statements) => {
     for (const sql of statements) await silent.exec(sql);
     await expect(writer.exec('INSERT INTO t VALUES (2)')).rejects.toThrow('database is locked');
     vi.advanceTimersByTime(SILENT_WRITER_MS - 1);
@@ -97,7 +97,7 @@ describe('a client of another member that is silent', () => {
     expect(await writer.integer('SELECT count(*) FROM t WHERE a = 8')).toBe(2n);
   });
 
-  it('keeps a transaction in which it says something now and then', async () => {
+  it('keeps a transaction in which it sends occasional statements', async () => {
     await silent.exec('BEGIN IMMEDIATE');
     for (let i = 0; i < 3; i += 1) {
       vi.advanceTimersByTime(SILENT_WRITER_MS - 1);
@@ -111,10 +111,10 @@ describe('a client of another member that is silent', () => {
 
   it.each([
     ['no transaction', []],
-    ['a transaction that reads', ['BEGIN', 'SELECT count(*) FROM t']],
-    ['savepoints of one that reads', ['BEGIN', 'SAVEPOINT a', 'SELECT 1', 'ROLLBACK TO a']],
-    ['a transaction that is over', ['BEGIN IMMEDIATE', 'COMMIT']],
-    ['a transaction that was undone', ['BEGIN', 'INSERT INTO t VALUES (1)', 'rollback']],
+    ['a read transaction', ['BEGIN', 'SELECT count(*) FROM t']],
+    ['savepoints in a read transaction', ['BEGIN', 'SAVEPOINT a', 'SELECT 1', 'ROLLBACK TO a']],
+    ['a committed transaction', ['BEGIN IMMEDIATE', 'COMMIT']],
+    ['a rolled-back transaction', ['BEGIN', 'INSERT INTO t VALUES (1)', 'rollback']],
   ])('stays connected with %s', async (_, statements) => {
     for (const sql of statements) await silent.query(sql).catch(() => silent.exec(sql));
 

@@ -1,8 +1,8 @@
 /**
- * Disconnects a client of another member that holds the write lock and has gone silent. All other writers wait for it.
+ * Disconnects a client of another member that holds the write lock and has gone silent, blocking all other writers.
  *
- * The client may be frozen or written in Go, so it is asked nothing: its requests and their responses are read as they
- * pass (dqlite-protocol.md, "Requests").
+ * The client may be frozen or a Go member, so this needs no cooperation from it. It only inspects the requests and
+ * responses that pass through (dqlite-protocol.md, "Requests").
  */
 import type { Duplex } from 'node:stream';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
@@ -17,16 +17,16 @@ import { CONNECT_REQUEST } from './connection-kind.js';
 import { MessageScanner } from './message-scanner.js';
 
 /**
- * The longest silence within an application's write transaction, in milliseconds. Lower: disconnects applications that
- * do other work between two statements. Higher: all writes stop for longer.
+ * The idle timeout of an application's write transaction. A lower value disconnects applications that do other work
+ * between two statements. A higher one blocks all writes for longer.
  */
 export const SILENT_WRITER_MS = 40_000;
-/** The same within a transaction that was declared brief: one that never waits for application code. */
+/** The idle timeout of a transaction that was declared brief, which means that it never waits for application code. */
 export const SILENT_BRIEF_WRITER_MS = 3_000;
 
-/** The text of a statement follows the number of the database. */
+/** The SQL follows the database ID. */
 const SQL_OFFSET = HEADER_BYTES + WORD;
-/** Enough of a request to tell what it does to a transaction. */
+/** Enough of a request to determine its effect on the transaction. */
 const HEAD_BYTES = SQL_OFFSET + 5 * WORD;
 
 type Transaction = 'none' | 'reading' | 'writing' | 'brief';
@@ -36,7 +36,7 @@ const LIMITS: Partial<Record<Transaction, number>> = {
   brief: SILENT_BRIEF_WRITER_MS,
 };
 
-/** Watches `client`, whose bytes go to `engine`, until the connection ends. Consumes nothing. */
+/** Monitors `client`, which is piped to `engine`, until the connection closes. Consumes nothing. */
 export function endWhenSilent(client: Duplex, engine: Duplex): void {
   let transaction: Transaction = 'none';
   /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
@@ -52,7 +52,7 @@ export function endWhenSilent(client: Duplex, engine: Duplex): void {
   };
   const onTimeout = (): void => {
     const seen = activity;
-    // If this process was the one that paused, a request may be waiting in the socket. It is read before this runs.
+    // If this process was paused, a request may be waiting in the socket. It is read before this callback runs.
     setImmediate(() => {
       if (activity !== seen || engine.destroyed) return;
       // The engine is paused when the client does not read its response.
@@ -99,13 +99,13 @@ function after(transaction: Transaction, head: Buffer): Transaction {
   return transaction === 'reading' && writes(type, sql) ? 'writing' : transaction;
 }
 
-/** A group commit begins a new transaction where an error has ended its own. That one is brief too. */
+/** A group commit begins a new transaction if an error has rolled back its first. The new one is brief too. */
 function begun(previous: Transaction, sql: string): Transaction {
   if (previous === 'brief' || /\bTRANSACTION brief\b/.test(sql)) return 'brief';
   return /IMMEDIATE|EXCLUSIVE/i.test(sql) ? 'writing' : 'reading';
 }
 
-/** Clients query what they read and execute what they write, except for RETURNING, savepoints and settings. */
+/** Clients send reads as queries and writes as execs. The exceptions are RETURNING, savepoints and pragmas. */
 function writes(type: number, sql: string): boolean {
   if (type === REQUEST_TYPE['query-sql'])
     return /^\s*(?:INSERT|REPLACE|UPDATE|DELETE)\b/i.test(sql);

@@ -1,4 +1,4 @@
-/** Tests of the trust list: fingerprints, dates, and what counts as a withdrawal. */
+/** Tests the trust list: fingerprints, validity periods, and detection of removed peers. */
 import { X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { TlsIdentity } from '../../node-host.js';
@@ -26,14 +26,14 @@ describe('Trust', () => {
       trustedPeers: peers.map((peer) => peer.certificate),
     });
 
-  it('accepts those on the list, by fingerprint', () => {
+  it('accepts a listed certificate by its fingerprint', () => {
     const trust = trusting(one);
 
     expect(trust.accepts(new X509Certificate(one.certificate))).toBe(true);
     expect(trust.accepts(new X509Certificate(two.certificate))).toBe(false);
   });
 
-  it('accepts nobody before or after the dates of his certificate', () => {
+  it('rejects a certificate outside its validity period', () => {
     const trust = trusting(one);
     const certificate = new X509Certificate(one.certificate);
     const now = Date.now();
@@ -43,7 +43,7 @@ describe('Trust', () => {
     expect(trust.accepts(certificate, now + 11 * DAY_MS)).toBe(false);
   });
 
-  it('knows a withdrawal from an addition', () => {
+  it('distinguishes a removed peer from an added one', () => {
     expect(trusting(one, two).keepsPeersOf(trusting(one))).toBe(true);
     expect(trusting(two).keepsPeersOf(trusting(one, two))).toBe(false);
   });

@@ -1,4 +1,4 @@
-/** Who may connect and who may be dialled, as pushed by the owner of the trust store. */
+/** The certificates that a node accepts from clients and from servers. The owner of the trust store provides them. */
 import { X509Certificate } from 'node:crypto';
 import type { TunnelTrust } from '../../node-host.js';
 import { currentDate } from '../../timers.js';
@@ -15,12 +15,12 @@ export class Trust {
   readonly #peers: ReadonlySet<Fingerprint>;
   readonly #servers: ReadonlySet<Fingerprint>;
 
-  /** @throws Error when a certificate cannot be parsed; nothing of the list is then used */
+  /** @throws Error if a certificate cannot be parsed, in which case the whole list is rejected */
   constructor(source: TunnelTrust) {
     this.source = source;
     this.#peers = new Set(source.trustedPeers.map(fingerprintOfPem));
     this.#servers = new Set(source.trustedServers.map(fingerprintOfPem));
-    // Parsed for the error only: a key pair that cannot be used must not replace one that can.
+    // Parsed only for validation: an invalid key pair must not replace a valid one.
     for (const identity of [source.identity, source.serving]) {
       fingerprintOf(new X509Certificate(identity.certificate));
     }
@@ -39,7 +39,7 @@ export class Trust {
     return this.#servers.has(fingerprint);
   }
 
-  /** Whether everybody whom `earlier` accepted is still accepted. */
+  /** Whether every peer in `earlier` is still trusted. */
   keepsPeersOf(earlier: Trust): boolean {
     return [...earlier.#peers].every((peer) => this.#peers.has(peer));
   }
