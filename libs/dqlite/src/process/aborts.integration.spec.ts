@@ -85,9 +85,9 @@ const TRIGGERS: readonly (readonly [string, Trigger])[] = [
     async (client) => {
       const { address } = await client.leader();
       for (const name of ['file:zz', 'file:zz?mode=ro', 'file:zz']) {
-        const spelt = await leaderOf([address]);
-        await spelt.open(name).catch(() => undefined);
-        await spelt.exec('CREATE TABLE q (a)').catch(() => undefined);
+        const connection = await leaderOf([address]);
+        await connection.open(name).catch(() => undefined);
+        await connection.exec('CREATE TABLE q (a)').catch(() => undefined);
       }
     },
   ],

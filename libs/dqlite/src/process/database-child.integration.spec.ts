@@ -16,23 +16,23 @@ it('closes sockets that are still in transit when the process dies', async () =>
   closing.push(() => server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const dialled = [1, 2, 3].map(() => connect(port, '127.0.0.1').resume());
-  closing.push(() => dialled.map((socket) => socket.destroy()));
-  const ended = dialled.map((socket) =>
+  const dialed = [1, 2, 3].map(() => connect(port, '127.0.0.1').resume());
+  closing.push(() => dialed.map((socket) => socket.destroy()));
+  const ended = dialed.map((socket) =>
     once(
       socket.on('error', () => undefined),
       'close',
     ),
   );
-  while (accepted.length < dialled.length) await once(server, 'connection');
+  while (accepted.length < dialed.length) await once(server, 'connection');
 
   // The stopped process acknowledges none of the sockets.
   if (child.pid === undefined) throw new Error('no process');
   process.kill(child.pid, 'SIGSTOP');
-  for (const socket of accepted) child.handOver(socket, Buffer.alloc(0));
+  for (const socket of accepted) child.sendSocket(socket, Buffer.alloc(0));
   child.kill();
 
   await child.exited;
   await Promise.all(ended);
-  expect(dialled.map(({ closed }) => closed)).toEqual([true, true, true]);
+  expect(dialed.map(({ closed }) => closed)).toEqual([true, true, true]);
 });

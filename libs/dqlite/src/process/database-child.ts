@@ -9,7 +9,7 @@ import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
-import { revive } from './serialized-error.js';
+import { deserializeError } from './serialized-error.js';
 import { parseFromChild, type ToChild } from './messages.js';
 
 interface Pending {
@@ -29,7 +29,7 @@ const KEPT_OUTPUT = 4_096;
 /** The timeouts for a graceful stop, for the exit that follows, and for reading the rest of stderr. */
 const STOP_MS = 20_000;
 const EXIT_MS = 5_000;
-const LAST_WORDS_MS = 500;
+const STDERR_DRAIN_MS = 500;
 /** The tracing variables take effect whatever their value, and two processes cannot share debugger options. */
 const NOT_INHERITED = ['LIBDQLITE_TRACE', 'LIBRAFT_TRACE', 'NODE_OPTIONS'];
 
@@ -62,7 +62,7 @@ export class DatabaseChild {
   /**
    * Sockets that are queued for the child. Node detaches a socket's handle when it sends it, so the handle is kept too.
    */
-  readonly #handedOver = new Map<Socket, Handle | undefined>();
+  readonly #queuedSockets = new Map<Socket, Handle | undefined>();
   /** The handle that was sent last. Node leaks it if the child exits before acknowledging it. */
   #unconfirmed: Handle | undefined;
   #nextRequest = 1;
@@ -82,7 +82,7 @@ export class DatabaseChild {
       const onEnd = (reason: string) => {
         const error = new DqliteError('NODE_CRASHED', { reason });
         for (const pending of this.#pending.values()) pending.settle(error);
-        for (const [socket, handle] of this.#handedOver) {
+        for (const [socket, handle] of this.#queuedSockets) {
           socket.destroy();
           handle?.close();
         }
@@ -91,7 +91,7 @@ export class DatabaseChild {
       };
       // Node does not emit 'close' after the parent has disconnected.
       child.once('exit', (code, signal) => {
-        void lastWords(child).then(() => onEnd(this.#describeEnd(code, signal)));
+        void drainStderr(child).then(() => onEnd(this.#describeExit(code, signal)));
       });
       child.on('error', (error) => {
         if (child.pid === undefined) onEnd(error.message);
@@ -131,13 +131,13 @@ export class DatabaseChild {
    *
    * @throws DqliteError the child's error, `NODE_CRASHED` if the child exits first, or `ABORTED` if `signal` aborts
    */
-  async ask(request: ChildRequest, signal: AbortSignal): Promise<void> {
-    await this.#ask(request, signal);
+  async request(request: ChildRequest, signal: AbortSignal): Promise<void> {
+    await this.#request(request, signal);
   }
 
   /** Returns a socket that is connected directly to the engine. Its data bypasses the child's event loop. */
   async dial(signal: AbortSignal): Promise<Socket> {
-    const socket = await this.#ask({ type: 'dial' }, signal);
+    const socket = await this.#request({ type: 'dial' }, signal);
     if (socket === undefined) {
       throw new DqliteError('CONNECTION_LOST', {
         address: 'the local node',
@@ -151,16 +151,16 @@ export class DatabaseChild {
   /**
    * Passes an accepted TCP socket to the child. The local socket is destroyed once it is sent, or if it cannot be sent.
    */
-  handOver(socket: Socket, head: Buffer): void {
+  sendSocket(socket: Socket, head: Buffer): void {
     // Its listener would otherwise ask the child about it before it closes, and wait for it.
     Object.assign(socket, { server: null });
     const handle = handleOf(socket);
     // A paused socket goes on reading into its buffer, and Node throws away what it reads after it has sent the socket away,
     // until the other process confirms it. That would be the peer's next flight of the handshake, which then never ends.
     handle?.readStop();
-    this.#handedOver.set(socket, handle);
+    this.#queuedSockets.set(socket, handle);
     const forget = () => {
-      this.#handedOver.delete(socket);
+      this.#queuedSockets.delete(socket);
       socket.destroy();
     };
     const sent = () => {
@@ -183,12 +183,12 @@ export class DatabaseChild {
   /** Stops the node and waits for the process to exit. Kills the process on timeout or if `signal` aborts. */
   async close(signal?: AbortSignal): Promise<void> {
     const deadline = timeLimit(STOP_MS);
-    const patience = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
+    const timeout = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
     try {
-      await this.ask({ type: 'stop' }, patience);
+      await this.request({ type: 'stop' }, timeout);
     } catch {
       // The process has exited or will be killed. Raft's files survive both.
-      if (patience.aborted) this.#process.kill('SIGKILL');
+      if (timeout.aborted) this.#process.kill('SIGKILL');
     }
     if (this.#process.connected) this.#process.disconnect();
     const timer = setTimeout(() => this.#process.kill('SIGKILL'), EXIT_MS);
@@ -196,7 +196,7 @@ export class DatabaseChild {
     clearTimeout(timer);
   }
 
-  #ask(message: ChildRequest, signal: AbortSignal): Promise<Socket | undefined> {
+  #request(message: ChildRequest, signal: AbortSignal): Promise<Socket | undefined> {
     return new Promise((resolve, reject) => {
       const request = this.#nextRequest++;
       const onAbort = () => {
@@ -242,15 +242,15 @@ export class DatabaseChild {
       // The request was aborted in the meantime.
       socket?.destroy();
     } else {
-      pending.settle(message.type === 'failed' ? revive(message) : undefined, socket);
+      pending.settle(message.type === 'failed' ? deserializeError(message) : undefined, socket);
     }
   }
 
-  #describeEnd(code: number | null, signal: string | null): string {
+  #describeExit(code: number | null, signal: string | null): string {
     if (this.#killReason !== undefined) return this.#killReason;
     const how = signal === null ? `exit code ${code}` : `signal ${signal}`;
-    const lastWords = this.#output.trim().split('\n').at(-1) ?? '';
-    return lastWords === '' ? how : `${how}: ${lastWords}`;
+    const lastLine = this.#output.trim().split('\n').at(-1) ?? '';
+    return lastLine === '' ? how : `${how}: ${lastLine}`;
   }
 }
 
@@ -276,10 +276,10 @@ function isHandle(value: unknown): value is Handle {
 }
 
 /** Waits briefly for the remaining stderr output of a process that has exited. */
-async function lastWords({ stderr }: ChildProcess): Promise<void> {
+async function drainStderr({ stderr }: ChildProcess): Promise<void> {
   if (stderr === null || stderr.closed) return;
   await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, LAST_WORDS_MS);
+    const timer = setTimeout(resolve, STDERR_DRAIN_MS);
     stderr.once('close', () => {
       clearTimeout(timer);
       resolve();

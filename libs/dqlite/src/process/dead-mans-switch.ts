@@ -31,7 +31,7 @@ export class DeadMansSwitch {
   }
 
   /** Records the daemon's response to a ping. */
-  answered(): void {
+  recordPong(): void {
     this.#isWaiting = false;
     this.#silentTicks = 0;
   }
@@ -48,8 +48,8 @@ export class DeadMansSwitch {
     }
     this.#silentTicks += 1;
     const { intervalMs, silenceMs, transactionSilenceMs = silenceMs } = this.#watch;
-    const limitMs = this.isInTransaction ? transactionSilenceMs : silenceMs;
-    if (this.#silentTicks * intervalMs < limitMs || this.#isActing) return;
+    const timeoutMs = this.isInTransaction ? transactionSilenceMs : silenceMs;
+    if (this.#silentTicks * intervalMs < timeoutMs || this.#isActing) return;
     this.#isActing = true;
     void this.#actions.onSilent().finally(() => {
       this.#isActing = false;

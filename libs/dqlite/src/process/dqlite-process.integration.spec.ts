@@ -250,19 +250,19 @@ describe('DqliteProcess', () => {
     const elsewhere = { ...options, address: await freeAddress() };
     await expect(second.start(elsewhere)).rejects.toMatchObject({ code: 'DIRECTORY_LOCKED' });
 
-    const patient = new DqliteProcess();
-    const starting = patient.start(options);
+    const waiting = new DqliteProcess();
+    const starting = waiting.start(options);
     await host.stop();
     await starting;
 
-    expect(patient.status).toBe('running');
-    await patient.stop();
+    expect(waiting.status).toBe('running');
+    await waiting.stop();
   });
 
   it('keeps waiting for the lock if the system clock jumps a day ahead', async () => {
     await host.start(options);
-    const patient = new DqliteProcess();
-    const starting = patient.start(options);
+    const waiting = new DqliteProcess();
+    const starting = waiting.start(options);
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 24 * 3_600_000 });
     try {
       // Once a second process has failed to get the lock, the first has tried at least once too.
@@ -274,7 +274,7 @@ describe('DqliteProcess', () => {
     }
     await host.stop();
     await starting;
-    await patient.stop();
+    await waiting.stop();
   });
 
   it('rewrites the Raft configuration in a separate process', async () => {
@@ -321,14 +321,14 @@ describe('DqliteProcess', () => {
         [1, 2, 3].map(async () => {
           const reader = await leaderOf([options.address]);
           await reader.openWarm('test');
-          const answered = reader.query('SELECT * FROM big').catch(() => undefined);
-          return { reader, answered };
+          const response = reader.query('SELECT * FROM big').catch(() => undefined);
+          return { reader, response };
         }),
       );
       host.onStatus((_, reason) => history.push(reason));
       await host.stop();
       await Promise.all(readers.map(({ reader }) => reader.ended));
-      await Promise.all(readers.map(({ answered }) => answered));
+      await Promise.all(readers.map(({ response }) => response));
       await host.start(options);
     }
 

@@ -185,7 +185,7 @@ export class DqliteProcess implements NodeHost {
     }
     socket.pause();
     const rest: unknown = socket.read();
-    child.handOver(socket, Buffer.isBuffer(rest) ? Buffer.concat([head, rest]) : head);
+    child.sendSocket(socket, Buffer.isBuffer(rest) ? Buffer.concat([head, rest]) : head);
   }
 
   acceptStream(stream: Duplex, peerCertificate: string): void {
@@ -201,7 +201,7 @@ export class DqliteProcess implements NodeHost {
     const child = run.child;
     if (child === undefined) return;
     try {
-      await child.ask({ type: 'trust', trust }, timeLimit(TRUST_MS));
+      await child.request({ type: 'trust', trust }, timeLimit(TRUST_MS));
     } catch (error) {
       if (!isDqliteError(error, 'NODE_CRASHED')) throw error;
     }
@@ -244,7 +244,7 @@ export class DqliteProcess implements NodeHost {
     this.#requireIdle('recover');
     const child = DatabaseChild.spawn();
     try {
-      await child.ask({ type: 'recover', directory, members }, timeLimit(RECOVER_MS));
+      await child.request({ type: 'recover', directory, members }, timeLimit(RECOVER_MS));
     } finally {
       await child.close();
     }
@@ -276,7 +276,7 @@ export class DqliteProcess implements NodeHost {
 
   async #replace(run: Run, child: DatabaseChild, signal: AbortSignal): Promise<void> {
     await child.close(signal);
-    await this.#suspension.over(signal);
+    await this.#suspension.waitForEnd(signal);
     await this.#launchOnce(run, signal);
   }
 
@@ -320,7 +320,7 @@ export class DqliteProcess implements NodeHost {
     const deadline = performance.now() + this.#lockWaitMs;
     for (;;) {
       try {
-        await child.ask({ type: 'start', options: run.options, watch: this.#watch }, signal);
+        await child.request({ type: 'start', options: run.options, watch: this.#watch }, signal);
         return;
       } catch (error) {
         if (!isDqliteError(error, 'DIRECTORY_LOCKED') || performance.now() >= deadline) throw error;
@@ -349,7 +349,7 @@ export class DqliteProcess implements NodeHost {
         if (!this.#suspension.isActive) {
           await delay(run.backoff.next(ranMs), undefined, { signal });
         }
-        await this.#suspension.over(signal);
+        await this.#suspension.waitForEnd(signal);
         await this.#launchOnce(run);
         return;
       } catch (error) {

@@ -66,9 +66,9 @@ export class EngineRequests {
     header.writeUInt32LE(1, 0);
     header[4] = type;
     this.#stream.write(Buffer.concat([header, word(argument)]));
-    const { type: answered, body } = await this.#response();
-    if (answered === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
-    if (answered !== expected) throw new Error(`the engine sent an unexpected response of type ${answered}`);
+    const { type: actual, body } = await this.#response();
+    if (actual === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
+    if (actual !== expected) throw new Error(`the engine sent an unexpected response of type ${actual}`);
     return body;
   }
 

@@ -17,7 +17,7 @@ import { DqliteProcess } from './dqlite-process.js';
 
 /** How long a connection stays open after its last byte was sent. */
 const LINGER_MS = 20;
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** ADD, ASSIGN, REMOVE and TRANSFER are excluded, because a peer is allowed to change the membership. */
 const MEMBERSHIP = new Set([12, 13, 14, 15]);
 
@@ -48,11 +48,11 @@ const frames = fc
     type: types,
     schema: fc.integer({ min: 0, max: 2 }),
     body: bodies,
-    lie: fc.oneof(fc.constant(0), fc.integer({ min: -2, max: 1 << 20 })),
+    lengthError: fc.oneof(fc.constant(0), fc.integer({ min: -2, max: 1 << 20 })),
   })
-  .map(({ type, schema, body, lie }) => {
+  .map(({ type, schema, body, lengthError }) => {
     const header = Buffer.alloc(8);
-    header.writeUInt32LE(Math.max(0, Math.ceil(body.length / 8) + lie));
+    header.writeUInt32LE(Math.max(0, Math.ceil(body.length / 8) + lengthError));
     header[4] = type;
     header[5] = schema;
     return Buffer.concat([header, body]);
@@ -60,8 +60,8 @@ const frames = fc
 
 const conversations = fc
   .tuple(mutated([u64(1)]), fc.array(frames, { maxLength: 6 }), fc.boolean())
-  .map(([greeting, requests, isPolite]) =>
-    Buffer.concat([isPolite ? u64(1) : greeting, ...requests]),
+  .map(([greeting, requests, hasValidVersion]) =>
+    Buffer.concat([hasValidVersion ? u64(1) : greeting, ...requests]),
   );
 
 let cleanUp: (() => Promise<void>) | undefined;
@@ -93,7 +93,7 @@ it('restarts with all data if malformed input from a peer crashes the database p
   await fc.assert(
     fc.asyncProperty(conversations, async (bytes) => {
       await eventually('the node running', () => host.status === 'running');
-      await say(address, bytes);
+      await send(address, bytes);
     }),
     casesOf(0.5),
   );
@@ -107,12 +107,12 @@ it('restarts with all data if malformed input from a peer crashes the database p
   expect(crashes.filter((reason) => !isDqliteError(reason, 'NODE_CRASHED'))).toEqual([]);
 });
 
-async function say(address: string, bytes: Buffer): Promise<void> {
+async function send(address: string, bytes: Buffer): Promise<void> {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port) });
   socket.on('error', () => undefined).resume();
   try {
-    await once(socket, 'connect', { signal: timeLimit(LIMIT_MS) });
+    await once(socket, 'connect', { signal: timeLimit(TIMEOUT_MS) });
     socket.write(bytes);
     await once(socket, 'close', { signal: timeLimit(LINGER_MS) });
   } catch {

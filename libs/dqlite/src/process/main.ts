@@ -6,7 +6,7 @@ import { Socket } from 'node:net';
 import { findLibrary } from '../native/library.js';
 import { endLostPeers } from '../native/lost-peers.js';
 import { clearInterval, setInterval, setTimeout } from '../timers.js';
-import { carry } from './serialized-error.js';
+import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
 import { parseToChild, type FromChild, type ToChild } from './messages.js';
 import { NodeRunner } from './node-runner.js';
@@ -17,7 +17,7 @@ const ORPHAN_STOP_MS = 10_000;
 const PARENT_CHECK_MS = 1_000;
 
 const parent = process.ppid;
-let isEnding = false;
+let isExiting = false;
 
 const runner = new NodeRunner();
 let guard: DeadMansSwitch | undefined;
@@ -30,19 +30,19 @@ function send(message: FromChild, socket?: Socket): void {
   process.send?.(message, socket, undefined, () => socket?.destroy());
 }
 
-async function answer(request: number, act: () => Promise<void> | void): Promise<void> {
+async function respond(request: number, act: () => Promise<void> | void): Promise<void> {
   try {
     await act();
     send({ type: 'done', request });
   } catch (error) {
-    send({ type: 'failed', request, ...carry(error) });
+    send({ type: 'failed', request, ...serializeError(error) });
   }
 }
 
 async function handle(message: ToChild, socket: Socket | undefined): Promise<void> {
   switch (message.type) {
     case 'start':
-      await answer(message.request, async () => {
+      await respond(message.request, async () => {
         await runner.start(message.options);
         const { profile, versionNumber } = findLibrary();
         send({ type: 'library', library: { ...profile, versionNumber } });
@@ -56,19 +56,19 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       break;
     case 'stop':
       guard?.close();
-      await answer(message.request, () => runner.stop());
+      await respond(message.request, () => runner.stop());
       break;
     case 'recover':
-      await answer(message.request, () => runner.recover(message.directory, message.members));
+      await respond(message.request, () => runner.recover(message.directory, message.members));
       break;
     case 'trust':
-      await answer(message.request, () => runner.updateTrust(message.trust));
+      await respond(message.request, () => runner.updateTrust(message.trust));
       break;
     case 'dial':
       try {
         send({ type: 'dialed', request: message.request }, runner.openEngine());
       } catch (error) {
-        send({ type: 'failed', request: message.request, ...carry(error) });
+        send({ type: 'failed', request: message.request, ...serializeError(error) });
       }
       break;
     case 'accept':
@@ -78,14 +78,14 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
       if (guard !== undefined) guard.isInTransaction = message.isOpen;
       break;
     case 'pong':
-      guard?.answered();
+      guard?.recordPong();
       break;
   }
 }
 
-async function endWithParent(): Promise<void> {
-  if (isEnding) return;
-  isEnding = true;
+async function exitWithParent(): Promise<void> {
+  if (isExiting) return;
+  isExiting = true;
   clearInterval(watch);
   guard?.close();
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), ORPHAN_STOP_MS).unref();
@@ -105,10 +105,10 @@ endLostPeers();
 process.on('message', (value: unknown, socket: unknown) => {
   void handle(parseToChild(value), socket instanceof Socket ? socket : undefined);
 });
-process.on('disconnect', () => void endWithParent());
+process.on('disconnect', () => void exitWithParent());
 // Node defers 'disconnect' while it is receiving a message, and may then never emit it.
 const watch = setInterval(() => {
-  if (!process.connected || process.ppid !== parent) void endWithParent();
+  if (!process.connected || process.ppid !== parent) void exitWithParent();
 }, PARENT_CHECK_MS);
 watch.unref();
 if (!process.connected) {

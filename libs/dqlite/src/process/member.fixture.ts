@@ -52,7 +52,7 @@ export async function startMember(
     } else {
       seen.http += 1;
       socket.unshift(hello.head);
-      answerUpgrade(socket, cluster, host);
+      acceptUpgrade(socket, cluster, host);
     }
   };
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
@@ -97,7 +97,7 @@ export async function startMember(
 }
 
 /** Imitates a daemon's HTTP listener: terminates TLS, accepts the upgrade, and passes on the authenticated stream. */
-function answerUpgrade(socket: Socket, cluster: TlsIdentity, host: NodeHost): void {
+function acceptUpgrade(socket: Socket, cluster: TlsIdentity, host: NodeHost): void {
   const secure = new TLSSocket(socket, {
     isServer: true,
     cert: cluster.certificate,

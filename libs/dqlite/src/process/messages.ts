@@ -9,9 +9,9 @@ import {
   fieldsOf,
   listIn,
   numberIn,
-  textIn,
-  textMapIn,
-  textsIn,
+  stringIn,
+  stringMapIn,
+  stringsIn,
 } from './parse.js';
 
 /** The timing of the child's checks on its parent, in milliseconds. */
@@ -62,7 +62,7 @@ export type FromChild =
 /** @throws TypeError if `value` is not a valid message */
 export function parseToChild(value: unknown): ToChild {
   const fields = fieldsOf(value, 'message');
-  const type = textIn(fields, 'type');
+  const type = stringIn(fields, 'type');
   switch (type) {
     case 'start':
       return {
@@ -78,7 +78,7 @@ export function parseToChild(value: unknown): ToChild {
       return {
         type,
         request: numberIn(fields, 'request'),
-        directory: textIn(fields, 'directory'),
+        directory: stringIn(fields, 'directory'),
         members: listIn(fields, 'members', parseMember),
       };
     case 'trust':
@@ -101,7 +101,7 @@ export function parseToChild(value: unknown): ToChild {
 /** @throws TypeError if `value` is not a valid message */
 export function parseFromChild(value: unknown): FromChild {
   const fields = fieldsOf(value, 'message');
-  const type = textIn(fields, 'type');
+  const type = stringIn(fields, 'type');
   switch (type) {
     case 'done':
     case 'dialed':
@@ -110,8 +110,8 @@ export function parseFromChild(value: unknown): FromChild {
       return {
         type,
         request: numberIn(fields, 'request'),
-        code: textIn(fields, 'code'),
-        message: textIn(fields, 'message'),
+        code: stringIn(fields, 'code'),
+        message: stringIn(fields, 'message'),
       };
     case 'library':
       return { type, library: parseLibrary(fields['library']) };
@@ -127,8 +127,8 @@ function parseStartOptions(value: unknown): NodeStartOptions {
   const snapshot = fields['snapshot'];
   return {
     id: bigintIn(fields, 'id'),
-    address: textIn(fields, 'address'),
-    directory: textIn(fields, 'directory'),
+    address: stringIn(fields, 'address'),
+    directory: stringIn(fields, 'directory'),
     transport: parseTransport(fields['transport']),
     ...(fields['failureDomain'] === undefined
       ? {}
@@ -159,8 +159,8 @@ function parseWatch(value: unknown): ParentWatch {
 function parseLibrary(value: unknown): LibraryIdentity {
   const fields = fieldsOf(value, 'library');
   return {
-    name: textIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
-    file: textIn(fields, 'file'),
+    name: stringIn(fields, 'name') === 'libcowsql' ? 'libcowsql' : 'libdqlite',
+    file: stringIn(fields, 'file'),
     isPinned: booleanIn(fields, 'isPinned'),
     versionNumber: numberIn(fields, 'versionNumber'),
   };
@@ -168,7 +168,7 @@ function parseLibrary(value: unknown): LibraryIdentity {
 
 function parseTransport(value: unknown): NodeTransport {
   const fields = fieldsOf(value, 'transport');
-  const kind = textIn(fields, 'kind');
+  const kind = stringIn(fields, 'kind');
   switch (kind) {
     case 'tcp':
       return { kind };
@@ -176,7 +176,7 @@ function parseTransport(value: unknown): NodeTransport {
       return {
         kind,
         identity: parseIdentity(fields['identity']),
-        trusted: textIn(fields, 'trusted'),
+        trusted: stringIn(fields, 'trusted'),
       };
     case 'tunnel':
       return { kind, ...parseTrust(fields) };
@@ -190,24 +190,24 @@ function parseTrust(value: unknown): TunnelTrust {
   return {
     identity: parseIdentity(fields['identity']),
     serving: parseIdentity(fields['serving']),
-    trustedServers: textsIn(fields, 'trustedServers'),
-    trustedPeers: textsIn(fields, 'trustedPeers'),
-    ...(fields['strangers'] !== undefined && { strangers: textsIn(fields, 'strangers') }),
-    ...(fields['routes'] !== undefined && { routes: textMapIn(fields, 'routes') }),
+    trustedServers: stringsIn(fields, 'trustedServers'),
+    trustedPeers: stringsIn(fields, 'trustedPeers'),
+    ...(fields['strangers'] !== undefined && { strangers: stringsIn(fields, 'strangers') }),
+    ...(fields['routes'] !== undefined && { routes: stringMapIn(fields, 'routes') }),
   };
 }
 
 function parseIdentity(value: unknown): TlsIdentity {
   const fields = fieldsOf(value, 'identity');
-  return { certificate: textIn(fields, 'certificate'), privateKey: textIn(fields, 'privateKey') };
+  return { certificate: stringIn(fields, 'certificate'), privateKey: stringIn(fields, 'privateKey') };
 }
 
 function parseMember(value: unknown): NodeInfo {
   const fields = fieldsOf(value, 'member');
   return {
     id: bigintIn(fields, 'id'),
-    address: textIn(fields, 'address'),
-    role: parseRole(textIn(fields, 'role')),
+    address: stringIn(fields, 'address'),
+    role: parseRole(stringIn(fields, 'role')),
   };
 }
 

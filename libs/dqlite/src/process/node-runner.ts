@@ -16,17 +16,17 @@ import { openEngineForClient, openEngineForPeer } from './peers/engine-port.js';
 import { EngineRequests } from './engine-requests.js';
 import { InboundGate } from './peers/inbound-gate.js';
 import { RaftWorkarounds } from './compat/raft-workarounds.js';
-import { OwnListener } from './peers/node-listener.js';
-import type { OwnNode } from './compat/local-node.js';
-import { askForLeaderOver, dialOver } from './peers/peer-dial.js';
-import { PeerDialler } from './peers/peer-dialer.js';
+import { NodeListener } from './peers/node-listener.js';
+import type { LocalNode } from './compat/local-node.js';
+import { leaderPollOver, dialOver } from './peers/peer-dial.js';
+import { PeerDialer } from './peers/peer-dialer.js';
 import { Trust } from './peers/trust.js';
 
 /**
  * How long libdqlite gets to close all connections, and how much of that time clients get to receive their responses.
  */
 const DRAIN_MS = 2_000;
-const ANSWER_MS = 1_000;
+const RESPONSE_MS = 1_000;
 const DRAIN_POLL_MS = 5;
 /** The timeout of requests to the local engine. A leadership transfer takes up to an election timeout. */
 const ENGINE_MS = 8_000;
@@ -35,9 +35,9 @@ const ENGINE_MS = 8_000;
 interface Running {
   readonly node: DqliteNode;
   readonly options: NodeStartOptions;
-  readonly dialler: PeerDialler;
+  readonly dialer: PeerDialer;
   readonly gate: InboundGate | undefined;
-  readonly listener: OwnListener | undefined;
+  readonly listener: NodeListener | undefined;
   readonly workarounds: RaftWorkarounds;
 }
 
@@ -66,7 +66,7 @@ export class NodeRunner {
       }
       running.workarounds.start();
     } catch (error) {
-      await this.#dismantle(running);
+      await this.#tearDown(running);
       throw error;
     }
   }
@@ -101,15 +101,15 @@ export class NodeRunner {
     const trust = new Trust(source);
     const earlier = this.#trust;
     this.#trust = trust;
-    const { gate, dialler } = this.#running ?? {};
-    if (gate === undefined || dialler === undefined) return;
+    const { gate, dialer } = this.#running ?? {};
+    if (gate === undefined || dialer === undefined) return;
     gate.trust = trust;
-    gate.connections.cut((fingerprint) => !trust.trustsPeer(fingerprint));
+    gate.connections.closeWhere((fingerprint) => !trust.trustsPeer(fingerprint));
     // All members serve the same certificate, so an outbound connection does not identify its peer. If any peer has
     // lost trust, close all outbound connections. The next message to a remaining peer reconnects.
-    const isPeerGone = earlier !== undefined && !trust.keepsPeersOf(earlier);
-    dialler.cut(
-      (fingerprint) => isPeerGone || fingerprint === undefined || !trust.trustsServer(fingerprint),
+    const isPeerRemoved = earlier !== undefined && !trust.keepsPeersOf(earlier);
+    dialer.closeWhere(
+      (fingerprint) => isPeerRemoved || fingerprint === undefined || !trust.trustsServer(fingerprint),
     );
   }
 
@@ -118,7 +118,7 @@ export class NodeRunner {
     const running = this.#running;
     if (running === undefined) return;
     if (running.node.state === 'running') await this.#drain(running);
-    await this.#dismantle(running);
+    await this.#tearDown(running);
   }
 
   /** Rewrites the Raft configuration in a directory that no node uses. @throws DqliteError */
@@ -161,13 +161,13 @@ export class NodeRunner {
       const others = (await engine.members()).filter((member) => member.address !== address);
       if (!others.some(({ isVoter }) => isVoter)) {
         // This node stays the leader, but its local clients must not hold the write lock and block other members.
-        if (others.length > 0) this.#cutLocalClients(running);
+        if (others.length > 0) this.#disconnectLocalClients(running);
         return false;
       }
     } finally {
       engine.close();
     }
-    this.#cutClients(running);
+    this.#disconnectClients(running);
     const second = new EngineRequests(await this.dialLocal(signal), signal);
     try {
       await second.transferLeadership();
@@ -185,44 +185,44 @@ export class NodeRunner {
       transport.kind === 'tcp' && target !== undefined && ipv4SocketAddress(target) !== undefined;
     const trust = () => this.#trust;
     const dial = dialOver(transport, trust);
-    const dialler = new PeerDialler(dial);
-    const ownNode: OwnNode = {
+    const dialer = new PeerDialer(dial);
+    const localNode: LocalNode = {
       id: options.id,
       address,
       directory: options.directory,
       openEngine: (signal) => this.dialLocal(signal),
       openEngineForPeer: () => openEngineForPeer(bound()),
       dial,
-      askForLeader: askForLeaderOver(transport, trust),
+      pollLeader: leaderPollOver(transport, trust),
     };
-    const workarounds = new RaftWorkarounds(findLibrary().profile, ownNode, dialler, latencyMs);
+    const workarounds = new RaftWorkarounds(findLibrary().profile, localNode, dialer, latencyMs);
     const gated = { bindAddress: bound, ...workarounds.inbound };
     let gate: InboundGate | undefined;
-    let listener: OwnListener | undefined;
+    let listener: NodeListener | undefined;
     if (transport.kind === 'tunnel') {
       this.#trust = new Trust(transport);
       gate = new InboundGate(this.#trust, gated);
     } else if (!isDirect) {
-      listener = new OwnListener(gated, transport.kind === 'tls' ? transport : undefined);
+      listener = new NodeListener(gated, transport.kind === 'tls' ? transport : undefined);
     }
-    const throughUs = dialler.connect;
+    const proxied = dialer.connect;
     const node = DqliteNode.create({
       ...options,
       bindAddress: isDirect ? address : '@',
       connect:
-        transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? throughUs(to) : throughUs,
+        transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? proxied(to) : proxied,
     });
-    return { node, options, dialler, gate, listener, workarounds };
+    return { node, options, dialer, gate, listener, workarounds };
   }
 
   /** Disconnects local and remote SQL clients. Raft peers stay connected. */
-  #cutClients(running: Running): void {
-    running.gate?.connections.cut((_, kind) => kind !== 'raft');
-    running.listener?.connections.cut((_, kind) => kind !== 'raft');
-    this.#cutLocalClients(running);
+  #disconnectClients(running: Running): void {
+    running.gate?.connections.closeWhere((_, kind) => kind !== 'raft');
+    running.listener?.connections.closeWhere((_, kind) => kind !== 'raft');
+    this.#disconnectLocalClients(running);
   }
 
-  #cutLocalClients({ node }: Running): void {
+  #disconnectLocalClients({ node }: Running): void {
     if (node.bindAddress.startsWith('@')) shutdownAccepted(node.bindAddress, 'unnamed');
   }
 
@@ -234,10 +234,10 @@ export class NodeRunner {
     const end = performance.now() + DRAIN_MS;
     if (!node.bindAddress.startsWith('@')) silenceListener(node.bindAddress);
     await Promise.all([
-      gate?.connections.dismissClients(ANSWER_MS),
-      listener?.connections.dismissClients(ANSWER_MS),
+      gate?.connections.drainClients(RESPONSE_MS),
+      listener?.connections.drainClients(RESPONSE_MS),
     ]);
-    this.#cutClients(running);
+    this.#disconnectClients(running);
     gate?.close();
     await listener?.close();
     shutdownAccepted(node.bindAddress, 'all');
@@ -246,13 +246,13 @@ export class NodeRunner {
     }
   }
 
-  async #dismantle(running: Running): Promise<void> {
+  async #tearDown(running: Running): Promise<void> {
     running.workarounds.close();
     try {
       await running.node.stop();
     } finally {
       running.gate?.close();
-      running.dialler.close();
+      running.dialer.close();
       await running.listener?.close();
       if (this.#running === running) this.#running = undefined;
     }

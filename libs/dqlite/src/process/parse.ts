@@ -11,12 +11,12 @@ export function fieldsOf(value: unknown, what: string): Fields {
   return Object.fromEntries(Object.entries(value));
 }
 
-export function textMapIn(fields: Fields, name: string): Record<string, string> {
+export function stringMapIn(fields: Fields, name: string): Record<string, string> {
   const map = fieldsOf(fields[name], name);
-  return Object.fromEntries(Object.keys(map).map((key) => [key, textIn(map, key)]));
+  return Object.fromEntries(Object.keys(map).map((key) => [key, stringIn(map, key)]));
 }
 
-export function textIn(fields: Fields, name: string): string {
+export function stringIn(fields: Fields, name: string): string {
   const value = fields[name];
   return typeof value === 'string' ? value : unexpected(name);
 }
@@ -42,7 +42,7 @@ export function bytesIn(fields: Fields, name: string): Buffer {
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
-export function textsIn(fields: Fields, name: string): string[] {
+export function stringsIn(fields: Fields, name: string): string[] {
   return listIn(fields, name, (item) => (typeof item === 'string' ? item : unexpected(name)));
 }
 

@@ -9,7 +9,7 @@ import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixt
 import { dialTcp } from '../transport/dial.js';
 import { timeLimit } from '../time-limit.js';
 import { DqliteProcess } from './dqlite-process.js';
-import { introduction } from './compat/raft-messages.js';
+import { preamble } from './compat/raft-messages.js';
 
 const NUMBERS = 'WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
 
@@ -127,7 +127,7 @@ describe.runIf(findLibrary().profile.isPinned)('the pinned engine', () => {
     const peer = await dialTcp(address, timeLimit(60_000));
     const entry = [1n, (600n << 52n) | 1n];
     const header = [1n, 64n, 0n, 0n, 0n, 0n, 1n, ...entry, 0n];
-    peer.write(introduction({ id: 2n, address: '127.0.0.1:1' }));
+    peer.write(preamble({ id: 2n, address: '127.0.0.1:1' }));
     peer.write(Buffer.from(BigUint64Array.from(header).buffer));
 
     // More than the socket's buffers hold. An engine that rejects the message closes the connection instead.

@@ -3,19 +3,19 @@ import { DQLITE_ERRORS, isDqliteError, type DqliteErrorCode } from '../errors/in
 
 const BRAND = Symbol.for('@microcluster/dqlite/error');
 
-export interface CarriedError {
+export interface SerializedError {
   readonly code: string;
   readonly message: string;
 }
 
 /** Converts an error to plain values. An error from outside this library gets the code `NODE_START_FAILED`. */
-export function carry(error: unknown): CarriedError {
+export function serializeError(error: unknown): SerializedError {
   const message = error instanceof Error ? error.message : String(error);
   return { code: isDqliteError(error) ? error.code : 'NODE_START_FAILED', message };
 }
 
 /** Restores the result of {@link serializeError} to an error that `isDqliteError` recognizes. */
-export function revive({ code, message }: CarriedError): Error {
+export function deserializeError({ code, message }: SerializedError): Error {
   const known: DqliteErrorCode = isKnown(code) ? code : 'NODE_START_FAILED';
   const { retry, outcome } = DQLITE_ERRORS[known];
   const properties = { name: 'DqliteError', code: known, retry, outcome, [BRAND]: true };

@@ -59,7 +59,7 @@ describe('DeadMansSwitch', () => {
     const { ping, onSilent, guard } = make();
     for (let second = 0; second < 60; second += 1) {
       await vi.advanceTimersByTimeAsync(1_000);
-      if (second % 8 === 0) guard.answered();
+      if (second % 8 === 0) guard.recordPong();
     }
     expect(onSilent).not.toHaveBeenCalled();
     expect(ping.mock.calls.length).toBeGreaterThan(5);

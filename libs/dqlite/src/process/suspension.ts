@@ -18,7 +18,7 @@ export class Suspension {
   }
 
   /** Resolves when no suspension is active. @throws the reason of `signal` if it aborts first */
-  async over(signal: AbortSignal): Promise<void> {
+  async waitForEnd(signal: AbortSignal): Promise<void> {
     while (this.#current !== undefined) {
       signal.throwIfAborted();
       await once(AbortSignal.any([signal, this.#current.signal]), 'abort');

@@ -8,7 +8,7 @@ import { selfSigned } from '../transport/certificates.fixture.js';
 import { dialTcp, dialTls } from '../transport/dial.js';
 import { InProcessNode } from './in-process-node.js';
 
-const soon = (): AbortSignal => AbortSignal.timeout(60_000);
+const timeout = (): AbortSignal => AbortSignal.timeout(60_000);
 
 describe('a node in tls mode', () => {
   const cleanUp: (() => Promise<void> | void)[] = [];
@@ -40,7 +40,7 @@ describe('a node in tls mode', () => {
       address,
       identity: as,
       trusted: trusted.certificate,
-      signal: soon(),
+      signal: timeout(),
     });
     const client = new RawClient(stream);
     cleanUp.push(() => client.close());
@@ -63,9 +63,9 @@ describe('a node in tls mode', () => {
   it('rejects a client with a different certificate, and a client without TLS', async () => {
     const shared = selfSigned('dq.local');
     const address = await start(shared, BOOTSTRAP_ID);
-    const stranger = await dial(address, selfSigned('dq.local'), shared);
-    await expect(stranger.leader()).rejects.toThrow('connection closed');
-    const plain = new RawClient(await dialTcp(address, soon()));
+    const untrusted = await dial(address, selfSigned('dq.local'), shared);
+    await expect(untrusted.leader()).rejects.toThrow('connection closed');
+    const plain = new RawClient(await dialTcp(address, timeout()));
     cleanUp.push(() => plain.close());
 
     await expect(plain.leader()).rejects.toThrow('connection closed');

@@ -12,7 +12,7 @@ import { DQLITE_ALPN } from '../transport/upgrade.js';
 import { InProcessNode } from './in-process-node.js';
 import { clusterIdentity, startMember, type Member } from './member.fixture.js';
 
-const soon = (): AbortSignal => timeLimit(60_000);
+const timeout = (): AbortSignal => timeLimit(60_000);
 
 /** The suite for every kind of host. With an in-process node it is fast enough to be a unit test. */
 export function describeTunnel(name: string, makeHost: () => NodeHost): void {
@@ -35,13 +35,13 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
         address: member.address,
         identity: as,
         trusted: cluster.certificate,
-        signal: soon(),
+        signal: timeout(),
       });
       return keep(new RawClient(stream));
     }
 
     async function local(member: Member): Promise<RawClient> {
-      return keep(new RawClient(await member.host.dialLocal(soon())));
+      return keep(new RawClient(await member.host.dialLocal(timeout())));
     }
 
     async function localLeader(member: Member): Promise<RawClient> {
@@ -100,9 +100,9 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
 
     it('disconnects an untrusted client before its data reaches the engine', async () => {
       const { cluster, member } = await single();
-      const stranger = await dial(member, cluster, selfSigned('untrusted'));
+      const untrusted = await dial(member, cluster, selfSigned('untrusted'));
 
-      await expect(stranger.leader()).rejects.toThrow('connection closed');
+      await expect(untrusted.leader()).rejects.toThrow('connection closed');
     });
 
     it('disconnects a client that presents no certificate', async () => {
@@ -128,14 +128,14 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
       async (_name, speaksAlpn) => {
         const { cluster, own, peer, member } = await single(speaksAlpn);
         await localLeader(member);
-        const doomed = await dial(member, cluster, peer);
+        const removed = await dial(member, cluster, peer);
         const staying = await dial(member, cluster, own);
-        await doomed.leader();
+        await removed.leader();
         await staying.leader();
 
         await member.host.updateTrust(member.trustOf([own]));
 
-        await expect(doomed.leader()).rejects.toThrow('connection closed');
+        await expect(removed.leader()).rejects.toThrow('connection closed');
         await expect(staying.leader()).resolves.toMatchObject({ address: member.address });
         const again = await dial(member, cluster, peer);
         await expect(again.leader()).rejects.toThrow('connection closed');
@@ -156,7 +156,7 @@ export function describeTunnel(name: string, makeHost: () => NodeHost): void {
 
     it('dials only a peer that presents the cluster certificate', async () => {
       const { member } = await single();
-      const signal = soon();
+      const signal = timeout();
       const attempt = dialTunnel({
         address: member.address,
         identity: selfSigned('me'),

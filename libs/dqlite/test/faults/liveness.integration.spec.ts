@@ -107,8 +107,8 @@ it.runIf(isPinned)('elects the voter with the newest log when its term is far be
 });
 
 it.runIf(isPinned)('keeps an elected leader through a statement of several timeouts', async () => {
-  const [founder, ...others] = await relayedVoters(100);
-  await founder.kill();
+  const [first, ...others] = await relayedVoters(100);
+  await first.kill();
   const leader = await leaderAmong(others);
   const [reader, writer] = [await leader.connect('test'), await leader.connect('test')];
   const term = await leader.term();

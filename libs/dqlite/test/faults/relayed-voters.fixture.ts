@@ -131,11 +131,11 @@ export async function leaderAmong(
   deadlineMs?: number,
 ): Promise<RelayedVoter> {
   let found: RelayedVoter | undefined;
-  const look = async (): Promise<boolean> => {
+  const check = async (): Promise<boolean> => {
     for (const voter of voters) if ((await voter.leader()) === voter.address) found = voter;
     return found !== undefined;
   };
-  await eventually('an election', look, deadlineMs);
+  await eventually('an election', check, deadlineMs);
   return found as RelayedVoter;
 }
 

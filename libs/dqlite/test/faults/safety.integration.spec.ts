@@ -5,7 +5,7 @@ import { findLibrary } from '../../src/native/library.js';
 import { eventually } from '../../src/native/node.fixture.js';
 import { readVote } from '../../src/native/raft-vote.js';
 import { timeLimit } from '../../src/time-limit.js';
-import { introduction } from '../../src/process/compat/raft-messages.js';
+import { preamble } from '../../src/process/compat/raft-messages.js';
 import {
   clientOf,
   insertMegabytes,
@@ -59,7 +59,7 @@ async function requestVote(voter: RelayedVoter, { member }: RelayedVoter, term: 
   const words = [type, size, term, member.id, lastIndex, term - 1n, disruptsLeader];
   const stream = await voter.process.dialLocal(timeLimit(60_000));
   const closed = new Promise((resolve) => stream.resume().once('close', resolve));
-  stream.end(Buffer.concat([introduction(member), Buffer.from(BigUint64Array.from(words).buffer)]));
+  stream.end(Buffer.concat([preamble(member), Buffer.from(BigUint64Array.from(words).buffer)]));
   await closed;
 }
 

@@ -6,7 +6,7 @@ const SILENT = {
   silentMs: 1_000,
   transferIdleMs: undefined,
   isBusy: false,
-  isPeerHeard: true,
+  isPeerInContact: true,
 };
 
 it.each([
@@ -26,7 +26,7 @@ it.each([
     'a message has stalled for a minute',
     { transferIdleMs: 60_000, silentMs: 60_000, isBusy: true },
   ],
-  ['the peer does not respond', { isBusy: true, transferIdleMs: 10, isPeerHeard: false }],
+  ['the peer does not respond', { isBusy: true, transferIdleMs: 10, isPeerInContact: false }],
 ])('sends none when %s', (_, facts) => {
   expect(needsSyntheticHeartbeat({ ...SILENT, ...facts })).toBe(false);
 });

@@ -10,9 +10,9 @@
  */
 import { timeLimit } from '../../time-limit.js';
 import { clearInterval, performance, setInterval } from '../../timers.js';
-import { SHORTEST_LOOK_MS, type HeardPeers } from './peer-failure-detector.js';
+import { MIN_CHECK_INTERVAL_MS, type PeerFailureDetector } from './peer-failure-detector.js';
 import type { PeerLink } from './peer-link.js';
-import { viewOf, type OwnNode } from './local-node.js';
+import { readView, type LocalNode } from './local-node.js';
 
 /** In units of the network latency: libdqlite sends a heartbeat every 1.5, and the election timeout is 15. */
 const SILENCE_LATENCIES = 4;
@@ -32,21 +32,21 @@ export interface ContactFacts {
   /** Whether the engine uses the CPU and does not respond. */
   readonly isBusy: boolean;
   /** Whether anything has arrived from the peer within an election timeout. */
-  readonly isPeerHeard: boolean;
+  readonly isPeerInContact: boolean;
 }
 
 /** A leader that its followers cannot reach must be replaced, and so must one that makes no progress. */
 export function needsSyntheticHeartbeat(facts: ContactFacts): boolean {
   const { latencyMs, silentMs, transferIdleMs = Infinity } = facts;
-  if (silentMs < SILENCE_LATENCIES * latencyMs || !facts.isPeerHeard) return false;
+  if (silentMs < SILENCE_LATENCIES * latencyMs || !facts.isPeerInContact) return false;
   const isTransferring = transferIdleMs < ELECTION_LATENCIES * latencyMs;
   return isTransferring || (facts.isBusy && silentMs < LONGEST_BUSY_MS);
 }
 
-export class BusyEngine {
-  readonly #node: OwnNode;
+export class BusyEngineMonitor {
+  readonly #node: LocalNode;
   readonly #links: () => Iterable<PeerLink>;
-  readonly #heard: Pick<HeardPeers, 'isInContact'>;
+  readonly #detector: Pick<PeerFailureDetector, 'isInContact'>;
   readonly #latencyMs: number;
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
@@ -55,16 +55,16 @@ export class BusyEngine {
   #cpu = { at: 0, microseconds: 0 };
 
   constructor(
-    node: OwnNode,
+    node: LocalNode,
     links: () => Iterable<PeerLink>,
-    heard: Pick<HeardPeers, 'isInContact'>,
+    detector: Pick<PeerFailureDetector, 'isInContact'>,
     latencyMs: number,
   ) {
     this.#node = node;
     this.#links = links;
-    this.#heard = heard;
+    this.#detector = detector;
     this.#latencyMs = latencyMs;
-    this.#timer = setInterval(() => this.#check(), Math.max(latencyMs, SHORTEST_LOOK_MS));
+    this.#timer = setInterval(() => this.#check(), Math.max(latencyMs, MIN_CHECK_INTERVAL_MS));
     this.#timer.unref();
   }
 
@@ -84,8 +84,8 @@ export class BusyEngine {
         continue;
       }
       if (this.#probedAt === undefined) void this.#probe();
-      const isPeerHeard = this.#heard.isInContact(link.address);
-      if (needsSyntheticHeartbeat({ latencyMs, silentMs, transferIdleMs, isBusy, isPeerHeard })) {
+      const isPeerInContact = this.#detector.isInContact(link.address);
+      if (needsSyntheticHeartbeat({ latencyMs, silentMs, transferIdleMs, isBusy, isPeerInContact })) {
         link.sendHeartbeat();
       }
     }
@@ -95,7 +95,7 @@ export class BusyEngine {
     this.#probedAt = performance.now();
     const signal = AbortSignal.any([this.#closing.signal, timeLimit(LONGEST_BUSY_MS)]);
     try {
-      const { leader } = await viewOf(await this.#node.openEngine(signal), signal);
+      const { leader } = await readView(await this.#node.openEngine(signal), signal);
       // A follower responds to the next heartbeat itself, and a former leader must send none.
       if (leader.address === this.#node.address) return;
       for (const link of this.#links()) link.forgetHeartbeats();

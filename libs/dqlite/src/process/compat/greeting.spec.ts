@@ -9,7 +9,7 @@ import { dialTcp } from '../../transport/dial.js';
 import { greet } from './greeting.js';
 import type { PeerDial } from '../peers/peer-dialer.js';
 
-const soon = (): AbortSignal => AbortSignal.timeout(60_000);
+const timeout = (): AbortSignal => AbortSignal.timeout(60_000);
 const dial: PeerDial = async (address, signal) => ({
   stream: await dialTcp(address, signal),
   fingerprint: undefined,
@@ -34,16 +34,16 @@ it('makes a node replace its dead connection to a restarted peer', async () => {
   let at = await listen(peerAddress);
   try {
     await node.start();
-    await greet(peer, [address], dial, soon());
+    await greet(peer, [address], dial, timeout());
     await eventually('the node has connected to its peer', () => at.sockets.length > 0);
 
     for (const socket of at.sockets) socket.destroy();
     at.server.close();
     at = await listen(peerAddress);
-    await greet(peer, [address], dial, soon());
+    await greet(peer, [address], dial, timeout());
     await eventually('the node has connected again', () => at.sockets.length > 0);
 
-    const client = new RawClient(await dialTcp(address, soon()));
+    const client = new RawClient(await dialTcp(address, timeout()));
     await expect(client.leader()).resolves.toMatchObject({ address });
     client.close();
   } finally {
@@ -58,5 +58,5 @@ it('makes a node replace its dead connection to a restarted peer', async () => {
 it('skips an unreachable node', async () => {
   const peer = { id: 5n, address: await freeAddress() };
 
-  await expect(greet(peer, [await freeAddress()], dial, soon())).resolves.toBeUndefined();
+  await expect(greet(peer, [await freeAddress()], dial, timeout())).resolves.toBeUndefined();
 });

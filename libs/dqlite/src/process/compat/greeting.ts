@@ -9,7 +9,7 @@
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
 import type { PeerDial } from '../peers/peer-dialer.js';
-import { introduction, refusedVote, type RaftPeer } from './raft-messages.js';
+import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js';
 
 /**
  * The delay after each request. The first response makes the peer's kernel notice that the connection is dead, and a
@@ -37,10 +37,10 @@ async function greetOne(
   const { stream } = await dial(peer, AbortSignal.any([signal, timeLimit(DIAL_MS)]));
   stream.on('error', () => stream.destroy());
   try {
-    stream.write(introduction(self));
+    stream.write(preamble(self));
     for (const ms of PAUSES_MS) {
       if (stream.destroyed) return;
-      stream.write(refusedVote(self));
+      stream.write(stalePreVoteRequest(self));
       await pause(ms, undefined, { signal });
     }
   } finally {

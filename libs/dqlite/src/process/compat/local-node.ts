@@ -2,9 +2,9 @@
 import type { Duplex } from 'node:stream';
 import { EngineRequests, type EngineMember } from '../engine-requests.js';
 import type { PeerDial } from '../peers/peer-dialer.js';
-import { introduction, type RaftPeer } from './raft-messages.js';
+import { preamble, type RaftPeer } from './raft-messages.js';
 
-export interface OwnNode extends RaftPeer {
+export interface LocalNode extends RaftPeer {
   readonly directory: string;
   /** Opens a client connection to the engine. */
   readonly openEngine: (signal: AbortSignal) => Promise<Duplex>;
@@ -14,7 +14,7 @@ export interface OwnNode extends RaftPeer {
   /**
    * Returns the ID of the leader that the member at `address` is in contact with, or 0. Rejects if it cannot be polled.
    */
-  readonly askForLeader: (address: string, signal: AbortSignal) => Promise<bigint>;
+  readonly pollLeader: (address: string, signal: AbortSignal) => Promise<bigint>;
 }
 
 /** An engine's view of its cluster. */
@@ -25,7 +25,7 @@ export interface EngineView {
 }
 
 /** Reads an engine's view over a client connection, and closes the connection. */
-export async function viewOf(stream: Duplex, signal: AbortSignal): Promise<EngineView> {
+export async function readView(stream: Duplex, signal: AbortSignal): Promise<EngineView> {
   const engine = new EngineRequests(stream, signal);
   try {
     return { leader: await engine.leader(), members: await engine.members() };
@@ -35,9 +35,9 @@ export async function viewOf(stream: Duplex, signal: AbortSignal): Promise<Engin
 }
 
 /** Sends a Raft message to the local engine in the name of `peer`. */
-export function tellAs(peer: RaftPeer, { openEngineForPeer }: OwnNode, message: Buffer): void {
+export function injectMessage(peer: RaftPeer, { openEngineForPeer }: LocalNode, message: Buffer): void {
   const engine = openEngineForPeer();
   engine.on('error', () => engine.destroy());
-  engine.end(Buffer.concat([introduction(peer), message]));
+  engine.end(Buffer.concat([preamble(peer), message]));
   engine.resume();
 }

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';
 import { readVote } from '../../native/raft-vote.js';
-import { clientOf, fallSilent, speak, threeVoters, type Voter } from './voters.fixture.js';
+import { clientOf, freeze, unfreeze, threeVoters, type Voter } from './voters.fixture.js';
 
 const LATENCY_MS = 1_000;
 /** Raft starts no election by itself before this timeout. */
@@ -28,7 +28,7 @@ it.each([
 
 it.each([
   ['exited', ({ process }: Voter) => process.suspend()],
-  ['frozen', fallSilent],
+  ['frozen', freeze],
 ])(
   'elects the voter with the newer log if the first candidate has an older one and the leader has %s',
   async (_what, lose) => {
@@ -37,12 +37,12 @@ it.each([
     if (first === undefined || second === undefined) throw new Error('no members');
     // More data than the buffers between the leader and a frozen follower can hold.
     const rows = 12;
-    const pid = fallSilent(first);
+    const pid = freeze(first);
     for (let row = 0; row < rows; row += 1) {
       await client.exec('INSERT INTO t VALUES (randomblob(2000000))');
     }
     lose(leader);
-    speak(pid);
+    unfreeze(pid);
     const lostAt = performance.now();
 
     const reader = await clientOf(second);
@@ -58,11 +58,11 @@ it.each([
 it('keeps a leader that has only closed its connections', async () => {
   const { client, leader, identities } = await threeVoters(LATENCY_MS);
   const vote = await readVote(leader.directory);
-  const asked = leader.seen.raw;
+  const before = leader.seen.raw;
 
   // When any peer loses trust, the leader closes all its outbound connections.
   await leader.host.updateTrust(leader.trustOf(identities.slice(0, 3)));
-  await eventually('both followers to probe the leader', () => leader.seen.raw >= asked + 2);
+  await eventually('both followers to probe the leader', () => leader.seen.raw >= before + 2);
   await client.exec('INSERT INTO t VALUES (1)');
 
   expect(await client.integer('SELECT count(*) FROM t')).toBe(1n);
@@ -72,22 +72,22 @@ it('keeps a leader that has only closed its connections', async () => {
 it('keeps a leader that only one voter cannot reach', async () => {
   const { client, leader, others, identities } = await threeVoters(300);
   // The first candidate polls immediately. The second waits so long that Raft's timeout can expire first.
-  const [lonely, other] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
-  if (lonely === undefined || other === undefined) throw new Error('no members');
+  const [isolated, other] = others.toSorted((a, b) => (a.address < b.address ? -1 : 1));
+  if (isolated === undefined || other === undefined) throw new Error('no members');
   const silence = createServer().listen(0, '127.0.0.1');
   await eventually('a listener', () => silence.listening);
   const bound = silence.address();
   if (bound === null || typeof bound === 'string') throw new Error('no port');
   const vote = await readVote(other.directory);
-  const asked = other.seen.raw;
+  const before = other.seen.raw;
 
-  const trust = lonely.trustOf(identities.filter((it) => it !== leader.identity));
-  await lonely.host.updateTrust({
+  const trust = isolated.trustOf(identities.filter((it) => it !== leader.identity));
+  await isolated.host.updateTrust({
     ...trust,
     routes: { [leader.address]: `127.0.0.1:${bound.port}` },
   });
   await eventually('the isolated voter to poll the other twice', () => {
-    return other.seen.raw >= asked + 2;
+    return other.seen.raw >= before + 2;
   });
   await client.exec('INSERT INTO t VALUES (1)');
 

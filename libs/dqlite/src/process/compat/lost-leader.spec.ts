@@ -1,6 +1,6 @@
 /** Tests the decisions that replace a lost leader. */
 import { expect, it } from 'vitest';
-import { defeatsSince, hasLostLeader, heirsOf } from './lost-leader.js';
+import { defeatsSince, hasLostLeader, candidatesFor } from './lost-leader.js';
 
 const members = [
   { id: 3n, address: '10.0.0.3:1', isVoter: true },
@@ -12,12 +12,12 @@ const members = [
 it('lists the other voters in an order that all members agree on', () => {
   const leader = { id: 7n, address: '10.0.0.2:1' };
 
-  expect(heirsOf(leader, members)).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
-  expect(heirsOf(leader, members.toReversed())).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
+  expect(candidatesFor(leader, members)).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
+  expect(candidatesFor(leader, members.toReversed())).toEqual(['10.0.0.1:1', '10.0.0.3:1']);
 });
 
 it('lists no candidates while there is no leader, because an election is in progress', () => {
-  expect(heirsOf({ id: 0n, address: '' }, members)).toEqual([]);
+  expect(candidatesFor({ id: 0n, address: '' }, members)).toEqual([]);
 });
 
 it('counts the candidates that were denied a vote', () => {

@@ -12,9 +12,9 @@ import { readVote, type Vote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
 import { performance, sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';
-import { tellAs, viewOf, type EngineView, type OwnNode } from './local-node.js';
-import type { HeardPeers } from './peer-failure-detector.js';
-import { standForElection, type RaftPeer } from './raft-messages.js';
+import { injectMessage, readView, type EngineView, type LocalNode } from './local-node.js';
+import type { PeerFailureDetector } from './peer-failure-detector.js';
+import { timeoutNow, type RaftPeer } from './raft-messages.js';
 
 /**
  * How long each voter waits for the previous candidate to win. If that candidate loses, the wait ends early. With a
@@ -30,7 +30,7 @@ const GIVE_UP_MS = 10_000;
 /** Timeout of a request to an engine. A voter that is polled makes two of them. */
 const RESPONSE_MS = 1_000;
 /** The dial errors that indicate that the leader's daemon or database process has exited. */
-const REFUSALS = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
+const REFUSED_CODES = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
 /** The result of probing the leader. `leads` includes an engine that is too busy to respond. */
 export type Probe = 'leads' | 'resigned' | 'refused' | 'unreachable';
@@ -50,18 +50,18 @@ export function hasLostLeader({ probe, isConnected, isSilent }: LeaderFacts): bo
 }
 
 /** Monitors the leader for one node until it is closed. */
-export class LostLeader {
-  readonly #node: OwnNode;
-  readonly #heard: Pick<HeardPeers, 'misses' | 'isConnected'>;
+export class LeaderMonitor {
+  readonly #node: LocalNode;
+  readonly #detector: Pick<PeerFailureDetector, 'misses' | 'isConnected'>;
   readonly #closing = new AbortController();
   #isChecking = false;
   #isRequested = false;
   /** The leader under suspicion, and this node's vote when the suspicion began. */
   #suspected: { readonly leader: bigint; readonly vote: Vote } | undefined;
 
-  constructor(node: OwnNode, heard: Pick<HeardPeers, 'misses' | 'isConnected'>) {
+  constructor(node: LocalNode, detector: Pick<PeerFailureDetector, 'misses' | 'isConnected'>) {
     this.#node = node;
-    this.#heard = heard;
+    this.#detector = detector;
   }
 
   /** Call this when a peer's Raft connection has closed, or a peer has gone silent. */
@@ -75,12 +75,12 @@ export class LostLeader {
    *
    * @throws Error if the engine does not respond
    */
-  async heardLeader(): Promise<bigint> {
-    const { leader } = await this.#askEngine();
+  async activeLeader(): Promise<bigint> {
+    const { leader } = await this.#readEngineView();
     if (leader.id === 0n || leader.address === this.#node.address) return leader.id;
     // Probing a silent leader would only time out, and the polling voter has already probed it.
     const isLost =
-      this.#heard.misses(leader.address) || this.#hasLost(leader, await this.#probe(leader));
+      this.#detector.isSilent(leader.address) || this.#hasLost(leader, await this.#probe(leader));
     return isLost ? 0n : leader.id;
   }
 
@@ -102,11 +102,11 @@ export class LostLeader {
   async #replaceLeader(): Promise<void> {
     const { address, directory } = this.#node;
     const vote = await readVote(directory);
-    const { leader, members } = await this.#askEngine();
+    const { leader, members } = await this.#readEngineView();
     // Other voters may have lost an election while an earlier check waited for this leader.
     if (this.#suspected?.leader !== leader.id) this.#suspected = { leader: leader.id, vote };
     const first = this.#suspected.vote;
-    const turn = heirsOf(leader, members).indexOf(address);
+    const turn = candidatesFor(leader, members).indexOf(address);
     if (turn < 0) return;
     let probe = await this.#probe(leader);
     const startedAt = performance.now();
@@ -123,32 +123,32 @@ export class LostLeader {
       before = now;
       await pause(pauseMs, undefined, { signal: this.#closing.signal });
       // Another voter was elected, or this node is a candidate.
-      if ((await this.#askEngine()).leader.id !== leader.id) return;
+      if ((await this.#readEngineView()).leader.id !== leader.id) return;
       // The leader may have recovered. An unreachable leader needs no probe, because its messages resume.
       if (probe !== 'unreachable') probe = await this.#probe(leader);
     }
   }
 
   #hasLost({ address }: RaftPeer, probe: Probe): boolean {
-    const [isConnected, isSilent] = [this.#heard.isConnected(address), this.#heard.misses(address)];
+    const [isConnected, isSilent] = [this.#detector.isConnected(address), this.#detector.isSilent(address)];
     return hasLostLeader({ probe, isConnected, isSilent });
   }
 
-  async #askEngine(): Promise<EngineView> {
-    const signal = this.#limit(RESPONSE_MS);
-    return viewOf(await this.#node.openEngine(signal), signal);
+  async #readEngineView(): Promise<EngineView> {
+    const signal = this.#timeout(RESPONSE_MS);
+    return readView(await this.#node.openEngine(signal), signal);
   }
 
   async #probe({ address }: RaftPeer): Promise<Probe> {
-    const signal = this.#limit(RESPONSE_MS);
+    const signal = this.#timeout(RESPONSE_MS);
     let stream: Duplex;
     try {
       ({ stream } = await this.#node.dial(address, signal));
     } catch (error) {
-      return isRefusal(error) ? 'refused' : 'unreachable';
+      return isConnectionRefused(error) ? 'refused' : 'unreachable';
     }
     try {
-      return (await viewOf(stream, signal)).leader.address === address ? 'leads' : 'resigned';
+      return (await readView(stream, signal)).leader.address === address ? 'leads' : 'resigned';
     } catch {
       return 'leads';
     }
@@ -159,12 +159,12 @@ export class LostLeader {
    */
   async #isLostByMajority(leader: RaftPeer, members: readonly EngineMember[]): Promise<boolean> {
     const voters = members.filter(({ isVoter }) => isVoter).length;
-    const others = heirsOf(leader, members).filter((address) => address !== this.#node.address);
+    const others = candidatesFor(leader, members).filter((address) => address !== this.#node.address);
     const decided = new AbortController();
-    const signal = AbortSignal.any([decided.signal, this.#limit(2 * RESPONSE_MS)]);
+    const signal = AbortSignal.any([decided.signal, this.#timeout(2 * RESPONSE_MS)]);
     let agreeing = 1;
     const poll = async (address: string): Promise<void> => {
-      if ((await this.#node.askForLeader(address, signal)) === 0n) agreeing += 1;
+      if ((await this.#node.pollLeader(address, signal)) === 0n) agreeing += 1;
       if (agreeing > voters / 2) decided.abort();
     };
     await Promise.allSettled(others.map(poll));
@@ -174,16 +174,16 @@ export class LostLeader {
   /** The engine ignores this message unless it still follows `leader` in `term`. */
   async #campaign(leader: RaftPeer, term: bigint): Promise<void> {
     const last = await describeLastEntry(this.#node.directory, skimSegment);
-    if (last !== undefined) tellAs(leader, this.#node, standForElection(term, last));
+    if (last !== undefined) injectMessage(leader, this.#node, timeoutNow(term, last));
   }
 
-  #limit(ms: number): AbortSignal {
+  #timeout(ms: number): AbortSignal {
     return AbortSignal.any([this.#closing.signal, timeLimit(ms)]);
   }
 }
 
 /** The voters that can succeed `leader`, in the order in which they campaign; none while there is no leader. */
-export function heirsOf(leader: RaftPeer, members: readonly EngineMember[]): readonly string[] {
+export function candidatesFor(leader: RaftPeer, members: readonly EngineMember[]): readonly string[] {
   if (leader.id === 0n) return [];
   return members
     .filter(({ address, isVoter }) => isVoter && address !== leader.address)
@@ -196,12 +196,12 @@ export function heirsOf(leader: RaftPeer, members: readonly EngineMember[]): rea
  * node's turn forward. Two readings must agree, because the vote is written after the term.
  */
 export function defeatsSince(first: Vote, before: Vote, now: Vote): number {
-  const isRefused = now.candidate === 0n && before.candidate === 0n && now.term === before.term;
-  return isRefused ? Number(now.term - first.term) : 0;
+  const isDenied = now.candidate === 0n && before.candidate === 0n && now.term === before.term;
+  return isDenied ? Number(now.term - first.term) : 0;
 }
 
-function isRefusal(error: unknown): boolean {
+function isConnectionRefused(error: unknown): boolean {
   if (!isDqliteError(error, 'CONNECTION_LOST') || !(error.cause instanceof Error)) return false;
   const code: unknown = Reflect.get(error.cause, 'code');
-  return typeof code === 'string' && REFUSALS.has(code);
+  return typeof code === 'string' && REFUSED_CODES.has(code);
 }

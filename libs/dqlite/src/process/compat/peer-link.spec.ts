@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
 import { PeerLink } from './peer-link.js';
-import { grantedVote, introduction } from './raft-messages.js';
+import { grantedVote, preamble } from './raft-messages.js';
 
 afterEach(() => {
   vi.useRealTimers();
@@ -24,7 +24,7 @@ it('does not redial for each message that was queued while a dial timed out', as
       await turn();
     }
   };
-  engine.write(introduction({ id: 7n, address: '127.0.0.1:9001' }));
+  engine.write(preamble({ id: 7n, address: '127.0.0.1:9001' }));
   await send(20);
   expect(dials).toBe(1);
 

@@ -25,7 +25,7 @@ const MAX_LOST_BYTES = 16 * 1024 * 1024;
 const LONGEST_PAUSE_MS = 500;
 
 /** A connection, and the fingerprint of the certificate that the peer presented, if any. */
-export interface Dialled {
+export interface PeerConnection {
   readonly stream: Duplex;
   readonly fingerprint: string | undefined;
 }
@@ -35,7 +35,7 @@ export interface PeerLinkDeps {
   readonly address: string;
   /** Our end of libdqlite's connection. */
   readonly engine: Duplex;
-  readonly dial: () => Promise<Dialled>;
+  readonly dial: () => Promise<PeerConnection>;
   /** Whether the peer has been offline for a long time. If so, a failed dial is reported to libdqlite immediately. */
   readonly isLost: boolean;
 }
@@ -46,7 +46,7 @@ export class PeerLink {
   readonly #deps: PeerLinkDeps;
   readonly #heartbeats: SyntheticHeartbeats;
   readonly #messages = new RaftStream((header) => this.#heartbeats.record(header));
-  #peer: Dialled | undefined;
+  #peer: PeerConnection | undefined;
   #isLost: boolean;
   #lostBytes = 0;
   /** From `performance.now()`. */
@@ -94,8 +94,8 @@ export class PeerLink {
 
   /** Sends one synthetic heartbeat or response. */
   sendHeartbeat(): void {
-    const { introduction } = this.#messages;
-    if (introduction !== undefined) void this.#heartbeats.send(introduction);
+    const { preamble } = this.#messages;
+    if (preamble !== undefined) void this.#heartbeats.send(preamble);
   }
 
   /** Call this when libdqlite sends messages again. */
@@ -109,8 +109,8 @@ export class PeerLink {
   }
 
   /** Closes the network connection if its fingerprint matches `shouldClose`. The next message reconnects. */
-  cut(condemned: (fingerprint: string | undefined) => boolean): void {
-    if (this.#peer !== undefined && condemned(this.#peer.fingerprint)) this.#peer.stream.destroy();
+  closeWhere(shouldClose: (fingerprint: string | undefined) => boolean): void {
+    if (this.#peer !== undefined && shouldClose(this.#peer.fingerprint)) this.#peer.stream.destroy();
   }
 
   close(): void {
@@ -120,23 +120,23 @@ export class PeerLink {
 
   #receive(chunk: Buffer): void {
     const { engine } = this.#deps;
-    const { introduction, isForeign } = this.#messages;
+    const { preamble, isUnknownFormat } = this.#messages;
     this.#lastChunkAt = performance.now();
     const [start] = this.#messages.read(chunk);
     if (this.#peer !== undefined) {
       this.#hasSnapshot ||= this.#messages.isSnapshot;
       if (!this.#peer.stream.write(chunk)) engine.pause();
-    } else if (isForeign) {
+    } else if (isUnknownFormat) {
       engine.destroy();
     } else if (start !== undefined) {
       this.#lostBytes = 0;
-      if (performance.now() < this.#pauseEnd) this.#lose(chunk.length - start);
+      if (performance.now() < this.#pauseEnd) this.#drop(chunk.length - start);
       else void this.#open(chunk.subarray(start));
-    } else if (introduction === undefined && this.#messages.introduction !== undefined) {
+    } else if (preamble === undefined && this.#messages.preamble !== undefined) {
       void this.#open(Buffer.alloc(0));
-    } else if (introduction !== undefined) {
+    } else if (preamble !== undefined) {
       // The rest of a message whose beginning was dropped.
-      this.#lose(chunk.length);
+      this.#drop(chunk.length);
     }
   }
 
@@ -147,17 +147,17 @@ export class PeerLink {
     const startedAt = performance.now();
     try {
       const peer = await dial();
-      this.#carryOver(peer);
-      peer.stream.write(Buffer.concat([this.#messages.introduction ?? Buffer.alloc(0), messages]));
+      this.#attach(peer);
+      peer.stream.write(Buffer.concat([this.#messages.preamble ?? Buffer.alloc(0), messages]));
     } catch {
       const now = performance.now();
       this.#pauseEnd = now + Math.min(now - startedAt, LONGEST_PAUSE_MS);
-      this.#lose(messages.length);
+      this.#drop(messages.length);
     }
     engine.resume();
   }
 
-  #carryOver(peer: Dialled): void {
+  #attach(peer: PeerConnection): void {
     const { engine } = this.#deps;
     const { stream } = peer;
     // The messages that were recorded so far never reached the peer.
@@ -165,7 +165,7 @@ export class PeerLink {
     this.#peer = peer;
     this.#isLost = false;
     this.#hasSnapshot = this.#messages.isSnapshot;
-    const over = (): void => {
+    const onClosed = (): void => {
       stream.destroy();
       if (this.#peer !== peer) return;
       this.#peer = undefined;
@@ -173,14 +173,14 @@ export class PeerLink {
       if (this.#hasSnapshot) engine.destroy();
       else engine.resume();
     };
-    stream.on('error', over).on('end', over).on('close', over);
+    stream.on('error', onClosed).on('end', onClosed).on('close', onClosed);
     stream.on('drain', () => engine.resume());
     // Raft's responses arrive on another connection.
     stream.resume();
     if (engine.destroyed) stream.destroy();
   }
 
-  #lose(bytes: number): void {
+  #drop(bytes: number): void {
     this.#lostBytes += bytes;
     if (!this.#isLost && !this.#messages.isSnapshot && this.#lostBytes <= MAX_LOST_BYTES) return;
     this.#isLost = true;

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { EngineView } from './local-node.js';
 import { knowsNoOtherVoter, pairOf } from './promotion-deadlock.js';
 
-const NOBODY = { id: 0n, address: '' };
+const NO_LEADER = { id: 0n, address: '' };
 
 /** The view of a node that knows `votes.length` members. A member is a voter if its element is `true`. */
 function view(leader: EngineView['leader'], ...votes: boolean[]): EngineView {
@@ -16,7 +16,7 @@ function view(leader: EngineView['leader'], ...votes: boolean[]): EngineView {
 }
 
 it('applies to a node that is one of two voters without a leader', () => {
-  expect(pairOf(view(NOBODY, true, false, true), 'm3')).toMatchObject({
+  expect(pairOf(view(NO_LEADER, true, false, true), 'm3')).toMatchObject({
     self: { id: 3n },
     other: { id: 1n },
   });
@@ -24,21 +24,21 @@ it('applies to a node that is one of two voters without a leader', () => {
 
 it.each([
   ['while there is a leader', view({ id: 2n, address: 'm2' }, true, true), 'm1'],
-  ['if there is a third voter', view(NOBODY, true, true, true), 'm1'],
-  ['if it is the only voter', view(NOBODY, true, false), 'm1'],
-  ['if it is not a voter', view(NOBODY, true, true, false), 'm3'],
-  ['before it is a member', view(NOBODY), 'm1'],
+  ['if there is a third voter', view(NO_LEADER, true, true, true), 'm1'],
+  ['if it is the only voter', view(NO_LEADER, true, false), 'm1'],
+  ['if it is not a voter', view(NO_LEADER, true, true, false), 'm3'],
+  ['before it is a member', view(NO_LEADER), 'm1'],
 ])('does not apply to a node %s', (_case, own, address) => {
   expect(pairOf(own, address)).toBeUndefined();
 });
 
 it.each([
-  ['never received its promotion', view(NOBODY, true, false), true],
+  ['never received its promotion', view(NO_LEADER, true, false), true],
   ['still considers the first node the leader', view({ id: 1n, address: 'm1' }, true, false), true],
-  ['has an empty log', view(NOBODY), true],
-  ['knows of its promotion', view(NOBODY, true, true), false],
-  ['is the only voter', view(NOBODY, false, true), false],
+  ['has an empty log', view(NO_LEADER), true],
+  ['knows of its promotion', view(NO_LEADER, true, true), false],
+  ['is the only voter', view(NO_LEADER, false, true), false],
   ['follows another leader', view({ id: 3n, address: 'm3' }, true, false), false],
-])('checks the other node, which %s', (_case, other, isUnheard) => {
-  expect(knowsNoOtherVoter(other, 'm1')).toBe(isUnheard);
+])('checks the other node, which %s', (_case, other, isUnaware) => {
+  expect(knowsNoOtherVoter(other, 'm1')).toBe(isUnaware);
 });

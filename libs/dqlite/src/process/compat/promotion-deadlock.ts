@@ -12,25 +12,25 @@ import { readVote } from '../../native/raft-vote.js';
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
 import type { EngineMember } from '../engine-requests.js';
-import { tellAs, viewOf, type EngineView, type OwnNode } from './local-node.js';
+import { injectMessage, readView, type EngineView, type LocalNode } from './local-node.js';
 import { grantedVote } from './raft-messages.js';
 
 /** The interval between two checks. */
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 /** The timeout of a request to an engine. */
-const ANSWER_MS = 1_000;
+const RESPONSE_MS = 1_000;
 /**
  * How long to take part in elections after the other node's confirmation, and the polling interval during that time.
  */
 const ELECTION_MS = 1_000;
-const ELECTION_LOOK_MS = 50;
+const ELECTION_POLL_MS = 50;
 
 /** Detects and resolves the deadlock for one node until it is closed. */
-export class UnheardPromotion {
-  readonly #node: OwnNode;
+export class PromotionDeadlockResolver {
+  readonly #node: LocalNode;
   readonly #closing = new AbortController();
 
-  constructor(node: OwnNode) {
+  constructor(node: LocalNode) {
     this.#node = node;
   }
 
@@ -39,8 +39,8 @@ export class UnheardPromotion {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       // If the engine does not respond, the next check retries.
-      await pause(LOOK_MS, undefined, { signal, ref: false })
-        .then(() => this.#look())
+      await pause(POLL_MS, undefined, { signal, ref: false })
+        .then(() => this.#check())
         .catch(() => undefined);
     }
   }
@@ -49,39 +49,39 @@ export class UnheardPromotion {
     this.#closing.abort();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { address, dial } = this.#node;
-    const pair = pairOf(await this.#askEngine(), address);
+    const pair = pairOf(await this.#readEngineView(), address);
     if (pair === undefined) return;
-    const limit = this.#limit();
-    const { stream } = await dial(pair.other.address, limit);
-    if (knowsNoOtherVoter(await viewOf(stream, limit), address)) await this.#elect(pair);
+    const timeout = this.#timeout();
+    const { stream } = await dial(pair.other.address, timeout);
+    if (knowsNoOtherVoter(await readView(stream, timeout), address)) await this.#elect(pair);
   }
 
   /** A node that has voted for itself is a candidate or a former leader. Newer libraries need a pre-vote first. */
   async #elect({ self, other }: Pair): Promise<void> {
-    const limit = AbortSignal.any([this.#closing.signal, timeLimit(ELECTION_MS)]);
-    while (!limit.aborted) {
+    const timeout = AbortSignal.any([this.#closing.signal, timeLimit(ELECTION_MS)]);
+    while (!timeout.aborted) {
       const vote = await readVote(this.#node.directory);
       if (vote.candidate === self.id) {
         // The node has voted for no other candidate in this term, so there can be no second leader.
-        tellAs(other, this.#node, grantedVote(vote.term, false));
-        await pause(ELECTION_LOOK_MS, undefined, { signal: limit });
-        if ((await this.#askEngine()).leader.id !== 0n) return;
+        injectMessage(other, this.#node, grantedVote(vote.term, false));
+        await pause(ELECTION_POLL_MS, undefined, { signal: timeout });
+        if ((await this.#readEngineView()).leader.id !== 0n) return;
       }
       const { term } = await readVote(this.#node.directory);
-      if (term === vote.term) tellAs(other, this.#node, grantedVote(term + 1n, true));
-      await pause(ELECTION_LOOK_MS, undefined, { signal: limit });
+      if (term === vote.term) injectMessage(other, this.#node, grantedVote(term + 1n, true));
+      await pause(ELECTION_POLL_MS, undefined, { signal: timeout });
     }
   }
 
-  async #askEngine(): Promise<EngineView> {
-    const signal = this.#limit();
-    return viewOf(await this.#node.openEngine(signal), signal);
+  async #readEngineView(): Promise<EngineView> {
+    const signal = this.#timeout();
+    return readView(await this.#node.openEngine(signal), signal);
   }
 
-  #limit(): AbortSignal {
-    return AbortSignal.any([this.#closing.signal, timeLimit(ANSWER_MS)]);
+  #timeout(): AbortSignal {
+    return AbortSignal.any([this.#closing.signal, timeLimit(RESPONSE_MS)]);
   }
 }
 

@@ -20,7 +20,7 @@ export interface RaftPeer {
 }
 
 /** The first bytes of a Raft connection (dqlite-protocol.md, "Connections"). */
-export function introduction({ id, address }: RaftPeer): Buffer {
+export function preamble({ id, address }: RaftPeer): Buffer {
   const text = Buffer.alloc(Math.ceil((Buffer.byteLength(address) + 1) / WORD) * WORD);
   text.write(address);
   const header = Buffer.alloc(WORD);
@@ -30,7 +30,7 @@ export function introduction({ id, address }: RaftPeer): Buffer {
 }
 
 /** A pre-vote request for term 0. Every node rejects it without changing its state. */
-export function refusedVote({ id }: RaftPeer): Buffer {
+export function stalePreVoteRequest({ id }: RaftPeer): Buffer {
   const [term, lastIndex, lastTerm] = [0n, 0n, 0n];
   return message(REQUEST_VOTE, term, id, lastIndex, lastTerm, PRE_VOTE);
 }
@@ -61,12 +61,12 @@ export function withoutProgress(response: Buffer): Buffer {
 }
 
 /** A response that grants a vote or a pre-vote in `term`. */
-export function grantedVote(term: bigint, isTalk: boolean): Buffer {
-  return message(REQUEST_VOTE_RESULT, term, 1n, isTalk ? PRE_VOTE_RESULT : 0n);
+export function grantedVote(term: bigint, isPreVote: boolean): Buffer {
+  return message(REQUEST_VOTE_RESULT, term, 1n, isPreVote ? PRE_VOTE_RESULT : 0n);
 }
 
 /** Makes a follower start an election now. The follower obeys only its leader, and only if `last` is its last entry. */
-export function standForElection(
+export function timeoutNow(
   term: bigint,
   last: { readonly index: bigint; readonly term: bigint },
 ): Buffer {

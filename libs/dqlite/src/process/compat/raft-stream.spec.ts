@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { grantedVote, introduction } from './raft-messages.js';
+import { grantedVote, preamble } from './raft-messages.js';
 import { RaftStream } from './raft-stream.js';
 
 const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
 
-const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
+const SELF = preamble({ id: 7n, address: '127.0.0.1:9001' });
 /** As libdqlite 1.11 sends them. The last word of each header is uninitialized. */
 const HEARTBEAT = words(1, 48, 1, 5, 1, 5, 0, 0x78755700337466n);
 const ENTRIES = Buffer.concat([
@@ -30,8 +30,8 @@ describe('RaftStream', () => {
     let next = SELF.length;
     const wanted = MESSAGES.map(({ length }) => (next += length) - length);
     expect(starts).toEqual(wanted);
-    expect(stream.introduction).toEqual(SELF);
-    expect(stream.isForeign).toBe(false);
+    expect(stream.preamble).toEqual(SELF);
+    expect(stream.isUnknownFormat).toBe(false);
   });
 
   it("reads libcowsql's messages, whose type word includes a version", () => {
@@ -40,7 +40,7 @@ describe('RaftStream', () => {
     versioned[2] = 1;
 
     expect(stream.read(Buffer.concat([SELF, versioned, HEARTBEAT]))).toHaveLength(2);
-    expect(stream.isForeign).toBe(false);
+    expect(stream.isUnknownFormat).toBe(false);
   });
 
   it('recognizes a snapshot', () => {
@@ -62,7 +62,7 @@ describe('RaftStream', () => {
   ])('stops parsing after %s', (_what, message) => {
     const stream = new RaftStream();
     expect(stream.read(Buffer.concat([SELF, message]))).toEqual([SELF.length]);
-    expect(stream.isForeign).toBe(true);
+    expect(stream.isUnknownFormat).toBe(true);
     expect(stream.read(HEARTBEAT)).toEqual([]);
   });
 });

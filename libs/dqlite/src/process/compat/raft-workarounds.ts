@@ -4,45 +4,45 @@
  */
 import type { LibraryProfile } from '../../native/library-profile.js';
 import { timeLimit } from '../../time-limit.js';
-import { HeardPeers } from './peer-failure-detector.js';
+import { PeerFailureDetector } from './peer-failure-detector.js';
 import type { GatedNode } from '../peers/inbound-gate.js';
-import type { PeerDialler } from '../peers/peer-dialer.js';
-import { BusyEngine } from './busy-engine.js';
-import { LostLeader } from './lost-leader.js';
-import { viewOf, type OwnNode } from './local-node.js';
-import { UnheardPromotion } from './promotion-deadlock.js';
+import type { PeerDialer } from '../peers/peer-dialer.js';
+import { BusyEngineMonitor } from './busy-engine.js';
+import { LeaderMonitor } from './lost-leader.js';
+import { readView, type LocalNode } from './local-node.js';
+import { PromotionDeadlockResolver } from './promotion-deadlock.js';
 
 /** The timeout for reading the members to greet. The engine replays its log first. */
 const ENGINE_MS = 8_000;
 
 export class RaftWorkarounds {
   /** The callbacks for the node's listener. */
-  readonly inbound: Required<Pick<GatedNode, 'heardLeader' | 'raftWatch'>>;
+  readonly inbound: Required<Pick<GatedNode, 'activeLeader' | 'raftWatch'>>;
   readonly #library: LibraryProfile;
-  readonly #node: OwnNode;
-  readonly #dialler: PeerDialler;
-  readonly #heard: HeardPeers;
-  readonly #lostLeader: LostLeader;
-  readonly #unheardPromotion: UnheardPromotion;
-  readonly #busyEngine: BusyEngine | undefined;
+  readonly #node: LocalNode;
+  readonly #dialer: PeerDialer;
+  readonly #detector: PeerFailureDetector;
+  readonly #leaderMonitor: LeaderMonitor;
+  readonly #promotionDeadlock: PromotionDeadlockResolver;
+  readonly #busyEngine: BusyEngineMonitor | undefined;
 
-  constructor(library: LibraryProfile, node: OwnNode, dialler: PeerDialler, latencyMs: number) {
+  constructor(library: LibraryProfile, node: LocalNode, dialer: PeerDialer, latencyMs: number) {
     this.#library = library;
     this.#node = node;
-    this.#dialler = dialler;
+    this.#dialer = dialer;
     const checkLeader = (): void => {
-      if (library.hasKnownFormats) this.#lostLeader.checkLeader();
+      if (library.hasKnownFormats) this.#leaderMonitor.checkLeader();
     };
-    const heard = new HeardPeers(latencyMs, checkLeader);
-    this.#heard = heard;
-    this.#lostLeader = new LostLeader(node, heard);
-    this.#unheardPromotion = new UnheardPromotion(node);
+    const detector = new PeerFailureDetector(latencyMs, checkLeader);
+    this.#detector = detector;
+    this.#leaderMonitor = new LeaderMonitor(node, detector);
+    this.#promotionDeadlock = new PromotionDeadlockResolver(node);
     this.#busyEngine = library.isPinned
-      ? new BusyEngine(node, () => dialler.links, heard, latencyMs)
+      ? new BusyEngineMonitor(node, () => dialer.links, detector, latencyMs)
       : undefined;
     this.inbound = {
-      heardLeader: () => this.#lostLeader.heardLeader(),
-      raftWatch: { began: (stream, peer) => heard.listen(stream, peer), ended: checkLeader },
+      activeLeader: () => this.#leaderMonitor.activeLeader(),
+      raftWatch: { began: (stream, peer) => detector.listen(stream, peer), ended: checkLeader },
     };
   }
 
@@ -51,21 +51,21 @@ export class RaftWorkarounds {
     if (!this.#library.hasKnownFormats) return;
     // Without a greeting, the first message of each peer is lost, and Raft sends it again.
     void this.#greetPeers().catch(() => undefined);
-    void this.#unheardPromotion.watch();
+    void this.#promotionDeadlock.watch();
   }
 
   /** Idempotent. */
   close(): void {
     this.#busyEngine?.close();
-    this.#heard.close();
-    this.#lostLeader.close();
-    this.#unheardPromotion.close();
+    this.#detector.close();
+    this.#leaderMonitor.close();
+    this.#promotionDeadlock.close();
   }
 
   async #greetPeers(): Promise<void> {
     const signal = timeLimit(ENGINE_MS);
-    const { members } = await viewOf(await this.#node.openEngine(signal), signal);
+    const { members } = await readView(await this.#node.openEngine(signal), signal);
     const peers = members.map(({ address }) => address).filter((it) => it !== this.#node.address);
-    await this.#dialler.greet(this.#node, peers);
+    await this.#dialer.greet(this.#node, peers);
   }
 }

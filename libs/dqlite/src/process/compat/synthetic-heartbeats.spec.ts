@@ -1,9 +1,9 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { introduction } from './raft-messages.js';
+import { preamble } from './raft-messages.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
-const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
+const SELF = preamble({ id: 7n, address: '127.0.0.1:9001' });
 
 const words = (...values: readonly (bigint | number)[]) =>
   Buffer.from(BigUint64Array.from(values, BigInt).buffer);
@@ -12,7 +12,7 @@ const words = (...values: readonly (bigint | number)[]) =>
  */
 const append = (term: number, entry: number, entryTerm: number) =>
   words(1, 64, term, entry, entryTerm, entry, 1, term, 0x2800000001n, 5);
-const answer = (term: number, rejected: number, last: number) => words(2, 24, term, rejected, last);
+const response = (term: number, rejected: number, last: number) => words(2, 24, term, rejected, last);
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance'] });
@@ -49,13 +49,13 @@ it.each([
     [append(3, 8, 2), append(3, 9, 3), append(3, 5, 1)],
   ],
   ['the leader has been re-elected', [append(3, 8, 2), append(3, 9, 3), append(4, 9, 3)]],
-  ['the follower rejected the last request', [answer(3, 0, 9), answer(3, 12, 9)]],
+  ['the follower rejected the last request', [response(3, 0, 9), response(3, 12, 9)]],
 ])('sends nothing if %s', async (_why, messages) => {
   expect(await repeatedAfter(messages)).toBeUndefined();
 });
 
 it('reports no stored entry in a synthetic response', async () => {
-  expect(await repeatedAfter([answer(3, 0, 9), answer(3, 0, 10)])).toEqual(answer(3, 0, 0));
+  expect(await repeatedAfter([response(3, 0, 9), response(3, 0, 10)])).toEqual(response(3, 0, 0));
 });
 
 it('does not refer to an entry that may still be in transit', () => {

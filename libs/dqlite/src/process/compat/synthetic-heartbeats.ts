@@ -6,22 +6,22 @@
  */
 import { performance } from '../../timers.js';
 import { WORD } from '../../wire/constants.js';
-import type { Dialled } from './peer-link.js';
+import type { PeerConnection } from './peer-link.js';
 import { heartbeat, isAppendResponse, withoutProgress } from './raft-messages.js';
 
 /** How long the entry that a heartbeat refers to may still be in transit, in milliseconds. */
 const ARRIVAL_MS = 1_000;
 
 export class SyntheticHeartbeats {
-  readonly #dial: () => Promise<Dialled>;
+  readonly #dial: () => Promise<PeerConnection>;
   /** From the last AppendEntries request: the leader's term, and the entry that the follower must already have. */
   #last: { readonly term: bigint; readonly entry: bigint } | undefined;
   /** When libdqlite last began to send a message, from `performance.now()`. */
   #lastAt = 0;
   #prepared: { readonly message: Buffer; readonly validFrom: number } | undefined;
-  #connection: Promise<Dialled | undefined> | undefined;
+  #connection: Promise<PeerConnection | undefined> | undefined;
 
-  constructor(dial: () => Promise<Dialled>) {
+  constructor(dial: () => Promise<PeerConnection>) {
     this.#dial = dial;
   }
 
@@ -41,10 +41,10 @@ export class SyntheticHeartbeats {
   }
 
   /** Sends one message. The connection stays open for the next. */
-  async send(introduction: Buffer): Promise<void> {
+  async send(preamble: Buffer): Promise<void> {
     const { message } = this.#prepared ?? {};
     if (message === undefined) return;
-    const connecting = (this.#connection ??= this.#connect(introduction));
+    const connecting = (this.#connection ??= this.#connect(preamble));
     const stream = (await connecting)?.stream;
     if (stream?.destroyed === false) stream.write(message);
     else if (this.#connection === connecting) this.#connection = undefined;
@@ -86,14 +86,14 @@ export class SyntheticHeartbeats {
     }
   }
 
-  async #connect(introduction: Buffer): Promise<Dialled | undefined> {
+  async #connect(preamble: Buffer): Promise<PeerConnection | undefined> {
     try {
       const connected = await this.#dial();
       const { stream } = connected;
       stream.on('error', () => stream.destroy()).on('end', () => stream.destroy());
       // Raft's responses arrive on another connection.
       stream.resume();
-      stream.write(introduction);
+      stream.write(preamble);
       return connected;
     } catch {
       return undefined;

@@ -15,10 +15,10 @@ export interface Voter extends Member {
 const voters: Voter[] = [];
 const clients: RawClient[] = [];
 /** The IDs of the frozen database processes. */
-const silent = new Set<number>();
+const frozen = new Set<number>();
 
 afterEach(async () => {
-  for (const pid of silent) speak(pid);
+  for (const pid of frozen) unfreeze(pid);
   for (const client of clients.splice(0)) client.close();
   await Promise.all(voters.splice(0).map((voter) => voter.close()));
 });
@@ -28,17 +28,17 @@ afterEach(async () => {
  *
  * @returns the process ID, for {@link unfreeze}
  */
-export function fallSilent(voter: Voter): number {
+export function freeze(voter: Voter): number {
   const { pid } = voter.process;
   if (pid === undefined) throw new Error('no process');
   process.kill(pid, 'SIGSTOP');
-  silent.add(pid);
+  frozen.add(pid);
   return pid;
 }
 
 /** Resumes a frozen process. The cleanup after each test resumes all of them. */
-export function speak(pid: number): void {
-  silent.delete(pid);
+export function unfreeze(pid: number): void {
+  frozen.delete(pid);
   process.kill(pid, 'SIGCONT');
 }
 

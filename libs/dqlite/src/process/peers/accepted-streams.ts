@@ -39,13 +39,13 @@ export class AcceptedStreams {
   /** Replaces the trusted peers, and closes the streams of all other peers. */
   setTrust(trust: TunnelTrust | undefined): void {
     this.#trusted = new Set(trust?.trustedPeers.map(fingerprintOfPem));
-    this.#connections.cut((fingerprint) => !this.#trusted.has(fingerprint));
+    this.#connections.closeWhere((fingerprint) => !this.#trusted.has(fingerprint));
   }
 
   closeAll(): void {
     this.#endWatch?.();
     this.#endWatch = undefined;
-    this.#connections.cut(() => true);
+    this.#connections.closeWhere(() => true);
   }
 
   async #join(stream: Duplex, peerCertificate: string): Promise<void> {

@@ -12,7 +12,7 @@ const BODY_OFFSET = WORD + HEADER_BYTES;
 const TYPE_OFFSET = WORD + 4;
 const ADDRESS_OFFSET = BODY_OFFSET + WORD;
 /** Long enough for any host name and port. */
-const LONGEST_BEGINNING = ADDRESS_OFFSET + 512;
+const MAX_PREAMBLE_BYTES = ADDRESS_OFFSET + 512;
 
 /**
  * Inspects the data that `stream` receives until its kind is known. Consumes nothing.
@@ -25,11 +25,11 @@ export function watchKind(
 ): void {
   let seen = Buffer.alloc(0);
   const inspect = (chunk: Buffer) => {
-    seen = Buffer.concat([seen, chunk.subarray(0, LONGEST_BEGINNING - seen.length)]);
+    seen = Buffer.concat([seen, chunk.subarray(0, MAX_PREAMBLE_BYTES - seen.length)]);
     if (seen.length < ADDRESS_OFFSET) return;
     const isRaft = seen[TYPE_OFFSET] === CONNECT_REQUEST;
     const end = seen.indexOf(0, ADDRESS_OFFSET);
-    if (isRaft && end < 0 && seen.length < LONGEST_BEGINNING) return;
+    if (isRaft && end < 0 && seen.length < MAX_PREAMBLE_BYTES) return;
     stream.off('data', inspect);
     if (isRaft) decide('raft', seen.toString('utf8', ADDRESS_OFFSET, end));
     else decide('client');

@@ -27,26 +27,26 @@ describe('draining clients', () => {
     client.write(REQUEST);
     await once(engine, 'data');
   });
-  afterEach(() => connections.cut(() => true));
+  afterEach(() => connections.closeWhere(() => true));
 
   it('waits for an outstanding response', async () => {
-    const answer = once(client, 'data');
-    const dismissed = connections.dismissClients(LONG_MS);
+    const response = once(client, 'data');
+    const drained = connections.drainClients(LONG_MS);
     engine.write('committed');
-    await dismissed;
-    expect(await answer).toEqual([Buffer.from('committed')]);
+    await drained;
+    expect(await response).toEqual([Buffer.from('committed')]);
     expect(connections.size).toBe(0);
   });
 
   it('disconnects a client that has received its response', async () => {
     engine.write('committed');
     await once(client, 'data');
-    await connections.dismissClients(LONG_MS);
+    await connections.drainClients(LONG_MS);
     expect(connections.size).toBe(0);
   });
 
   it('stops waiting for a response on timeout', async () => {
-    await connections.dismissClients(20);
+    await connections.drainClients(20);
     expect(connections.size).toBe(1);
   });
 });

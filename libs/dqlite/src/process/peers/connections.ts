@@ -6,12 +6,12 @@ import type { Duplex } from 'node:stream';
 import { performance, sleep as pause } from '../../timers.js';
 import { splice } from '../../transport/splice.js';
 import { watchKind, type ConnectionKind } from './connection-kind.js';
-import { endWhenSilent } from './silent-writers.js';
+import { disconnectWhenIdle } from './silent-writers.js';
 
 /** The polling interval while clients are drained. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 
-interface Carried<Owner> {
+interface ProxiedConnection<Owner> {
   readonly owner: Owner;
   /** The peer's stream and the engine's stream. */
   readonly ends: readonly [Duplex, Duplex];
@@ -29,7 +29,7 @@ export interface RaftWatch {
 
 /** Pairs of piped streams, each with an owner. */
 export class Connections<Owner> {
-  readonly #carried = new Set<Carried<Owner>>();
+  readonly #connections = new Set<ProxiedConnection<Owner>>();
   readonly #raftWatch: RaftWatch | undefined;
 
   constructor(raftWatch?: RaftWatch) {
@@ -37,32 +37,32 @@ export class Connections<Owner> {
   }
 
   get size(): number {
-    return this.#carried.size;
+    return this.#connections.size;
   }
 
   /** Pipes a peer's stream and the engine's stream to each other until either closes. */
   join(owner: Owner, peer: Duplex, engine: Duplex): void {
     const ends = [peer, engine] as const;
-    const carried: Carried<Owner> = { owner, ends, kind: 'unknown', isWaiting: false };
-    this.#carried.add(carried);
+    const connection: ProxiedConnection<Owner> = { owner, ends, kind: 'unknown', isWaiting: false };
+    this.#connections.add(connection);
     peer.on('data', () => {
-      carried.isWaiting = true;
+      connection.isWaiting = true;
     });
     engine.on('data', () => {
-      carried.isWaiting = false;
+      connection.isWaiting = false;
     });
     watchKind(peer, (kind, node) => {
-      carried.kind = kind;
+      connection.kind = kind;
       if (node !== undefined) this.#raftWatch?.began(peer, node);
     });
-    endWhenSilent(peer, engine);
-    void splice(peer, engine).then(() => this.#forget(carried));
+    disconnectWhenIdle(peer, engine);
+    void splice(peer, engine).then(() => this.#forget(connection));
   }
 
   /** Closes the connections that match `shouldClose`. */
-  cut(condemned: (owner: Owner, kind: ConnectionKind) => boolean): void {
-    for (const { owner, kind, ends } of this.#carried) {
-      if (condemned(owner, kind)) for (const end of ends) end.destroy();
+  closeWhere(shouldClose: (owner: Owner, kind: ConnectionKind) => boolean): void {
+    for (const { owner, kind, ends } of this.#connections) {
+      if (shouldClose(owner, kind)) for (const end of ends) end.destroy();
     }
   }
 
@@ -70,12 +70,12 @@ export class Connections<Owner> {
    * Disconnects each client once it has its response. A client that is disconnected earlier cannot know whether its
    * write was committed. Resolves when all current clients are disconnected, or after `timeoutMs`.
    */
-  async dismissClients(limitMs: number): Promise<void> {
-    const end = performance.now() + limitMs;
-    const clients = [...this.#carried].filter(({ kind }) => kind === 'client');
-    while (clients.some((client) => this.#carried.has(client)) && performance.now() < end) {
+  async drainClients(timeoutMs: number): Promise<void> {
+    const end = performance.now() + timeoutMs;
+    const clients = [...this.#connections].filter(({ kind }) => kind === 'client');
+    while (clients.some((client) => this.#connections.has(client)) && performance.now() < end) {
       // A request may have arrived that has not been read yet.
-      await pause(LOOK_MS);
+      await pause(POLL_MS);
       for (const { ends, isWaiting } of clients) {
         // Data that the engine has already sent still reaches the peer.
         if (!isWaiting) ends[1].destroy();
@@ -83,8 +83,8 @@ export class Connections<Owner> {
     }
   }
 
-  #forget(carried: Carried<Owner>): void {
-    this.#carried.delete(carried);
-    if (carried.kind === 'raft') this.#raftWatch?.ended();
+  #forget(connection: ProxiedConnection<Owner>): void {
+    this.#connections.delete(connection);
+    if (connection.kind === 'raft') this.#raftWatch?.ended();
   }
 }

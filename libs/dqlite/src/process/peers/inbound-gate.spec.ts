@@ -15,7 +15,7 @@ const cluster = selfSigned('cluster.test');
 const member = selfSigned('member.test');
 
 describe('InboundGate', () => {
-  const dialled: Socket[] = [];
+  const dialed: Socket[] = [];
   let accepted = 0;
   let port = 0;
   const gate = new InboundGate(
@@ -25,7 +25,7 @@ describe('InboundGate', () => {
       trustedServers: [cluster.certificate],
       trustedPeers: [member.certificate],
     }),
-    { bindAddress: () => '@unused', heardLeader: () => Promise.resolve(0n) },
+    { bindAddress: () => '@unused', activeLeader: () => Promise.resolve(0n) },
   );
   const server = createServer((socket) => {
     accepted += 1;
@@ -42,7 +42,7 @@ describe('InboundGate', () => {
 
   afterEach(async () => {
     gate.close();
-    for (const socket of dialled.splice(0)) socket.destroy();
+    for (const socket of dialed.splice(0)) socket.destroy();
     server.close();
     await once(server, 'close');
   });
@@ -50,11 +50,11 @@ describe('InboundGate', () => {
   function dial(): Socket {
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);
-    dialled.push(socket);
+    dialed.push(socket);
     return socket;
   }
 
-  function shakeHands(): TLSSocket {
+  function startHandshake(): TLSSocket {
     const socket = connectTls({
       socket: dial(),
       cert: member.certificate,
@@ -70,16 +70,16 @@ describe('InboundGate', () => {
     const first = dial();
     await expect.poll(() => accepted).toBe(1);
     const ended = once(first.resume(), 'close');
-    for (let stranger = 1; stranger < FULL; stranger += 1) dial();
+    for (let count = 1; count < FULL; count += 1) dial();
     await expect.poll(() => accepted).toBe(FULL);
     expect(first.readableEnded).toBe(false);
 
-    const peer = shakeHands();
+    const peer = startHandshake();
     await once(peer, 'secureConnect');
 
     expect(peer.alpnProtocol).toBe(DQLITE_ALPN);
     // The oldest handshake was evicted.
     await ended;
-    expect(dialled.filter(({ destroyed }) => destroyed)).toContain(first);
+    expect(dialed.filter(({ destroyed }) => destroyed)).toContain(first);
   });
 });

@@ -7,7 +7,7 @@ import { contextOf } from '../../transport/dial.js';
 import { DQLITE_ALPN } from '../../transport/upgrade.js';
 import { Connections, type RaftWatch } from './connections.js';
 import { openEngineForPeer } from './engine-port.js';
-import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-poll.js';
+import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
 import type { Trust } from './trust.js';
 
 /** The timeout for the rest of a TLS handshake. */
@@ -22,7 +22,7 @@ const MAX_HANDSHAKES = 128;
 export interface GatedNode {
   readonly bindAddress: () => string;
   /** Returns the ID of the leader that this node is in contact with, or 0. */
-  readonly heardLeader: () => Promise<bigint>;
+  readonly activeLeader: () => Promise<bigint>;
   readonly raftWatch?: RaftWatch;
 }
 
@@ -53,7 +53,7 @@ export class InboundGate {
       socket.destroy();
       return;
     }
-    this.#makeRoom();
+    this.#evictOldest();
     socket.allowHalfOpen = true;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 3_000);
@@ -65,7 +65,7 @@ export class InboundGate {
       // The certificate is verified by fingerprint below, never by chain.
       rejectUnauthorized: false,
       // A client that polls for the leader offers both names.
-      ALPNProtocols: [LEADER_QUESTION_ALPN, DQLITE_ALPN],
+      ALPNProtocols: [LEADER_POLL_ALPN, DQLITE_ALPN],
     });
     this.#handshakes.add(secure);
     const timer = setTimeout(() => secure.destroy(), HANDSHAKE_MS);
@@ -85,10 +85,10 @@ export class InboundGate {
   close(): void {
     this.#isOpen = false;
     for (const secure of this.#handshakes) secure.destroy();
-    this.connections.cut(() => true);
+    this.connections.closeWhere(() => true);
   }
 
-  #makeRoom(): void {
+  #evictOldest(): void {
     const [oldest] = this.#handshakes;
     if (oldest === undefined || this.#handshakes.size < MAX_HANDSHAKES) return;
     this.#handshakes.delete(oldest);
@@ -106,8 +106,8 @@ export class InboundGate {
       secure.destroy();
       return;
     }
-    if (secure.alpnProtocol === LEADER_QUESTION_ALPN) {
-      void answerLeaderQuestion(secure, this.#node.heardLeader);
+    if (secure.alpnProtocol === LEADER_POLL_ALPN) {
+      void respondToLeaderPoll(secure, this.#node.activeLeader);
       return;
     }
     try {

@@ -8,25 +8,25 @@ import { addAbortSignal, type Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { WORD } from '../../wire/constants.js';
 
-export const LEADER_QUESTION_ALPN = 'x-microcluster-leader';
+export const LEADER_POLL_ALPN = 'x-microcluster-leader';
 
 /** Writes the response and closes the connection. On failure, closes it without a response. */
-export async function answerLeaderQuestion(
+export async function respondToLeaderPoll(
   stream: Duplex,
-  heardLeader: () => Promise<bigint>,
+  activeLeader: () => Promise<bigint>,
 ): Promise<void> {
   stream.resume();
   try {
-    const answer = Buffer.alloc(WORD);
-    answer.writeBigUInt64LE(await heardLeader());
-    stream.end(answer, () => stream.destroy());
+    const response = Buffer.alloc(WORD);
+    response.writeBigUInt64LE(await activeLeader());
+    stream.end(response, () => stream.destroy());
   } catch {
     stream.destroy();
   }
 }
 
 /** Reads the response and closes the connection. @throws Error if `signal` aborts first or there is no response */
-export async function readLeaderAnswer(stream: Duplex, signal: AbortSignal): Promise<bigint> {
-  const answer = await buffer(addAbortSignal(signal, stream));
-  return answer.readBigUInt64LE(0);
+export async function readLeaderPollResponse(stream: Duplex, signal: AbortSignal): Promise<bigint> {
+  const response = await buffer(addAbortSignal(signal, stream));
+  return response.readBigUInt64LE(0);
 }

@@ -7,7 +7,7 @@ import type { TlsIdentity } from '../../node-host.js';
 import { Connections } from './connections.js';
 import { openEngineForPeer } from './engine-port.js';
 import type { GatedNode } from './inbound-gate.js';
-import { answerLeaderQuestion, LEADER_QUESTION_ALPN } from './leader-poll.js';
+import { respondToLeaderPoll, LEADER_POLL_ALPN } from './leader-poll.js';
 
 const SOCKET_OPTIONS = {
   noDelay: true,
@@ -17,7 +17,7 @@ const SOCKET_OPTIONS = {
 };
 
 /** Accepts connections on the node's address and passes their bytes to the engine. */
-export class OwnListener {
+export class NodeListener {
   readonly connections: Connections<undefined>;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -27,14 +27,14 @@ export class OwnListener {
    * "Connections").
    */
   constructor(
-    { bindAddress, heardLeader, raftWatch }: GatedNode,
+    { bindAddress, activeLeader, raftWatch }: GatedNode,
     tls?: { readonly identity: TlsIdentity; readonly trusted: string },
   ) {
     this.connections = new Connections(raftWatch);
     const serve = (socket: Socket) => {
       socket.on('error', () => socket.destroy());
-      if (socket instanceof TLSSocket && socket.alpnProtocol === LEADER_QUESTION_ALPN) {
-        void answerLeaderQuestion(socket, heardLeader);
+      if (socket instanceof TLSSocket && socket.alpnProtocol === LEADER_POLL_ALPN) {
+        void respondToLeaderPoll(socket, activeLeader);
         return;
       }
       try {
@@ -55,7 +55,7 @@ export class OwnListener {
               requestCert: true,
               rejectUnauthorized: true,
               minVersion: 'TLSv1.2',
-              ALPNProtocols: [LEADER_QUESTION_ALPN],
+              ALPNProtocols: [LEADER_POLL_ALPN],
               handshakeTimeout: 10_000,
             },
             serve,
@@ -87,7 +87,7 @@ export class OwnListener {
       this.#server.close(() => resolve());
     });
     for (const socket of this.#sockets) socket.destroy();
-    this.connections.cut(() => true);
+    this.connections.closeWhere(() => true);
     await closed;
   }
 }

@@ -11,7 +11,7 @@ import {
   type TlsDialOptions,
 } from '../../transport/dial.js';
 import { routeTo } from '../../transport/route.js';
-import { LEADER_QUESTION_ALPN, readLeaderAnswer } from './leader-poll.js';
+import { LEADER_POLL_ALPN, readLeaderPollResponse } from './leader-poll.js';
 import type { PeerDial } from './peer-dialer.js';
 import type { Trust } from './trust.js';
 
@@ -36,21 +36,21 @@ export function dialOver(transport: NodeTransport, trust: CurrentTrust): PeerDia
  * Returns a function that polls the member at an address for the ID of its leader, which is 0 if it has none. The
  * function rejects if the member cannot be polled, which is always the case over plain TCP.
  */
-export function askForLeaderOver(
+export function leaderPollOver(
   transport: NodeTransport,
   trust: CurrentTrust,
 ): (address: string, signal: AbortSignal) => Promise<bigint> {
   const dial = async (address: string, signal: AbortSignal): Promise<Duplex> => {
     if (transport.kind === 'tcp') throw new Error('plain TCP carries only the dqlite protocol');
     if (transport.kind === 'tls') {
-      return dialTlsProcess({ ...transport, address, signal }, LEADER_QUESTION_ALPN);
+      return dialTlsProcess({ ...transport, address, signal }, LEADER_POLL_ALPN);
     }
     const { stream } = await dialTrusted(trust, address, signal, (options) =>
-      dialProcess(options, LEADER_QUESTION_ALPN),
+      dialProcess(options, LEADER_POLL_ALPN),
     );
     return stream;
   };
-  return async (address, signal) => readLeaderAnswer(await dial(address, signal), signal);
+  return async (address, signal) => readLeaderPollResponse(await dial(address, signal), signal);
 }
 
 async function dialTrusted(
@@ -62,16 +62,16 @@ async function dialTrusted(
   const trust = currentTrust();
   if (trust === undefined) throw new Error('the node has no trust list');
   const { identity, trustedServers } = trust.source;
-  const dialled = await dial({
+  const dialed = await dial({
     address: routeTo(address, trust.source),
     identity,
     trusted: trustedServers,
     signal,
   });
   // The trust list may have changed during the dial.
-  if (currentTrust()?.trustsServer(dialled.fingerprint) !== true) {
-    dialled.stream.destroy();
+  if (currentTrust()?.trustsServer(dialed.fingerprint) !== true) {
+    dialed.stream.destroy();
     throw new Error('the peer is not trusted');
   }
-  return dialled;
+  return dialed;
 }

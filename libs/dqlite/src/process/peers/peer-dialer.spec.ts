@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/dial.js';
-import { wrap } from './engine-port.js';
-import { PeerDialler } from './peer-dialer.js';
-import { grantedVote, introduction } from '../compat/raft-messages.js';
+import { socketFromDescriptor } from './engine-port.js';
+import { PeerDialer } from './peer-dialer.js';
+import { grantedVote, preamble } from '../compat/raft-messages.js';
 
-const SELF = introduction({ id: 7n, address: '127.0.0.1:9001' });
+const SELF = preamble({ id: 7n, address: '127.0.0.1:9001' });
 const [APPEND_ENTRIES, INSTALL_SNAPSHOT] = [1n, 5n];
 
 const words = (...values: readonly (bigint | number)[]) =>
@@ -32,7 +32,7 @@ const ended = (socket: Socket) =>
   });
 
 let server: Server;
-let dialler: PeerDialler;
+let dialer: PeerDialer;
 let engine: Socket;
 
 async function listen(port = 0): Promise<number> {
@@ -54,16 +54,16 @@ async function received(peer: Socket, bytes: number): Promise<Buffer> {
 
 beforeEach(async () => {
   const port = await listen();
-  dialler = new PeerDialler(async (address, signal) => ({
+  dialer = new PeerDialer(async (address, signal) => ({
     stream: await dialTcp(address, signal),
     fingerprint: undefined,
   }));
-  engine = wrap(dialler.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
+  engine = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
 });
 
 afterEach(() => {
   engine.destroy();
-  dialler.close();
+  dialer.close();
   server.close();
 });
 
@@ -125,14 +125,14 @@ it.each([
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
-  const told = ended(engine);
+  const closed = ended(engine);
   engine.write(Buffer.concat([SELF, message]));
 
-  await told;
+  await closed;
   // From now on, a failed dial is reported immediately.
-  const next = wrap(dialler.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
-  const toldAgain = ended(next);
+  const next = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
+  const closedAgain = ended(next);
   next.write(Buffer.concat([SELF, grantedVote(4n, false)]));
-  await toldAgain;
+  await closedAgain;
   expect(next.readableEnded || next.closed).toBe(true);
 });

@@ -4,18 +4,18 @@
  */
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
-import { wrap } from './engine-port.js';
+import { socketFromDescriptor } from './engine-port.js';
 import { greet } from '../compat/greeting.js';
-import { PeerLink, type Dialled } from '../compat/peer-link.js';
+import { PeerLink, type PeerConnection } from '../compat/peer-link.js';
 import type { RaftPeer } from '../compat/raft-messages.js';
 
 /** Opens a stream to a peer. */
-export type PeerDial = (address: string, signal: AbortSignal) => Promise<Dialled>;
+export type PeerDial = (address: string, signal: AbortSignal) => Promise<PeerConnection>;
 
 /** The same as libdqlite's dial timeout. */
 const DIAL_MS = 5_000;
 
-export class PeerDialler {
+export class PeerDialer {
   readonly #dial: PeerDial;
   readonly #links = new Set<PeerLink>();
   /** The addresses of peers that have been offline for a long time. */
@@ -38,7 +38,7 @@ export class PeerDialler {
     const [theirs, ours] = connectedPair();
     const link = new PeerLink({
       address,
-      engine: wrap(ours),
+      engine: socketFromDescriptor(ours),
       dial: () => this.#dial(address, AbortSignal.any([this.#closing.signal, timeLimit(DIAL_MS)])),
       isLost: this.#lost.has(address),
     });
@@ -52,8 +52,8 @@ export class PeerDialler {
   }
 
   /** Closes the connections whose certificate fingerprint matches `shouldClose`. */
-  cut(condemned: (fingerprint: string | undefined) => boolean): void {
-    for (const link of this.#links) link.cut(condemned);
+  closeWhere(shouldClose: (fingerprint: string | undefined) => boolean): void {
+    for (const link of this.#links) link.closeWhere(shouldClose);
   }
 
   /** Closes every connection and rejects new ones. */

@@ -31,13 +31,13 @@ const HEAD_BYTES = SQL_OFFSET + 5 * WORD;
 
 type Transaction = 'none' | 'reading' | 'writing' | 'brief';
 
-const LIMITS: Partial<Record<Transaction, number>> = {
+const IDLE_TIMEOUTS: Partial<Record<Transaction, number>> = {
   writing: SILENT_WRITER_MS,
   brief: SILENT_BRIEF_WRITER_MS,
 };
 
 /** Monitors `client`, which is piped to `engine`, until the connection closes. Consumes nothing. */
-export function endWhenSilent(client: Duplex, engine: Duplex): void {
+export function disconnectWhenIdle(client: Duplex, engine: Duplex): void {
   let transaction: Transaction = 'none';
   /** The beginnings of the requests that have no complete response yet. A group commit sends many at once. */
   const outstanding: Buffer[] = [];
@@ -47,8 +47,8 @@ export function endWhenSilent(client: Duplex, engine: Duplex): void {
   const restartTimer = (): void => {
     activity += 1;
     clearTimeout(timer);
-    const limitMs = LIMITS[transaction];
-    if (limitMs !== undefined) timer = setTimeout(onTimeout, limitMs);
+    const timeoutMs = IDLE_TIMEOUTS[transaction];
+    if (timeoutMs !== undefined) timer = setTimeout(onTimeout, timeoutMs);
   };
   const onTimeout = (): void => {
     const seen = activity;
