@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { Socket } from 'node:net';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { detachSocket, type SocketHandle } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
 import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
@@ -62,9 +63,9 @@ export class DatabaseChild {
   /**
    * Sockets that are queued for the child. Node detaches a socket's handle when it sends it, so the handle is kept too.
    */
-  readonly #queuedSockets = new Map<Socket, Handle | undefined>();
+  readonly #queuedSockets = new Map<Socket, SocketHandle | undefined>();
   /** The handle that was sent last. Node leaks it if the child exits before acknowledging it. */
-  #unconfirmed: Handle | undefined;
+  #unconfirmed: SocketHandle | undefined;
   #nextRequest = 1;
   #output = '';
   #library: LibraryProfile | undefined;
@@ -152,12 +153,7 @@ export class DatabaseChild {
    * Passes an accepted TCP socket to the child. The local socket is destroyed once it is sent, or if it cannot be sent.
    */
   sendSocket(socket: Socket, head: Buffer): void {
-    // Its listener would otherwise ask the child about it before it closes, and wait for it.
-    Object.assign(socket, { server: null });
-    const handle = handleOf(socket);
-    // A paused socket goes on reading into its buffer, and Node throws away what it reads after it has sent the socket away,
-    // until the other process confirms it. That would be the peer's next flight of the handshake, which then never ends.
-    handle?.readStop();
+    const handle = detachSocket(socket);
     this.#queuedSockets.set(socket, handle);
     const forget = () => {
       this.#queuedSockets.delete(socket);
@@ -252,27 +248,6 @@ export class DatabaseChild {
     const lastLine = this.#output.trim().split('\n').at(-1) ?? '';
     return lastLine === '' ? how : `${how}: ${lastLine}`;
   }
-}
-
-/** What Node has beneath a socket. */
-interface Handle {
-  readStop(): void;
-  /** May be called again. */
-  close(): void;
-}
-
-function handleOf(socket: Socket): Handle | undefined {
-  const handle: unknown = Reflect.get(socket, '_handle');
-  return isHandle(handle) ? handle : undefined;
-}
-
-function isHandle(value: unknown): value is Handle {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    typeof Reflect.get(value, 'readStop') === 'function' &&
-    typeof Reflect.get(value, 'close') === 'function'
-  );
 }
 
 /** Waits briefly for the remaining stderr output of a process that has exited. */

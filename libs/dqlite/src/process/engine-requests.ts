@@ -68,7 +68,8 @@ export class EngineRequests {
     this.#stream.write(Buffer.concat([header, word(argument)]));
     const { type: actual, body } = await this.#response();
     if (actual === RESPONSE.failure) throw new Error(textAt(body, WORD).text);
-    if (actual !== expected) throw new Error(`the engine sent an unexpected response of type ${actual}`);
+    if (actual !== expected)
+      throw new Error(`the engine sent an unexpected response of type ${actual}`);
     return body;
   }
 

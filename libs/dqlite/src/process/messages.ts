@@ -199,7 +199,10 @@ function parseTrust(value: unknown): TunnelTrust {
 
 function parseIdentity(value: unknown): TlsIdentity {
   const fields = fieldsOf(value, 'identity');
-  return { certificate: stringIn(fields, 'certificate'), privateKey: stringIn(fields, 'privateKey') };
+  return {
+    certificate: stringIn(fields, 'certificate'),
+    privateKey: stringIn(fields, 'privateKey'),
+  };
 }
 
 function parseMember(value: unknown): NodeInfo {

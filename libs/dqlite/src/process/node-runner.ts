@@ -1,6 +1,7 @@
 /** A node and its networking. It runs in the database process, or in the application's process in tests. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { checkSocketApi } from '../compat/node/sockets.js';
 import { DqliteError } from '../errors/index.js';
 import { connectingTcpSocket } from '../native/dial-fd.js';
 import { DEFAULT_LATENCY_MS, DqliteNode } from '../native/dqlite-node.js';
@@ -47,7 +48,7 @@ export class NodeRunner {
   #trust: Trust | undefined;
   #isDraining = false;
 
-  /** @throws DqliteError from {@link DqliteNode.create} or {@link DqliteNode.start}, after releasing all resources */
+  /** @throws DqliteError from {@link checkSocketApi}, {@link DqliteNode.create} or {@link DqliteNode.start}; leaks nothing */
   async start(options: NodeStartOptions): Promise<void> {
     if (this.#running !== undefined) {
       throw new DqliteError('NODE_STATE', {
@@ -55,6 +56,7 @@ export class NodeRunner {
         state: this.#running.node.state,
       });
     }
+    checkSocketApi();
     this.#isDraining = false;
     const running = this.#assemble(options);
     this.#running = running;
@@ -62,7 +64,10 @@ export class NodeRunner {
       await running.node.start();
       await running.listener?.listen(options.address);
       if (running.node.state !== 'running') {
-        throw new DqliteError('NODE_STATE', { action: 'finish starting', state: running.node.state });
+        throw new DqliteError('NODE_STATE', {
+          action: 'finish starting',
+          state: running.node.state,
+        });
       }
       running.workarounds.start();
     } catch (error) {
@@ -109,7 +114,8 @@ export class NodeRunner {
     // lost trust, close all outbound connections. The next message to a remaining peer reconnects.
     const isPeerRemoved = earlier !== undefined && !trust.keepsPeersOf(earlier);
     dialer.closeWhere(
-      (fingerprint) => isPeerRemoved || fingerprint === undefined || !trust.trustsServer(fingerprint),
+      (fingerprint) =>
+        isPeerRemoved || fingerprint === undefined || !trust.trustsServer(fingerprint),
     );
   }
 
@@ -209,8 +215,7 @@ export class NodeRunner {
     const node = DqliteNode.create({
       ...options,
       bindAddress: isDirect ? address : '@',
-      connect:
-        transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? proxied(to) : proxied,
+      connect: transport.kind === 'tcp' ? (to) => connectingTcpSocket(to) ?? proxied(to) : proxied,
     });
     return { node, options, dialer, gate, listener, workarounds };
   }

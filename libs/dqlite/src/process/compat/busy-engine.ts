@@ -85,7 +85,9 @@ export class BusyEngineMonitor {
       }
       if (this.#probedAt === undefined) void this.#probe();
       const isPeerInContact = this.#detector.isInContact(link.address);
-      if (needsSyntheticHeartbeat({ latencyMs, silentMs, transferIdleMs, isBusy, isPeerInContact })) {
+      if (
+        needsSyntheticHeartbeat({ latencyMs, silentMs, transferIdleMs, isBusy, isPeerInContact })
+      ) {
         link.sendHeartbeat();
       }
     }

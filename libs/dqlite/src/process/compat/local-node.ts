@@ -35,7 +35,11 @@ export async function readView(stream: Duplex, signal: AbortSignal): Promise<Eng
 }
 
 /** Sends a Raft message to the local engine in the name of `peer`. */
-export function injectMessage(peer: RaftPeer, { openEngineForPeer }: LocalNode, message: Buffer): void {
+export function injectMessage(
+  peer: RaftPeer,
+  { openEngineForPeer }: LocalNode,
+  message: Buffer,
+): void {
   const engine = openEngineForPeer();
   engine.on('error', () => engine.destroy());
   engine.end(Buffer.concat([preamble(peer), message]));

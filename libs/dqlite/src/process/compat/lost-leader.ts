@@ -52,14 +52,14 @@ export function hasLostLeader({ probe, isConnected, isSilent }: LeaderFacts): bo
 /** Monitors the leader for one node until it is closed. */
 export class LeaderMonitor {
   readonly #node: LocalNode;
-  readonly #detector: Pick<PeerFailureDetector, 'misses' | 'isConnected'>;
+  readonly #detector: Pick<PeerFailureDetector, 'isSilent' | 'isConnected'>;
   readonly #closing = new AbortController();
   #isChecking = false;
   #isRequested = false;
   /** The leader under suspicion, and this node's vote when the suspicion began. */
   #suspected: { readonly leader: bigint; readonly vote: Vote } | undefined;
 
-  constructor(node: LocalNode, detector: Pick<PeerFailureDetector, 'misses' | 'isConnected'>) {
+  constructor(node: LocalNode, detector: Pick<PeerFailureDetector, 'isSilent' | 'isConnected'>) {
     this.#node = node;
     this.#detector = detector;
   }
@@ -130,7 +130,10 @@ export class LeaderMonitor {
   }
 
   #hasLost({ address }: RaftPeer, probe: Probe): boolean {
-    const [isConnected, isSilent] = [this.#detector.isConnected(address), this.#detector.isSilent(address)];
+    const [isConnected, isSilent] = [
+      this.#detector.isConnected(address),
+      this.#detector.isSilent(address),
+    ];
     return hasLostLeader({ probe, isConnected, isSilent });
   }
 
@@ -159,7 +162,9 @@ export class LeaderMonitor {
    */
   async #isLostByMajority(leader: RaftPeer, members: readonly EngineMember[]): Promise<boolean> {
     const voters = members.filter(({ isVoter }) => isVoter).length;
-    const others = candidatesFor(leader, members).filter((address) => address !== this.#node.address);
+    const others = candidatesFor(leader, members).filter(
+      (address) => address !== this.#node.address,
+    );
     const decided = new AbortController();
     const signal = AbortSignal.any([decided.signal, this.#timeout(2 * RESPONSE_MS)]);
     let agreeing = 1;
@@ -183,7 +188,10 @@ export class LeaderMonitor {
 }
 
 /** The voters that can succeed `leader`, in the order in which they campaign; none while there is no leader. */
-export function candidatesFor(leader: RaftPeer, members: readonly EngineMember[]): readonly string[] {
+export function candidatesFor(
+  leader: RaftPeer,
+  members: readonly EngineMember[],
+): readonly string[] {
   if (leader.id === 0n) return [];
   return members
     .filter(({ address, isVoter }) => isVoter && address !== leader.address)

@@ -110,7 +110,8 @@ export class PeerLink {
 
   /** Closes the network connection if its fingerprint matches `shouldClose`. The next message reconnects. */
   closeWhere(shouldClose: (fingerprint: string | undefined) => boolean): void {
-    if (this.#peer !== undefined && shouldClose(this.#peer.fingerprint)) this.#peer.stream.destroy();
+    if (this.#peer !== undefined && shouldClose(this.#peer.fingerprint))
+      this.#peer.stream.destroy();
   }
 
   close(): void {

@@ -73,9 +73,7 @@ export class RaftStream {
 
   #parseHead(head: Buffer): void {
     const isPreamble = this.preamble === undefined;
-    const size = isPreamble
-      ? head.readUInt32LE(WORD) * WORD
-      : Number(head.readBigUInt64LE(WORD));
+    const size = isPreamble ? head.readUInt32LE(WORD) * WORD : Number(head.readBigUInt64LE(WORD));
     this.#headBytes = PREFIX_BYTES + size;
     // The Raft library of libcowsql puts a version into the later bytes of this word.
     if (!isPreamble) this.#type = head.readUInt8(0);

@@ -12,7 +12,8 @@ const words = (...values: readonly (bigint | number)[]) =>
  */
 const append = (term: number, entry: number, entryTerm: number) =>
   words(1, 64, term, entry, entryTerm, entry, 1, term, 0x2800000001n, 5);
-const response = (term: number, rejected: number, last: number) => words(2, 24, term, rejected, last);
+const response = (term: number, rejected: number, last: number) =>
+  words(2, 24, term, rejected, last);
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance'] });

@@ -1,5 +1,6 @@
 /** Connections from this process to the engine of a node that listens on an abstract socket. */
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { connectAbstract } from '../../native/dial-fd.js';
 
 /** Opens a socket to the engine for a proxied connection. It is named, which distinguishes it from local clients. */
@@ -11,11 +12,3 @@ export function openEngineForPeer(bindAddress: string): Socket {
 export function openEngineForClient(bindAddress: string): Socket {
   return socketFromDescriptor(connectAbstract(bindAddress, false));
 }
-
-/** A stream over a connected descriptor, which it then owns; reads nothing before somebody listens. */
-export function socketFromDescriptor(fd: number): Socket {
-  return new Socket({ fd, readable: true, writable: true, allowHalfOpen: true, ...PASSIVE });
-}
-
-/** Understood by Node, though not in its documentation for this constructor: do not read ahead. */
-const PASSIVE = { manualStart: true };

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/dial.js';
-import { socketFromDescriptor } from './engine-port.js';
+import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { PeerDialer } from './peer-dialer.js';
 import { grantedVote, preamble } from '../compat/raft-messages.js';
 
@@ -130,7 +130,10 @@ it.each([
 
   await closed;
   // From now on, a failed dial is reported immediately.
-  const next = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on('error', () => undefined);
+  const next = socketFromDescriptor(dialer.connect(`127.0.0.1:${port}`)).on(
+    'error',
+    () => undefined,
+  );
   const closedAgain = ended(next);
   next.write(Buffer.concat([SELF, grantedVote(4n, false)]));
   await closedAgain;

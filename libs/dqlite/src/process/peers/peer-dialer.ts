@@ -4,7 +4,7 @@
  */
 import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
-import { socketFromDescriptor } from './engine-port.js';
+import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { greet } from '../compat/greeting.js';
 import { PeerLink, type PeerConnection } from '../compat/peer-link.js';
 import type { RaftPeer } from '../compat/raft-messages.js';
