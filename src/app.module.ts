@@ -35,7 +35,7 @@ export function appModule({ metricsAddress, ...options }: AppOptions): Type {
         ...options,
         ...(metricsAddress === undefined ? {} : { metrics: { address: metricsAddress } }),
         entities: [Item],
-        extensionsSchema: [CreateItems1700000000000],
+        migrations: [CreateItems1700000000000],
         apiExtensions: ['items'],
         servers: {
           items: { coreApi: true, serveUnix: true, resources: [ItemsController] },

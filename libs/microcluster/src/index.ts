@@ -62,7 +62,11 @@ export {
   type DaemonArgsFactory,
 } from './module/microcluster.module.js';
 export { EXIT_STATUS, runDaemon, type RunDaemonOptions } from './module/process/run-daemon.js';
-export type { DaemonArgs, DynamicDaemonArgs } from './module/daemon-args.js';
+export type {
+  DaemonArgs,
+  DynamicDaemonArgs,
+  MicroclusterModuleOptions,
+} from './module/daemon-args.js';
 export type {
   BackupSettings,
   DaemonTimeouts,

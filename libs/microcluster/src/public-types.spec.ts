@@ -19,6 +19,7 @@ import type { openApiDocument } from './core-api/openapi/describe-listener.js';
 import type { OpenApiDocument } from './core-api/openapi/openapi-document.js';
 import type { ServeOpenApiOptions } from './core-api/openapi/serve-openapi.js';
 import type { MicroclusterErrorCode } from './errors/catalogue.js';
+import type { MicroclusterModuleOptions } from './index.js';
 import { isMicroclusterError } from './errors/microcluster-error.js';
 import {
   AllowUntrusted,
@@ -70,6 +71,7 @@ describe('the module', () => {
   it('takes settings, or a factory of a part of them', () => {
     expectTypeOf(MicroclusterModule.forRoot).parameter(0).toEqualTypeOf<DaemonArgs>();
     expectTypeOf(MicroclusterModule.forRootAsync).parameter(0).toEqualTypeOf<DaemonArgsAsync>();
+    expectTypeOf<MicroclusterModuleOptions>().toEqualTypeOf<DaemonArgs>();
     expectTypeOf<DynamicDaemonArgs>().toHaveProperty('stateDir');
     expectTypeOf<DynamicDaemonArgs>().not.toHaveProperty('entities');
     expectTypeOf<{

@@ -132,7 +132,7 @@ export class Diary {
       preInitListenAddress: '192.0.2.1:8000',
       engine: 'dqlite',
       entities: [Item],
-      extensionsSchema: [CreateItems1700000000000],
+      migrations: [CreateItems1700000000000],
       apiExtensions: ['items'],
       servers: {
         'additional-api': {

@@ -10,3 +10,6 @@ export interface DynamicDaemonArgs extends DynamicSettings {
 
 /** All settings of a daemon. */
 export interface DaemonArgs extends StaticDaemonArgs, Omit<DynamicDaemonArgs, 'servers'> {}
+
+/** The options of `MicroclusterModule.forRoot()`. Another name for {@link DaemonArgs}. */
+export type MicroclusterModuleOptions = DaemonArgs;

@@ -193,7 +193,7 @@ const DATABASE_PARTS: Provider[] = [
       new SchemaGate(
         args,
         dataSource,
-        { internal: INTERNAL_VERSION, external: args.extensionsSchema.length },
+        { internal: INTERNAL_VERSION, external: args.migrations.length },
         buildExtensions(args.apiExtensions),
         notices,
         application,

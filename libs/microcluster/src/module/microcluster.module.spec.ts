@@ -13,6 +13,7 @@ import {
 } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
+import { freeAddress } from '@microcluster/dqlite/free-address';
 import { Test, type TestingModuleBuilder } from '@nestjs/testing';
 import { InjectRepository, TypeOrmModule, getDataSourceToken } from '@nestjs/typeorm';
 import { Column, DataSource, Entity, PrimaryGeneratedColumn, type Repository } from 'typeorm';
@@ -21,6 +22,7 @@ import { CoreApi, PreInit, ServeUnix } from '../http/access/decorators.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { EventLoopWatch } from '../operations/health/event-loop-watch.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+import type { SchemaUpdate } from '../settings/schema-update.js';
 import { silentLogger } from '../settings/settings.fixture.js';
 import type { DynamicDaemonArgs } from './daemon-args.js';
 import { MicroclusterModule, type DaemonArgsFactory } from './microcluster.module.js';
@@ -168,6 +170,35 @@ describe('MicroclusterModule', () => {
     expect(answer.json()).toMatchObject({ metadata: { version: '2.0.0', ready: false } });
     expect(made.get<ParsedDaemonArgs>(DAEMON_ARGS)).toMatchObject({ engine: 'sqlite' });
     expect((await made.inject('/core/1.0/ready')).statusCode).toBe(200);
+  });
+
+  describe.each(['migrations', 'extensionsSchema'])('the option %s', (option) => {
+    const createNotes: SchemaUpdate = async ({ execute }) => {
+      await execute('CREATE TABLE notes (id INTEGER PRIMARY KEY, text TEXT)');
+    };
+    const options = { entities: [Note], [option]: [createNotes] };
+
+    it.each<[string, () => DynamicModule]>([
+      ['forRoot', () => MicroclusterModule.forRoot({ ...settings(), ...options })],
+      ['forRootAsync', () => MicroclusterModule.forRootAsync({ useFactory: settings, ...options })],
+    ])('applies its migrations with %s', async (_form, module) => {
+      const made = await start(module());
+      const payload = { bootstrap: true, name: 'c1', address: await freeAddress() };
+
+      await made.inject({ method: 'POST', url: '/core/control', payload });
+
+      expect((await made.inject('/1.0/notes')).json()).toMatchObject({ metadata: [] });
+    });
+  });
+
+  it('rejects migrations together with extensionsSchema', async () => {
+    const both = { entities: [Note], migrations: [], extensionsSchema: [] };
+    const message = 'migrations and extensionsSchema are the same option, so set only migrations';
+
+    expect(() => MicroclusterModule.forRoot({ ...settings(), ...both })).toThrow(message);
+    await expect(
+      start(MicroclusterModule.forRootAsync({ useFactory: settings, ...both })),
+    ).rejects.toThrow(message);
   });
 
   it('injects repositories before the database is open; queries are answered 503', async () => {

@@ -78,9 +78,10 @@ export class MicroclusterModule {
 }
 
 function providersOf(options: DaemonArgsAsync): Provider[] {
-  const { entities, extensionsSchema, apiExtensions, servers } = options;
+  const { entities, migrations, extensionsSchema, apiExtensions, servers } = options;
   const fixed: StaticDaemonArgs = {
     ...(entities === undefined ? {} : { entities }),
+    ...(migrations === undefined ? {} : { migrations }),
     ...(extensionsSchema === undefined ? {} : { extensionsSchema }),
     ...(apiExtensions === undefined ? {} : { apiExtensions }),
     ...(servers === undefined ? {} : { servers }),

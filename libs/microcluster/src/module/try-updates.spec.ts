@@ -37,11 +37,11 @@ class Hooked implements OnModuleInit {
 }
 
 /** A release with these updates. */
-function application(extensionsSchema: readonly SchemaUpdate[]) {
+function application(migrations: readonly SchemaUpdate[]) {
   @Module({
     imports: [
       MicroclusterModule.forRootAsync({
-        extensionsSchema,
+        migrations,
         useFactory: () => ({
           stateDir: path.join(directory, 'state'),
           version: '1',

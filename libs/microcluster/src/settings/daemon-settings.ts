@@ -232,7 +232,12 @@ export interface DynamicSettings {
 export interface StaticDaemonArgs {
   /** TypeORM entities of the replicated database. Default: none. */
   readonly entities?: readonly (Type | EntitySchema)[];
-  /** Schema updates of the application, in order: TypeORM migration classes or functions. Append only. Default: none. */
+  /**
+   * The application's migrations, in order: TypeORM migration classes or functions. Only append to this list; never
+   * reorder or remove an entry. Default: none.
+   */
+  readonly migrations?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
+  /** Another name for `migrations`, taken from Go's Microcluster. Set only one of the two. Default: none. */
   readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
    * Names of API features, in order: lower-case letters, digits and `_`. All members must agree on them. Append

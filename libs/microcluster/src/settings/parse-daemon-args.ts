@@ -69,7 +69,8 @@ export interface ParsedDaemonArgs {
   readonly hooks: object;
   readonly logger: LoggerService;
   readonly entities: NonNullable<StaticDaemonArgs['entities']>;
-  readonly extensionsSchema: NonNullable<StaticDaemonArgs['extensionsSchema']>;
+  /** From the option `migrations` or its alias `extensionsSchema`. */
+  readonly migrations: NonNullable<StaticDaemonArgs['migrations']>;
   readonly apiExtensions: readonly string[];
   readonly servers: NonNullable<StaticDaemonArgs['servers']>;
   /** Only in tests. */
@@ -174,6 +175,7 @@ const settings = z.object({
     .prefault({}),
   typeorm: typeormOptions.optional(),
   entities: listOf('entities').optional(),
+  migrations: listOf('migration classes or functions').optional(),
   extensionsSchema: listOf('migration classes or functions').optional(),
   apiExtensions: z.array(z.string(), { error: 'must be an array of names' }).optional(),
   hooks: z.custom<object>(areHooks, { error: 'must be an object of functions' }).optional(),
@@ -243,19 +245,22 @@ export function parseDaemonArgs(
     socketGroup: args.socketGroup ?? (environment['SOCKET_GROUP'] || undefined),
     engine: args.engine ?? engineIn(environment),
   });
-  if (!parsed.success) {
-    // A value may break several rules of its field; the first says enough.
-    const fields = new Map<string, string>();
-    for (const { path: field, message } of parsed.error.issues) {
-      const name = field.join('.');
-      if (!fields.has(name)) fields.set(name, message);
-    }
-    const faults = [...fields].map(([name, message]) => `${name} ${message}`);
+  // A value may break several rules of its field. Only the first is reported.
+  const problems = new Map<string, string>();
+  for (const { path: field, message } of parsed.error?.issues ?? []) {
+    const name = field.join('.');
+    if (!problems.has(name)) problems.set(name, message);
+  }
+  if (args.migrations !== undefined && args.extensionsSchema !== undefined) {
+    problems.set('migrations', 'and extensionsSchema are the same option, so set only migrations');
+  }
+  if (!parsed.success || problems.size > 0) {
+    const faults = [...problems].map(([name, message]) => `${name} ${message}`);
     throw new ConfigurationError(
       `The options of MicroclusterModule are not usable: ${faults.join('; ')}`,
     );
   }
-  const { data } = parsed;
+  const { extensionsSchema: _alias, ...data } = parsed.data;
   return {
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
@@ -271,7 +276,7 @@ export function parseDaemonArgs(
       exactFields: args.logger !== undefined,
     }),
     entities: args.entities ?? [],
-    extensionsSchema: args.extensionsSchema ?? [],
+    migrations: args.migrations ?? args.extensionsSchema ?? [],
     apiExtensions: args.apiExtensions ?? [],
     servers: args.servers ?? {},
     ...(args.routes !== undefined && { routes: args.routes }),

@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 const OPENED_BY_US = 'is not for the application: the daemon opens the database';
 const SCHEMA_BY_UPDATES =
-  'would change the schema under members that run another release: give migrations to extensionsSchema';
+  'would change the schema under members that run another release: use the migrations option of MicroclusterModule';
 
 /** What is said of an option that cannot be set. */
 const REFUSED: ReadonlyMap<string, string> = new Map([
@@ -13,11 +13,8 @@ const REFUSED: ReadonlyMap<string, string> = new Map([
   ...['synchronize', 'dropSchema', 'migrationsRun', 'migrations'].map(
     (name) => [name, SCHEMA_BY_UPDATES] as const,
   ),
-  [
-    'migrationsTableName',
-    'has no effect: the cluster records which updates of extensionsSchema it has',
-  ],
-  ['migrationsTransactionMode', 'has no effect: updates of extensionsSchema are one transaction'],
+  ['migrationsTableName', 'has no effect: the cluster records its schema version itself'],
+  ['migrationsTransactionMode', 'has no effect: all pending migrations run in one transaction'],
   ['isolationLevel', 'has no effect: every transaction is serializable'],
   ['entities', 'is an option of MicroclusterModule itself; give them there'],
 ]);

@@ -134,7 +134,7 @@ export class SchemaGate implements Release {
     return sessionsOf(source)((session) =>
       applySchemaUpdates(session, {
         extensions: this.extensions,
-        external: this.args.extensionsSchema,
+        external: this.args.migrations,
       }),
     );
   }
