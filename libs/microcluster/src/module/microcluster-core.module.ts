@@ -16,8 +16,8 @@ import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filt
 import { adapterOf } from './application-adapter.js';
 import { Attachment } from './attachment.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
-import { DAEMON_PARTS } from './daemon-parts.js';
 import { LastFilter } from './last-filter.js';
+import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
 @Global()
 @Module({})
@@ -46,14 +46,14 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
       imports: [DiscoveryModule, ...settings.imports],
       providers: [
         ...settings.providers,
-        ...DAEMON_PARTS,
+        ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
         Attachment,
         DaemonLifetime,
         EnvelopeExceptionFilter,
         LastFilter,
       ],
-      exports: [...settings.providers, ...DAEMON_PARTS],
+      exports: [...settings.providers, ...DAEMON_PROVIDERS],
     };
   }
 

@@ -20,7 +20,7 @@ import type { PeerAnswer, Peers } from '../peers/peers.js';
 /** The daemon's parts that the state shows. */
 export interface ClusterStateDeps {
   readonly args: ParsedDaemonArgs;
-  readonly directory: StateDirectory;
+  readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly trust: TrustStore;
   readonly daemon: Pick<DaemonView, 'databaseStatus'> & { readonly signal: AbortSignal };
@@ -28,7 +28,7 @@ export interface ClusterStateDeps {
   readonly schema: Release;
   readonly peers: Peers;
   readonly dataSource: DqliteDataSource;
-  readonly servers: DeclaredServers;
+  readonly declared: DeclaredServers;
 }
 
 /** Where a member keeps what it must remember; all absolute. */
@@ -65,13 +65,13 @@ export class ClusterState {
   }
 
   get paths(): StatePaths {
-    const { directory } = this.deps;
+    const { state } = this.deps;
     return {
-      root: directory.path,
-      database: directory.databasePath,
-      trustStore: directory.truststorePath,
-      certificates: directory.certificatesPath,
-      controlSocket: directory.controlSocketPath,
+      root: state.path,
+      database: state.databasePath,
+      trustStore: state.truststorePath,
+      certificates: state.certificatesPath,
+      controlSocket: state.controlSocketPath,
     };
   }
 
@@ -103,7 +103,7 @@ export class ClusterState {
 
   /** Names of the servers whose listeners can be configured while the daemon runs (protocol.md, "Configuration"). */
   get additionalServers(): readonly string[] {
-    return this.deps.servers.additional.map((server) => server.name);
+    return this.deps.declared.additional.map((server) => server.name);
   }
 
   /** Whether this release has an API extension; every member has the same ones. */

@@ -20,7 +20,7 @@ export interface DaemonConfigurationDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
   readonly declared: DeclaredServers;
-  readonly listeners: ServerListeners;
+  readonly servers: ServerListeners;
   readonly runtime: Pick<MemberRuntime, 'failureDomain' | 'useFailureDomain'>;
   readonly peers: Peers;
   readonly failpoints: Failpoints;
@@ -53,7 +53,7 @@ export class DaemonConfiguration {
 
   /** The servers that listen now. {@link read} has only those whose address was changed at run time. */
   listening(): ServerConfigs {
-    return this.deps.listeners.listening;
+    return this.deps.servers.listening;
   }
 
   /**
@@ -91,7 +91,7 @@ export class DaemonConfiguration {
     stored: DaemonConfig,
     { restart = false }: ChangeOptions,
   ): Promise<void> {
-    const { args, state, declared, identity, listeners, runtime, failpoints } = this.deps;
+    const { args, state, declared, identity, runtime, failpoints } = this.deps;
     const requested = change.servers;
     if (requested !== undefined) checkServerConfigs(declared, requested, identity.address);
     const servers: ServerConfigs =
@@ -103,7 +103,7 @@ export class DaemonConfiguration {
       servers,
       ...(domain === undefined ? {} : { 'failure-domain': domain }),
     };
-    await listeners.reconcile(servers, async () => {
+    await this.deps.servers.reconcile(servers, async () => {
       await failpoints.reach('configuration:listening');
       const domainBefore = runtime.failureDomain;
       if (restart) await runtime.useFailureDomain(domain ?? args.failureDomain);

@@ -7,7 +7,7 @@ import { EventLog } from './event-log.js';
 /** A cluster that tests can turn, and an observer of it. */
 function observed(differences: Partial<ObserverDeps> = {}) {
   const cluster = {
-    state: 'open' as ReturnType<ObserverDeps['state']>,
+    state: 'open' as ReturnType<ObserverDeps['memberStatus']>,
     leader: '10.0.0.1:1' as string | undefined,
     names: ['m1', 'm2'],
     looks: 0,
@@ -28,7 +28,7 @@ function observed(differences: Partial<ObserverDeps> = {}) {
   const observer = new ClusterObserver({
     intervalMs: 20,
     self: () => 'm1',
-    state: () => cluster.state,
+    memberStatus: () => cluster.state,
     replication: async () => ({ leader: cluster.leader, members: [] }),
     rows: async () => {
       cluster.looks += 1;

@@ -24,7 +24,7 @@ export interface ObserverDeps {
   /** Name of this member. */
   readonly self: () => string;
   /** `closed`: no database that could be read; `forgotten`: this daemon belongs to no cluster. */
-  readonly state: () => 'open' | 'closed' | 'forgotten';
+  readonly memberStatus: () => 'open' | 'closed' | 'forgotten';
   readonly replication: (signal: AbortSignal) => Promise<ReplicationView>;
   readonly rows: () => Promise<readonly ObservedRow[]>;
   readonly now: () => Date;
@@ -98,7 +98,7 @@ export class ClusterObserver {
   private async lookOnce(): Promise<void> {
     const { deps } = this;
     this.lookedAt = performance.now();
-    const state = deps.state();
+    const state = deps.memberStatus();
     if (state === 'forgotten') this.view = undefined;
     if (state !== 'open') return;
     const limit = Math.max(2 * deps.intervalMs, 10_000);
@@ -106,7 +106,7 @@ export class ClusterObserver {
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
     // What a closing database answered may be half of the truth.
-    if (signal.aborted || deps.state() !== 'open') return;
+    if (signal.aborted || deps.memberStatus() !== 'open') return;
     const { view, events } = decideEvents(this.view, {
       time: deps.now(),
       self: deps.self(),

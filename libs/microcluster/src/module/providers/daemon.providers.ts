@@ -1,0 +1,29 @@
+/** The providers that make up a daemon. A testing module can override any of them by its class. */
+import type { Provider } from '@nestjs/common';
+import { BACKUP_PROVIDERS } from './backup.providers.js';
+import { CERTIFICATE_PROVIDERS } from './certificate.providers.js';
+import { DATABASE_PROVIDERS } from './database.providers.js';
+import { EVENT_PROVIDERS } from './event.providers.js';
+import { HEARTBEAT_PROVIDERS } from './heartbeat.providers.js';
+import { MEMBER_PROVIDERS } from './member.providers.js';
+import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
+import { MONITORING_PROVIDERS } from './monitoring.providers.js';
+import { NETWORK_PROVIDERS } from './network.providers.js';
+import { STATE_PROVIDERS } from './state.providers.js';
+
+/**
+ * Nest runs the lifecycle hooks of these providers by their depth in the dependency graph, and in this order within one
+ * depth. Changing an `inject` list can therefore change the order of hooks, which `daemon.providers.spec.ts` checks.
+ */
+export const DAEMON_PROVIDERS: Provider[] = [
+  ...STATE_PROVIDERS,
+  ...NETWORK_PROVIDERS,
+  ...DATABASE_PROVIDERS,
+  ...MEMBER_PROVIDERS,
+  ...MEMBERSHIP_PROVIDERS,
+  ...CERTIFICATE_PROVIDERS,
+  ...MONITORING_PROVIDERS,
+  ...EVENT_PROVIDERS,
+  ...HEARTBEAT_PROVIDERS,
+  ...BACKUP_PROVIDERS,
+];

@@ -1,0 +1,102 @@
+/** Providers for heartbeats and for the periodic work that follows each round. */
+import type { Provider } from '@nestjs/common';
+import { currentDate } from '@microcluster/dqlite/timers';
+import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
+import { Rounds } from '../../cluster/heartbeat/rounds.js';
+import { sendHeartbeat } from '../../cluster/heartbeat/send-heartbeat.js';
+import { HookRunner } from '../../cluster/hooks/hook-runner.js';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { Peers } from '../../cluster/peers/peers.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { Reaper } from '../../cluster/removal/reaper.js';
+import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
+import { ClusterObserver } from '../../operations/events/cluster-observer.js';
+import { ClusterWatch } from '../../operations/metrics/cluster-watch.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { TrustStore } from '../../state/trust/trust-store.js';
+
+export const HEARTBEAT_PROVIDERS: Provider[] = [
+  {
+    provide: SchemaAutoUpdate,
+    inject: [DAEMON_ARGS],
+    useFactory: (args: ParsedDaemonArgs) =>
+      new SchemaAutoUpdate({
+        program: process.env['SCHEMA_UPDATE'] || undefined,
+        logger: args.logger,
+        delayMs: () => randomDelay(args.heartbeatIntervalMs),
+      }),
+  },
+  {
+    provide: HeartbeatService,
+    inject: [
+      DAEMON_ARGS,
+      MemberIdentity,
+      TrustStore,
+      Peers,
+      MemberRuntime,
+      ClusterRecords,
+      HookRunner,
+      SchemaAutoUpdate,
+      ClusterObserver,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      identity: MemberIdentity,
+      trust: TrustStore,
+      peers: Peers,
+      runtime: MemberRuntime,
+      records: ClusterRecords,
+      hooks: HookRunner,
+      updates: SchemaAutoUpdate,
+      observer: ClusterObserver,
+    ) =>
+      new HeartbeatService({
+        trust,
+        records,
+        intervalMs: args.heartbeatIntervalMs,
+        logger: args.logger,
+        self: () => ({ name: identity.name, address: identity.address }),
+        leader: (signal) => runtime.opened.leader(signal),
+        send: (address, info, signal) => sendHeartbeat(peers, address, info, signal),
+        now: () => currentDate(),
+        onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
+        onNewerSchema: (newest) => updates.notice(newest),
+        onReceived: () => observer.look(),
+      }),
+  },
+  {
+    provide: Rounds,
+    inject: [
+      DAEMON_ARGS,
+      MemberIdentity,
+      Daemon,
+      MemberRuntime,
+      HeartbeatService,
+      ClusterWatch,
+      ClusterObserver,
+      Reaper,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      identity: MemberIdentity,
+      daemon: Daemon,
+      runtime: MemberRuntime,
+      heartbeats: HeartbeatService,
+      watch: ClusterWatch,
+      observer: ClusterObserver,
+      reaper: Reaper,
+    ) =>
+      new Rounds({
+        identity,
+        daemon,
+        runtime,
+        heartbeats,
+        watch,
+        observer,
+        reaper,
+        logger: args.logger,
+      }),
+  },
+];

@@ -1,0 +1,212 @@
+/** Providers that start, stop and describe this member. */
+import type { Provider } from '@nestjs/common';
+import type { DqliteDataSource } from '@microcluster/dqlite';
+import { ClusterState } from '../../cluster/hooks/cluster-state.js';
+import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
+import { HookRunner } from '../../cluster/hooks/hook-runner.js';
+import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { DaemonConfiguration } from '../../cluster/member/daemon-configuration.js';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { Failpoints } from '../../cluster/member/failpoints.js';
+import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { Peers } from '../../cluster/peers/peers.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { MemberList } from '../../cluster/records/member-list.js';
+import { isInitialised } from '../../cluster/start/holds-member.js';
+import { restartMember } from '../../cluster/start/restart.js';
+import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
+import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { ApplicationDataSource } from '../../database/application/application-data-source.js';
+import { EngineSlot } from '../../database/engine/engine-slot.js';
+import { ListenerSet } from '../../http/listeners/listener-set.js';
+import { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { ServerListeners } from '../../http/servers/server-listeners.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+import { TrustStore } from '../../state/trust/trust-store.js';
+import { INTERNAL_DATA_SOURCE } from './database.providers.js';
+
+export const MEMBER_PROVIDERS: Provider[] = [
+  HookRunner,
+  {
+    provide: MemberRuntime,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      TrustStore,
+      ListenerSet,
+      ServerListeners,
+      EngineSlot,
+      INTERNAL_DATA_SOURCE,
+      ApplicationDataSource,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      trust: TrustStore,
+      listeners: ListenerSet,
+      servers: ServerListeners,
+      slot: EngineSlot,
+      dataSource: DqliteDataSource,
+      application: ApplicationDataSource,
+    ) =>
+      new MemberRuntime({
+        args,
+        state,
+        identity,
+        trust,
+        listeners,
+        servers,
+        slot,
+        dataSource,
+        application,
+        logger: args.logger,
+      }),
+  },
+  {
+    provide: Daemon,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      TrustStore,
+      Failpoints,
+      ListenerSet,
+      ServerListeners,
+      Peers,
+      DaemonState,
+      HookRunner,
+      StartHooks,
+      SchemaGate,
+      ClusterRecords,
+      MemberRuntime,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      trust: TrustStore,
+      failpoints: Failpoints,
+      listeners: ListenerSet,
+      servers: ServerListeners,
+      peers: Peers,
+      life: DaemonState,
+      hooks: HookRunner,
+      startHooks: StartHooks,
+      schema: SchemaGate,
+      records: ClusterRecords,
+      runtime: MemberRuntime,
+    ) => {
+      const { logger } = args;
+      const startupDeps = { args, state, identity, trust, failpoints, runtime, logger };
+      return new Daemon({
+        args,
+        state,
+        identity,
+        trust,
+        listeners,
+        servers,
+        life,
+        hooks,
+        startHooks,
+        runtime,
+        logger,
+        databaseHooks: new DatabaseHooks({ hooks, logger, limitMs: args.timeouts.request }),
+        isInitialised: async () => {
+          await undoInterrupted(startupDeps);
+          return isInitialised(state);
+        },
+        restart: (signal, waiting) =>
+          restartMember({ ...startupDeps, peers, schema, records }, signal, waiting),
+      });
+    },
+  },
+  {
+    provide: ClusterState,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      TrustStore,
+      Daemon,
+      MemberRuntime,
+      SchemaGate,
+      Peers,
+      ApplicationDataSource,
+      DeclaredServers,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      trust: TrustStore,
+      daemon: Daemon,
+      runtime: MemberRuntime,
+      schema: SchemaGate,
+      peers: Peers,
+      application: ApplicationDataSource,
+      declared: DeclaredServers,
+    ) =>
+      new ClusterState({
+        args,
+        state,
+        identity,
+        trust,
+        daemon,
+        runtime,
+        schema,
+        peers,
+        declared,
+        dataSource: application,
+      }),
+  },
+  {
+    provide: DaemonConfiguration,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      DeclaredServers,
+      ServerListeners,
+      MemberRuntime,
+      Peers,
+      Failpoints,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      declared: DeclaredServers,
+      servers: ServerListeners,
+      runtime: MemberRuntime,
+      peers: Peers,
+      failpoints: Failpoints,
+    ) =>
+      new DaemonConfiguration({
+        args,
+        state,
+        identity,
+        declared,
+        servers,
+        runtime,
+        peers,
+        failpoints,
+      }),
+  },
+  {
+    provide: MemberList,
+    inject: [DAEMON_ARGS, DaemonState, MemberIdentity, ClusterRecords, SchemaGate, Peers],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      life: DaemonState,
+      identity: MemberIdentity,
+      records: ClusterRecords,
+      schema: SchemaGate,
+      peers: Peers,
+    ) => new MemberList(args, () => life.databaseStatus(), identity, records, schema, peers),
+  },
+];

@@ -1,0 +1,102 @@
+/** Providers for health checks and metrics. */
+import type { Provider } from '@nestjs/common';
+import { shownExpiries } from '../../cluster/certificates/shown-certificates.js';
+import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
+import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { EngineSlot } from '../../database/engine/engine-slot.js';
+import { CORE_LISTENER } from '../../http/access/listener-names.js';
+import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
+import { ListenerSet } from '../../http/listeners/listener-set.js';
+import { EVENT_LOOP_LIMIT_MS, EventLoopWatch } from '../../operations/health/event-loop-watch.js';
+import { Health } from '../../operations/health/health.js';
+import { ClusterWatch } from '../../operations/metrics/cluster-watch.js';
+import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
+import { Metrics } from '../../operations/metrics/metrics.js';
+import { takeSnapshot } from '../../operations/metrics/snapshot.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+
+export const MONITORING_PROVIDERS: Provider[] = [
+  ClusterWatch,
+  { provide: EventLoopWatch, useFactory: () => new EventLoopWatch(EVENT_LOOP_LIMIT_MS) },
+  {
+    provide: Health,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      ListenerSet,
+      Daemon,
+      MemberRuntime,
+      EventLoopWatch,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      listeners: ListenerSet,
+      daemon: Daemon,
+      runtime: MemberRuntime,
+      eventLoop: EventLoopWatch,
+    ) =>
+      new Health({
+        daemon,
+        runtime,
+        eventLoop,
+        isListening: () => listeners.has(CORE_LISTENER),
+        certificates: () => shownExpiries({ identity, state }),
+        limitMs: args.timeouts.probe,
+      }),
+  },
+  {
+    provide: Metrics,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      Daemon,
+      MemberRuntime,
+      StartHooks,
+      EngineSlot,
+      ClusterWatch,
+      HeartbeatService,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      daemon: Daemon,
+      runtime: MemberRuntime,
+      startHooks: StartHooks,
+      slot: EngineSlot,
+      watch: ClusterWatch,
+      heartbeats: HeartbeatService,
+    ) => {
+      const metrics = new Metrics(
+        () =>
+          takeSnapshot({
+            identity,
+            daemon,
+            runtime,
+            watch,
+            heartbeats,
+            version: args.version,
+            certificates: () => shownExpiries({ identity, state }),
+            databasePath: state.databasePath,
+          }),
+        (collect) => startHooks.runAhead(collect),
+      );
+      slot.observe(metrics.observeTransaction);
+      return metrics;
+    },
+  },
+  {
+    provide: MetricsListener,
+    inject: [DAEMON_ARGS, Metrics, InheritedSockets],
+    useFactory: (args: ParsedDaemonArgs, metrics: Metrics, inherited: InheritedSockets) =>
+      new MetricsListener(args.metrics.address, metrics, inherited, args.logger),
+  },
+];
