@@ -1,6 +1,6 @@
 /** Whatever interrupts a commit, the caller gets its result or `OUTCOME_UNKNOWN`, never an error that says that nothing happened. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DqliteEngine } from '../engine/dqlite/dqlite-engine.js';
+import { DqliteEngine } from '../engine/dqlite-engine.js';
 import { DqliteDataSource } from '../typeorm/data-source.js';
 import type { DqliteClient } from './index.js';
 import { lossyLink, type LossyLink } from './lossy-link.fixture.js';

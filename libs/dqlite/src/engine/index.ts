@@ -12,7 +12,7 @@ export type {
   TransactionMode,
 } from './engine.js';
 export { SqliteEngine, type SqliteEngineOptions } from './sqlite/sqlite-engine.js';
-export { DqliteEngine, type DqliteEngineOptions } from './dqlite/dqlite-engine.js';
+export { DqliteEngine, type DqliteEngineOptions } from './dqlite-engine.js';
 export { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
 export {
   observeEngine,

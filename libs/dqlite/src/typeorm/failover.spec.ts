@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest';
 import { startCluster, type TestCluster } from '../client/node.fixture.js';
 import { Item } from '../../test/typeorm-contract/entities.fixture.js';
 import { DqliteDataSource } from './data-source.js';
-import { DqliteEngine } from '../engine/dqlite/dqlite-engine.js';
+import { DqliteEngine } from '../engine/dqlite-engine.js';
 
 let cluster: TestCluster | undefined;
 afterEach(async () => {

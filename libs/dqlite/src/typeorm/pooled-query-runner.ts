@@ -12,8 +12,8 @@ import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
-import { sentText } from './shown-texts.js';
-import { withShortChains } from './short-chains.js';
+import { parameterizedSql } from './display-sql.js';
+import { limitExpressionDepth } from '../engine/rewrites/expression-depth.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether it is released after one statement, so that nobody would find what that leaves on the connection. */
@@ -217,8 +217,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
 /** What the engine gets for a statement of TypeORM. */
 function toSent(sql: string, values: readonly unknown[]): SqlStatement {
-  const text = sentText(sql, values);
-  return { sql: withShortChains(text.sql), parameters: toSqlParameters(text.values) };
+  const text = parameterizedSql(sql, values);
+  return { sql: limitExpressionDepth(text.sql), parameters: toSqlParameters(text.values) };
 }
 
 const ANY_READ = 'SELECT 1 FROM sqlite_master LIMIT 1';

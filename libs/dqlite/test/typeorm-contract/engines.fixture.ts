@@ -6,7 +6,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { startCluster, supportsReturning } from '../../src/client/node.fixture.js';
 import { isDqliteError } from '../../src/errors/index.js';
 import { findLibrary } from '../../src/native/index.js';
-import { DqliteEngine } from '../../src/engine/dqlite/dqlite-engine.js';
+import { DqliteEngine } from '../../src/engine/dqlite-engine.js';
 import { DqliteDataSource, type DqliteDataSourceOptions } from '../../src/typeorm/data-source.js';
 import type { SqlEngine } from '../../src/engine/engine.js';
 import { SqliteEngine } from '../../src/engine/sqlite/sqlite-engine.js';

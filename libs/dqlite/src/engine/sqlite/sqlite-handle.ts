@@ -7,7 +7,7 @@ import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
-import { type BoundStatement, inlineParameters } from '../literals.js';
+import { type BoundStatement, inlineParameters } from '../rewrites/literals.js';
 import type { Sqlite3Binding, Sqlite3Database, Sqlite3Error, Sqlite3Row } from './binding.js';
 import {
   mayBeRounded,

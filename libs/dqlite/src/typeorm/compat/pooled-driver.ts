@@ -38,7 +38,7 @@ import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
 import { currentOptions } from '../query-options.js';
 import { surroundingLevel } from '../transaction-scope.js';
-import { shownText } from '../shown-texts.js';
+import { displaySql } from '../display-sql.js';
 import { isSameSql } from '../table-definition.js';
 
 /** The default of its date columns, which has seconds only. */
@@ -175,9 +175,9 @@ export class PooledDriver extends AbstractSqliteDriver {
     return super.prepareHydratedValue(fromDriver(value, column), column);
   }
 
-  /** Shows what the base class does; see {@link shownText} for what is sent. */
+  /** Shows what the base class does; see {@link displaySql} for what is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    return shownText(sql, parameters, (text) => adjustWrite(text, this.dataSource.entityMetadatas));
+    return displaySql(sql, parameters, (text) => adjustWrite(text, this.dataSource.entityMetadatas));
   }
 
   /** JSON is stored as text, which every SQLite reads: only 3.45 and later have a binary form, and dqlite is often older. */

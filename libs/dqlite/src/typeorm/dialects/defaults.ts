@@ -2,7 +2,7 @@
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { unquoteString } from '../../client/sql/sql-lists.js';
 import { isPunctuation, tokens } from '../../client/sql/sql-tokens.js';
-import { toLiteral } from '../../engine/literals.js';
+import { toLiteral } from '../../engine/rewrites/literals.js';
 import { NOW, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
 import { parseBoolean } from './arrays.js';

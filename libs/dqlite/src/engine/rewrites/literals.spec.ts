@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as fc from 'fast-check';
-import type { SqlParameter } from '../values.js';
-import { SqliteEngine } from './sqlite/sqlite-engine.js';
+import type { SqlParameter } from '../../values.js';
+import { SqliteEngine } from '../sqlite/sqlite-engine.js';
 import { inlineParameters, limitParameters } from './literals.js';
 
 const value = fc.oneof(

@@ -1,5 +1,5 @@
 /** Writes parameter values into the statement, for those that a server or a binding cannot take as parameters. */
-import { StoredReal, StoredText, type SqlParameter } from '../values.js';
+import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import { findPlaceholders } from './placeholders.js';
 
 /** A statement with the parameters that are still bound. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withShortNames, writtenNames } from './wide-results.js';
+import { shortenColumnNames, columnAliases } from './column-names.js';
 
 const LONG = 'x'.repeat(3000);
 
@@ -12,12 +12,12 @@ describe('the names of a result', () => {
     ['SELECT * FROM t', undefined],
     ['VALUES (1)', undefined],
   ])('are read from %s', (sql, names) => {
-    expect(writtenNames(sql)).toEqual(names);
+    expect(columnAliases(sql)).toEqual(names);
   });
 
   it('are replaced when they are long, in queries alone', () => {
     const select = `SELECT 1 AS a${LONG}, 2 AS b${LONG}`;
-    expect(withShortNames(`/* a comment */ ${select};`)).toEqual({
+    expect(shortenColumnNames(`/* a comment */ ${select};`)).toEqual({
       sql: `WITH "wide result"(c0,c1) AS (\n${select}\n) SELECT c0,c1 FROM "wide result"`,
       names: [`a${LONG}`, `b${LONG}`],
     });
@@ -26,7 +26,7 @@ describe('the names of a result', () => {
       `INSERT INTO t ${select}`,
       `SELECT 1 AS a --${LONG}${LONG}`,
     ]) {
-      expect(withShortNames(sql)).toBeUndefined();
+      expect(shortenColumnNames(sql)).toBeUndefined();
     }
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sentText, shownText } from './shown-texts.js';
+import { parameterizedSql, displaySql } from './display-sql.js';
 
 const asItIs = (sql: string): string => sql;
 
@@ -8,30 +8,30 @@ describe('the text of a query builder', () => {
     const sql = 'a = :a AND b = :b AND c > :c AND d IN (:...d) AND e = :e AND f = :unknown';
     const at = new Date('2026-01-02T03:04:05.678Z');
     const given = { a: 1.5, b: true, c: at, d: [1, 'x'], e: () => 'upper(g)' };
-    const [shown, values] = shownText(sql, given, asItIs);
+    const [shown, values] = displaySql(sql, given, asItIs);
     expect(shown).toBe(
       'a = 1.5 AND b = ? AND c > ? AND d IN (?, ?) AND e = upper(g) AND f = :unknown',
     );
     expect(values).toEqual([1, '2026-01-02 03:04:05.678', 1, 'x']);
-    expect(sentText(shown, values)).toEqual({
+    expect(parameterizedSql(shown, values)).toEqual({
       sql: 'a = ? AND b = ? AND c > ? AND d IN (?, ?) AND e = upper(g) AND f = :unknown',
       values: [1.5, true, at, 1, 'x'],
     });
   });
 
   it('is sent as somebody has changed it', () => {
-    const [shown, values] = shownText('SELECT :a, :b', { a: 1, b: 'x' }, asItIs);
+    const [shown, values] = displaySql('SELECT :a, :b', { a: 1, b: 'x' }, asItIs);
     const limited = `${shown} LIMIT 1`;
-    expect(sentText(limited, values)).toEqual({ sql: limited, values });
+    expect(parameterizedSql(limited, values)).toEqual({ sql: limited, values });
     values[0] = 'y';
-    expect(sentText(shown, values)).toEqual({ sql: 'SELECT 1, ?', values: ['y'] });
+    expect(parameterizedSql(shown, values)).toEqual({ sql: 'SELECT 1, ?', values: ['y'] });
   });
 
   it('may be sent with other SQL in it than is shown', () => {
-    const [shown, values] = shownText('SET x = NOW, y = :y', { y: 2 }, (sql) =>
+    const [shown, values] = displaySql('SET x = NOW, y = :y', { y: 2 }, (sql) =>
       sql.replace('NOW', "'today'"),
     );
     expect(shown).toBe('SET x = NOW, y = 2');
-    expect(sentText(shown, values)).toEqual({ sql: "SET x = 'today', y = ?", values: [2] });
+    expect(parameterizedSql(shown, values)).toEqual({ sql: "SET x = 'today', y = ?", values: [2] });
   });
 });

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SqliteEngine } from '../engine/sqlite/sqlite-engine.js';
-import { withShortChains } from './short-chains.js';
+import { SqliteEngine } from '../sqlite/sqlite-engine.js';
+import { limitExpressionDepth } from './expression-depth.js';
 
 describe('long chains of OR and AND', () => {
   it('are grouped, and the groups again', () => {
-    expect(withShortChains('SELECT 1 WHERE a OR b OR c OR d OR e', 2)).toBe(
+    expect(limitExpressionDepth('SELECT 1 WHERE a OR b OR c OR d OR e', 2)).toBe(
       'SELECT 1 WHERE ((a OR b) OR (c OR d)) OR ((e))',
     );
   });
@@ -40,7 +40,7 @@ describe('long chains of OR and AND', () => {
       "INSERT INTO t (a) VALUES ('a OR b OR c') ON CONFLICT (a) WHERE (a OR b) OR (c) DO UPDATE SET a = 1 WHERE (a OR b) OR (c)",
     ],
   ])('are found wherever they stand: %s', (sql, grouped) => {
-    expect(withShortChains(sql, 2)).toBe(grouped);
+    expect(limitExpressionDepth(sql, 2)).toBe(grouped);
   });
 
   describe('in SQLite', () => {
@@ -77,7 +77,7 @@ describe('long chains of OR and AND', () => {
       await fc.assert(
         fc.asyncProperty(expression, async (text) => {
           const sql = `SELECT (${text}) AS value, (SELECT 1 WHERE ${text}) AS found`;
-          const grouped = withShortChains(sql, 2);
+          const grouped = limitExpressionDepth(sql, 2);
           expect((await engine.run(grouped)).rows).toEqual((await engine.run(sql)).rows);
         }),
         { numRuns: 300 },

@@ -4,7 +4,7 @@
  * SQLite reads `a OR b OR c` as `(a OR b) OR c`, and refuses what is more than 1000 deep: to remove a thousand entities is
  * one such chain in TypeORM. Parentheses around a part of it change neither the value nor the way SQLite finds the rows.
  */
-import { isPunctuation, isWord, tokens, type Token } from '../client/sql/sql-tokens.js';
+import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 
 /** Operands that are left side by side. */
 const LENGTH = 100;
@@ -36,7 +36,7 @@ interface Expression {
 }
 
 /** @param length how long a chain may be; a text without a longer one is returned as it is */
-export function withShortChains(sql: string, length = LENGTH): string {
+export function limitExpressionDepth(sql: string, length = LENGTH): string {
   if (!hasOperators(sql, length)) return sql;
   const reader = new ChainReader(length);
   for (const token of tokens(sql)) reader.read(token);

@@ -22,7 +22,7 @@ const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
  * @param toSent what to send instead of `sql`, with the same names in it
  * @returns the text that TypeORM shows, and its parameters
  */
-export function shownText(
+export function displaySql(
   sql: string,
   parameters: ObjectLiteral,
   toSent: (sql: string) => string,
@@ -45,8 +45,8 @@ export function shownText(
   return [shown, values];
 }
 
-/** What to send for a text and parameters, which may be those of {@link shownText}, unless somebody has changed them. */
-export function sentText(sql: string, values: readonly unknown[]): Text {
+/** What to send for a text and parameters, which may be those of {@link displaySql}, unless somebody has changed them. */
+export function parameterizedSql(sql: string, values: readonly unknown[]): Text {
   const known = sent.get(values);
   const isSame =
     known?.shown.sql === sql &&

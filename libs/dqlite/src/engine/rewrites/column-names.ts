@@ -22,12 +22,12 @@ export interface NarrowStatement {
 }
 
 /** Undefined when the names are short enough, or not all of them are written in the statement. */
-export function withShortNames(given: string): NarrowStatement | undefined {
+export function shortenColumnNames(given: string): NarrowStatement | undefined {
   // Each name is in the text, with more beside it than the server adds.
   if (given.length + HEADER_START < HEADER_LIMIT) return undefined;
   const { kind, sql } = classify(given);
   if (kind !== 'read' || /^explain\b/i.test(sql)) return undefined;
-  const names = writtenNames(sql);
+  const names = columnAliases(sql);
   if (names === undefined || headerBytes(names) < HEADER_LIMIT) return undefined;
   // Each by its name: the client reads the schema once more for every `*`.
   const columns = names.map((_, at) => `c${at}`).join();
@@ -45,7 +45,7 @@ function headerBytes(names: readonly string[]): number {
 }
 
 /** The names of a query's columns, if each has one by AS. */
-export function writtenNames(sql: string): readonly string[] | undefined {
+export function columnAliases(sql: string): readonly string[] | undefined {
   const names: string[] = [];
   let depth = 0;
   let isWithin = false;

@@ -1,9 +1,9 @@
 /** The replicated engine: one database of a dqlite cluster, through its client. */
-import type { ClientLease, DqliteClient } from '../../client/index.js';
-import { classify } from '../../client/sql/statement.js';
-import { DqliteError } from '../../errors/index.js';
-import { StoredText, type SqlParameter, type SqlValue } from '../../values.js';
-import { MAX_NARROW_PARAMETERS } from '../../wire/index.js';
+import type { ClientLease, DqliteClient } from '../client/index.js';
+import { classify } from '../client/sql/statement.js';
+import { DqliteError } from '../errors/index.js';
+import { StoredText, type SqlParameter, type SqlValue } from '../values.js';
+import { MAX_NARROW_PARAMETERS } from '../wire/index.js';
 import type {
   SqlAcquireOptions,
   SqlCallOptions,
@@ -14,10 +14,10 @@ import type {
   SqlRow,
   SqlRunOptions,
   TransactionMode,
-} from '../engine.js';
-import { type BoundStatement, inlineParameters, limitParameters } from '../literals.js';
-import { hasChangedValues, StoredValues } from './stored-values.js';
-import { withShortNames } from './wide-results.js';
+} from './engine.js';
+import { type BoundStatement, inlineParameters, limitParameters } from './rewrites/literals.js';
+import { hasChangedValues, StoredValues } from './rewrites/stored-values.js';
+import { shortenColumnNames } from './rewrites/column-names.js';
 
 export interface DqliteEngineOptions {
   /** The client of the database; the engine closes it. Pool size and deadline are its. */
@@ -190,7 +190,7 @@ async function send(
   options: SqlCallOptions | undefined,
 ): Promise<SqlResult> {
   const { useQuery, returning } = classify(sql);
-  const narrow = withShortNames(sql);
+  const narrow = shortenColumnNames(sql);
   const statement = sendable(narrow?.sql ?? sql, parameters);
   if (!useQuery) {
     const result = await runner.exec(statement.sql, statement.parameters, options);
@@ -216,7 +216,7 @@ async function* streamOn(
   }
   const text =
     options?.asStored === true ? await storedText(runner, stored, sql, parameters, options) : sql;
-  const narrow = withShortNames(text);
+  const narrow = shortenColumnNames(text);
   const statement = sendable(narrow?.sql ?? text, parameters);
   const parts = runner.streamParts(statement.sql, statement.parameters, options);
   for await (const { columns, rows } of parts) {

@@ -10,7 +10,7 @@ import { splitAtCommas } from '../../client/sql/sql-lists.js';
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
-import { writtenNames } from './wide-results.js';
+import { columnAliases } from './column-names.js';
 
 /** Runs a statement as it is, on the connection of the one that is to be sent; `asked` with that one's parameters. */
 type Run = (sql: string, parameters: 'none' | 'asked') => Promise<SqlResult>;
@@ -84,7 +84,7 @@ function isChangedValue(value: SqlValue): boolean {
 async function unchanged(statement: Statement, run: Run): Promise<string> {
   if (statement.returning) return returningUnchanged(statement.sql, run);
   const columns =
-    writtenNames(statement.sql) ??
+    columnAliases(statement.sql) ??
     (await run(`SELECT * FROM (\n${statement.sql}\n) LIMIT 0`, 'asked')).columns;
   const names = columns.map((_, at) => `c${at}`);
   const selected = columns.map((column, at) => `+c${at} AS ${quoted(column)}`);

@@ -1,5 +1,5 @@
 /** Finds the parameter markers of a statement, numbered as SQLite numbers them. */
-import { tokens } from '../client/sql/sql-tokens.js';
+import { tokens } from '../../client/sql/sql-tokens.js';
 
 /** A marker in the text, and which parameter (from 0) SQLite would bind to it. */
 export interface Placeholder {
