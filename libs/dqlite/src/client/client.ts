@@ -169,7 +169,8 @@ export class DqliteClient {
   ): Promise<ExecResult> {
     const statements = classifyAll(sql);
     if (statements.length > 1) return this.#script(statements, parameters, options);
-    const statement = classify(sql);
+    // Only an empty string has no statement, and classify() rejects that.
+    const statement = statements[0] ?? classify(sql);
     const deadline = this.#deadline(options);
     if (this.#sharesCommits && GroupCommit.takes(statement)) {
       this.#checkOpen();

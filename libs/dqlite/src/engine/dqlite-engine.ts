@@ -1,9 +1,7 @@
 /** The replicated engine: one database of a dqlite cluster, through its client. */
 import type { ClientLease, DqliteClient } from '../client/index.js';
-import { classify } from '../client/sql/statement.js';
 import { DqliteError } from '../errors/index.js';
-import { StoredText, type SqlParameter, type SqlValue } from '../values.js';
-import { MAX_NARROW_PARAMETERS } from '../wire/index.js';
+import type { SqlParameter, SqlValue } from '../values.js';
 import type {
   SqlAcquireOptions,
   SqlCallOptions,
@@ -15,9 +13,9 @@ import type {
   SqlRunOptions,
   TransactionMode,
 } from './engine.js';
-import { type BoundStatement, inlineParameters, limitParameters } from './rewrites/literals.js';
-import { hasChangedValues, StoredValues } from './rewrites/stored-values.js';
-import { shortenColumnNames } from './rewrites/column-names.js';
+import { BoundStatement } from './rewrites/bound-statement.js';
+import { rewrite, type RewriteContext } from './rewrites/rewrites.js';
+import { hasConvertedValues, type StoredColumns, StoredValues } from './rewrites/stored-values.js';
 
 export interface DqliteEngineOptions {
   /** The client of the database; the engine closes it. Pool size and deadline are its. */
@@ -60,7 +58,7 @@ export class DqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    return runOn(this.client, this.stored, sql, parameters, options);
+    return runOn(this.client, this.stored, new BoundStatement(sql, parameters), options);
   }
 
   stream(
@@ -68,7 +66,7 @@ export class DqliteEngine implements SqlEngine {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
-    return streamOn(this.client, this.stored, sql, parameters, options);
+    return streamOn(this.client, this.stored, new BoundStatement(sql, parameters), options);
   }
 
   async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
@@ -98,8 +96,9 @@ class DqliteLease implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    if (classify(sql).kind === 'ddl') this.changedSchema = true;
-    return runOn(this.lease, this.stored, sql, parameters, options);
+    const statement = new BoundStatement(sql, parameters);
+    if (statement.parsed.kind === 'ddl') this.changedSchema = true;
+    return runOn(this.lease, this.stored, statement, options);
   }
 
   stream(
@@ -107,7 +106,7 @@ class DqliteLease implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
-    return streamOn(this.lease, this.stored, sql, parameters, options);
+    return streamOn(this.lease, this.stored, new BoundStatement(sql, parameters), options);
   }
 
   begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
@@ -131,7 +130,7 @@ class DqliteLease implements SqlConnection {
     try {
       await end();
     } finally {
-      if (this.changedSchema) this.stored.forget();
+      if (this.changedSchema) this.stored.invalidate();
       this.changedSchema = false;
     }
   }
@@ -140,87 +139,86 @@ class DqliteLease implements SqlConnection {
 async function runOn(
   runner: Runner,
   stored: StoredValues,
-  sql: string,
-  parameters: readonly SqlParameter[],
+  statement: BoundStatement,
   options: SqlRunOptions | undefined,
 ): Promise<SqlResult> {
-  const { kind, returning } = classify(sql);
+  const { kind, returning } = statement.parsed;
+  const isSequence = options?.followedBy !== undefined;
+  const returnsRows = returning || (kind === 'read' && !isSequence);
+  const wantsStored = returnsRows && options?.asStored === true;
+  // A plain write must reach the client without an await, to keep its place before a COMMIT that follows at once.
+  const context = wantsStored
+    ? { storedColumns: await lookUpColumns(runner, stored, statement, options) }
+    : undefined;
   if (options?.followedBy !== undefined) {
-    const isRewritten = returning && options.asStored === true;
-    const text = isRewritten ? await storedText(runner, stored, sql, parameters, options) : sql;
-    const following = options.followedBy.map((next) => sendable(next.sql, next.parameters));
-    return runner.sequence(sendable(text, parameters), following, options);
+    const following = options.followedBy.map(({ sql, parameters }) =>
+      rewrite(new BoundStatement(sql, parameters), 'dqlite-sequence'),
+    );
+    return runner.sequence(rewrite(statement, 'dqlite-sequence', context), following, options);
   }
   if (kind === 'ddl') {
     try {
-      return await send(runner, sql, parameters, options);
+      return await send(runner, statement, options);
     } finally {
-      stored.forget();
+      stored.invalidate();
     }
   }
-  const yields = kind === 'read' || returning;
-  if (options?.asStored !== true || !yields) return send(runner, sql, parameters, options);
-  const text = await storedText(runner, stored, sql, parameters, options);
-  const result = await send(runner, text, parameters, options);
-  if (text !== sql || kind !== 'read' || !hasChangedValues(result)) return result;
-  stored.forget();
-  const again = await storedText(runner, stored, sql, parameters, options);
-  return again === sql ? result : send(runner, again, parameters, options);
+  const result = await send(runner, statement, options, context);
+  const mayBeConverted = wantsStored && kind === 'read' && context?.storedColumns === undefined;
+  if (!mayBeConverted || !hasConvertedValues(result)) return result;
+  // The cached lookup was stale: another client has changed the schema.
+  stored.invalidate();
+  const storedColumns = await lookUpColumns(runner, stored, statement, options);
+  return storedColumns === undefined ? result : send(runner, statement, options, { storedColumns });
 }
 
-/** The statement that yields what is stored; {@link StoredValues} may ask the schema first. */
-function storedText(
+/** Finds the columns whose values the protocol would convert. May query the schema. */
+function lookUpColumns(
   runner: Runner,
   stored: StoredValues,
-  sql: string,
-  parameters: readonly SqlParameter[],
+  statement: BoundStatement,
   options: SqlCallOptions | undefined,
-): Promise<string> {
-  // What the schema says need not be linearizable: a result that shows it to be out of date is read again.
-  const limits: SqlCallOptions = { ...options, consistency: 'leader' };
-  return stored.statementFor(sql, (text, which) =>
-    send(runner, text, which === 'asked' ? parameters : [], limits),
+): Promise<StoredColumns | undefined> {
+  // The schema query need not be linearizable. If a result shows that it was stale, the read runs again.
+  return stored.lookUp(statement, (query) =>
+    send(runner, query, { ...options, consistency: 'leader' }),
   );
 }
 
+/** Rewrites a statement and passes it to the client. */
 async function send(
   runner: Runner,
-  sql: string,
-  parameters: readonly SqlParameter[],
+  statement: BoundStatement,
   options: SqlCallOptions | undefined,
+  context?: RewriteContext,
 ): Promise<SqlResult> {
-  const { useQuery, returning } = classify(sql);
-  const narrow = shortenColumnNames(sql);
-  const statement = sendable(narrow?.sql ?? sql, parameters);
-  if (!useQuery) {
-    const result = await runner.exec(statement.sql, statement.parameters, options);
-    return { columns: [], rows: [], ...result };
-  }
-  const { columns, rows } = await runner.query(statement.sql, statement.parameters, options);
+  const { useQuery, returning } = statement.parsed;
+  const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', context);
+  if (!useQuery) return { columns: [], rows: [], ...(await runner.exec(sql, parameters, options)) };
+  const { columns, rows } = await runner.query(sql, parameters, options);
   const rowsAffected = returning ? rows.length : 0;
-  return { columns: narrow?.names ?? columns, rows, rowsAffected, lastInsertId: 0 };
+  return { columns: columnNames ?? columns, rows, rowsAffected, lastInsertId: 0 };
 }
 
 async function* streamOn(
   runner: Runner,
   stored: StoredValues,
-  sql: string,
-  parameters: readonly SqlParameter[],
+  statement: BoundStatement,
   options: SqlCallOptions | undefined,
 ): AsyncGenerator<SqlRow, void, undefined> {
-  if (classify(sql).kind !== 'read') {
+  if (statement.parsed.kind !== 'read') {
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: 'A streamed statement',
       reason: 'only statements that read can be streamed',
     });
   }
-  const text =
-    options?.asStored === true ? await storedText(runner, stored, sql, parameters, options) : sql;
-  const narrow = shortenColumnNames(text);
-  const statement = sendable(narrow?.sql ?? text, parameters);
-  const parts = runner.streamParts(statement.sql, statement.parameters, options);
-  for await (const { columns, rows } of parts) {
-    for (const row of rows) yield toRow(narrow?.names ?? columns, row);
+  const storedColumns =
+    options?.asStored === true
+      ? await lookUpColumns(runner, stored, statement, options)
+      : undefined;
+  const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', { storedColumns });
+  for await (const { columns, rows } of runner.streamParts(sql, parameters, options)) {
+    for (const row of rows) yield toRow(columnNames ?? columns, row);
   }
 }
 
@@ -228,23 +226,4 @@ function toRow(columns: readonly string[], row: readonly SqlValue[]): SqlRow {
   const record: SqlRow = {};
   for (let i = 0; i < columns.length; i += 1) record[columns[i] ?? ''] = row[i] ?? null;
   return record;
-}
-
-/**
- * Servers before 1.12 take 255 parameters (rule 6). Those beyond are written into the statement, on every
- * server alike: it stays one statement and one round trip, and works the same in a mixed cluster.
- */
-function sendable(sql: string, parameters: readonly SqlParameter[]): BoundStatement {
-  const given = parameters.some(hasNul)
-    ? inlineParameters(sql, parameters, hasNul)
-    : { sql, parameters };
-  const count = given.parameters.length;
-  return count > MAX_NARROW_PARAMETERS && classify(given.sql).parameterCount === count
-    ? limitParameters(given.sql, given.parameters, MAX_NARROW_PARAMETERS)
-    : given;
-}
-
-/** On the wire, a text ends there. */
-function hasNul(value: SqlParameter): boolean {
-  return value instanceof StoredText && value.bytes.includes(0);
 }

@@ -1,7 +1,7 @@
 /** What an observer of an engine is told. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { observeEngine, type ObservedTransaction } from './observe-engine.js';
 import type { SqlEngine } from './engine.js';
+import { observeEngine, type ObservedTransaction } from './observe-engine.js';
 import { SqliteEngine } from './sqlite/sqlite-engine.js';
 
 let told: ObservedTransaction[];

@@ -1,9 +1,11 @@
 /** TypeORM's abstract SQLite query runner: single statements on any connection, everything else on one of its own. */
 import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
 import type { SqlStatement } from '../client/connection/sequence.js';
-import { classify, type Statement } from '../client/sql/statement.js';
+import type { Statement } from '../client/sql/statement.js';
 import { DqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
+import { BoundStatement } from '../engine/rewrites/bound-statement.js';
+import { rewrite } from '../engine/rewrites/rewrites.js';
 import { cacheable } from './compat/bigint-json.js';
 import { failed, observed } from './compat/query-events.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
@@ -13,7 +15,6 @@ import type { TransactionLevel } from './transaction-level.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
 import { parameterizedSql } from './display-sql.js';
-import { limitExpressionDepth } from '../engine/rewrites/expression-depth.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether it is released after one statement, so that nobody would find what that leaves on the connection. */
@@ -59,7 +60,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     const createdIn = this.levelOfRead();
     this.dataSource.logger.logQuery(sql, parameters, this);
     const rows = this.failing(sql, parameters, () => {
-      const sent = toSent(sql, parameters);
+      const sent = toEngineStatement(sql, parameters);
       const source = executor.stream(sent.sql, sent.parameters, this.readOptions());
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
@@ -87,8 +88,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     values: readonly unknown[],
     following?: readonly BuiltQuery[],
   ): Promise<QueryResult> {
-    const { sql, parameters } = toSent(given, values);
-    const statement = classify(sql);
+    const bound = toEngineStatement(given, values);
+    const { sql, parsed: statement } = bound;
     if (this.servesOne && !this.isTransactionActive && belongsToConnection(statement)) {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: statement.sql,
@@ -97,7 +98,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       });
     }
     const probe = columnProbe(sql);
-    if (probe !== undefined) await this.run(classify(probe), probe, []);
+    if (probe !== undefined) await this.run(new BoundStatement(probe));
     switch (statement.kind) {
       case 'begin':
         await this.beginNow(
@@ -111,27 +112,27 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
         await this.rollbackNow(this.requireTransaction('ROLLBACK'));
         return new QueryResult();
       default:
-        if (following) return this.runFollowed(statement, { sql, parameters }, following);
-        return this.toQueryResult(statement, await this.run(statement, sql, parameters));
+        if (following) return this.runFollowed(bound, following);
+        return this.toQueryResult(statement, await this.run(bound));
     }
   }
 
   private async runFollowed(
-    statement: Statement,
-    { sql, parameters }: SqlStatement,
+    write: BoundStatement,
     following: readonly BuiltQuery[],
   ): Promise<FollowedResult> {
     for (const query of following) this.dataSource.logger.logQuery(...query, this);
-    const followedBy = following.map((query) => toSent(...query));
-    const result = await this.run(statement, sql, parameters, followedBy);
-    const others = result.following?.map((next, at) =>
-      this.toQueryResult(classify(followedBy[at]?.sql ?? ''), next),
-    );
-    return Object.assign(this.toQueryResult(statement, result), others && { following: others });
+    const followedBy = following.map((query) => toEngineStatement(...query));
+    const result = await this.run(write, followedBy);
+    const others = result.following?.flatMap((next, at) => {
+      const statement = followedBy[at]?.parsed;
+      return statement ? [this.toQueryResult(statement, next)] : [];
+    });
+    return Object.assign(this.toQueryResult(write.parsed, result), others && { following: others });
   }
 
   private run(...call: Parameters<PooledQueryRunner['runNow']>): Promise<SqlResult> {
-    const level = call[0].kind === 'read' ? this.levelOfRead() : this.currentLevel();
+    const level = call[0].parsed.kind === 'read' ? this.levelOfRead() : this.currentLevel();
     return level ? level.run(this.waitLimit, () => this.runNow(...call)) : this.runNow(...call);
   }
 
@@ -144,9 +145,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   private async runNow(
-    statement: Statement,
-    sql: string,
-    parameters: SqlStatement['parameters'],
+    { sql, parameters, parsed: statement }: BoundStatement,
     followedBy?: readonly SqlStatement[],
   ): Promise<SqlResult> {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
@@ -215,10 +214,10 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 }
 
-/** What the engine gets for a statement of TypeORM. */
-function toSent(sql: string, values: readonly unknown[]): SqlStatement {
-  const text = parameterizedSql(sql, values);
-  return { sql: limitExpressionDepth(text.sql), parameters: toSqlParameters(text.values) };
+/** Converts a TypeORM query into the statement that the engine receives. */
+function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatement {
+  const query = parameterizedSql(sql, values);
+  return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
 }
 
 const ANY_READ = 'SELECT 1 FROM sqlite_master LIMIT 1';

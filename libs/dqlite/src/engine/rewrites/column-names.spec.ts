@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { BoundStatement } from './bound-statement.js';
 import { shortenColumnNames, columnAliases } from './column-names.js';
 
 const LONG = 'x'.repeat(3000);
@@ -17,16 +18,18 @@ describe('the names of a result', () => {
 
   it('are replaced when they are long, in queries alone', () => {
     const select = `SELECT 1 AS a${LONG}, 2 AS b${LONG}`;
-    expect(shortenColumnNames(`/* a comment */ ${select};`)).toEqual({
+    expect(shortenColumnNames(new BoundStatement(`/* a comment */ ${select};`))).toEqual({
       sql: `WITH "wide result"(c0,c1) AS (\n${select}\n) SELECT c0,c1 FROM "wide result"`,
-      names: [`a${LONG}`, `b${LONG}`],
+      parameters: [],
+      columnNames: [`a${LONG}`, `b${LONG}`],
     });
     for (const sql of [
       `EXPLAIN ${select}`,
       `INSERT INTO t ${select}`,
       `SELECT 1 AS a --${LONG}${LONG}`,
     ]) {
-      expect(shortenColumnNames(sql)).toBeUndefined();
+      const statement = new BoundStatement(sql);
+      expect(shortenColumnNames(statement)).toBe(statement);
     }
   });
 });

@@ -3,7 +3,7 @@
  * room for 4 KB. TypeORM's names are long: a few joined entities reach that.
  */
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
-import { classify } from '../../client/sql/statement.js';
+import { BoundStatement } from './bound-statement.js';
 
 /** Bytes of a part before its rows; with as many or more, a server never gets to the rows (rule 12). */
 const HEADER_LIMIT = 4096;
@@ -14,27 +14,21 @@ const RESULT = '"wide result"';
 /** What may follow the columns of a SELECT. */
 const COLUMNS_END = /^(?:FROM|WHERE|GROUP|HAVING|WINDOW|ORDER|LIMIT|UNION|INTERSECT|EXCEPT)$/;
 
-/** A statement that yields the same rows under short names. */
-export interface NarrowStatement {
-  readonly sql: string;
-  /** What the columns are called in truth. */
-  readonly names: readonly string[];
-}
-
-/** Undefined when the names are short enough, or not all of them are written in the statement. */
-export function shortenColumnNames(given: string): NarrowStatement | undefined {
-  // Each name is in the text, with more beside it than the server adds.
-  if (given.length + HEADER_START < HEADER_LIMIT) return undefined;
-  const { kind, sql } = classify(given);
-  if (kind !== 'read' || /^explain\b/i.test(sql)) return undefined;
+/**
+ * Wraps a query so that it returns the same rows under short names, and records the real names in `columnNames`. Does
+ * nothing if the names are short enough, or if a column has no alias.
+ */
+export function shortenColumnNames(statement: BoundStatement): BoundStatement {
+  // Every name appears in the SQL, along with more characters than the server adds as padding.
+  if (statement.sql.length + HEADER_START < HEADER_LIMIT) return statement;
+  const { kind, sql } = statement.parsed;
+  if (kind !== 'read' || /^explain\b/i.test(sql)) return statement;
   const names = columnAliases(sql);
-  if (names === undefined || headerBytes(names) < HEADER_LIMIT) return undefined;
-  // Each by its name: the client reads the schema once more for every `*`.
+  if (names === undefined || headerBytes(names) < HEADER_LIMIT) return statement;
+  // The columns are listed, because `*` would make the client refresh the schema first.
   const columns = names.map((_, at) => `c${at}`).join();
-  return {
-    sql: `WITH ${RESULT}(${columns}) AS (\n${sql}\n) SELECT ${columns} FROM ${RESULT}`,
-    names,
-  };
+  const wrapped = `WITH ${RESULT}(${columns}) AS (\n${sql}\n) SELECT ${columns} FROM ${RESULT}`;
+  return new BoundStatement(wrapped, statement.parameters, names);
 }
 
 function headerBytes(names: readonly string[]): number {

@@ -1,12 +1,7 @@
 /** Writes parameter values into the statement, for those that a server or a binding cannot take as parameters. */
+import type { SqlStatement } from '../../client/connection/sequence.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import { findPlaceholders } from './placeholders.js';
-
-/** A statement with the parameters that are still bound. */
-export interface BoundStatement {
-  readonly sql: string;
-  readonly parameters: readonly SqlParameter[];
-}
 
 const TWO_53 = 2 ** 53;
 
@@ -17,7 +12,7 @@ export function inlineParameters(
   sql: string,
   parameters: readonly SqlParameter[],
   inline: (value: SqlParameter, index: number) => boolean,
-): BoundStatement {
+): SqlStatement {
   const bound: SqlParameter[] = [];
   /** The number under which a parameter is bound now, for those that occur again. */
   const numbers = new Map<number, number>();
@@ -48,7 +43,7 @@ export function limitParameters(
   sql: string,
   parameters: readonly SqlParameter[],
   limit: number,
-): BoundStatement {
+): SqlStatement {
   if (parameters.length <= limit) return { sql, parameters };
   const byCost = parameters
     .map((value, index) => ({ cost: literalCost(value), index }))

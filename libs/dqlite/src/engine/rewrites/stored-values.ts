@@ -1,108 +1,143 @@
 /**
- * Lets statements read what is stored.
+ * Makes a statement return values exactly as they are stored.
  *
- * dqlite's protocol changes the values of columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP: NULL becomes false, and
- * a value of another class ends the server (dqlite-protocol.md, "Values"). An expression has no declared type. So whatever reads
- * from a table with such a column is sent as a statement that selects `+column` for each column of its result.
+ * The dqlite protocol converts the values of columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP: NULL becomes false,
+ * and a value of an unexpected storage class crashes the server (dqlite-protocol.md, "Values"). An expression has no
+ * declared type, so a statement that reads from a table with such a column is rewritten to select `+column` for each
+ * result column.
  */
-import { classify, type Statement } from '../../client/sql/statement.js';
 import { splitAtCommas } from '../../client/sql/sql-lists.js';
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 import type { SqlValue } from '../../values.js';
 import type { SqlResult } from '../engine.js';
+import { BoundStatement } from './bound-statement.js';
 import { columnAliases } from './column-names.js';
 
-/** Runs a statement as it is, on the connection of the one that is to be sent; `asked` with that one's parameters. */
-type Run = (sql: string, parameters: 'none' | 'asked') => Promise<SqlResult>;
+/** Runs a schema query on the connection of the statement that is being looked up. */
+type Run = (query: BoundStatement) => Promise<SqlResult>;
 
 /**
- * Tables with a column whose values are changed, and all views, which may show one: SQLite cannot describe a view of what
- * is gone, nor a virtual table without its module, and would answer nothing at all.
+ * Lists the tables that have a converted column, and all views, because any view may expose one. It does not inspect
+ * views and virtual tables: the whole query would fail on a view of a dropped table or on a missing module.
  */
-const CHANGED_TABLES = `
+const CONVERTED_TABLES = new BoundStatement(`
   SELECT DISTINCT t.name FROM sqlite_master t, pragma_table_info(t.name) c
   WHERE t.type = 'table' AND t.sql NOT LIKE 'CREATE VIRTUAL%'
     AND upper(c.type) IN ('BOOLEAN', 'DATE', 'DATETIME', 'TIMESTAMP')
-  UNION ALL SELECT name FROM sqlite_master WHERE type = 'view'`;
-/** No application has a table of this name, which the statement in it could mean. */
+  UNION ALL SELECT name FROM sqlite_master WHERE type = 'view'`);
+/** The name of the wrapping CTE, chosen so that it does not shadow an application table. */
 const RESULT = '"stored values"';
-/** What is remembered: texts that come again are short, and there are not many of them. */
-const KNOWN_TEXTS = 1000;
-const KNOWN_LENGTH = 8192;
+/** Cache limits. Statements that recur are short, and there are few of them. */
+const MAX_CACHE_ENTRIES = 1000;
+const MAX_CACHED_LENGTH = 8192;
 
-/** What is known of one state of the schema. */
-interface Schema {
-  /** Names in {@link CHANGED_TABLES}, in lower case; undefined until somebody reads. */
+/** The columns that one statement must select as expressions. */
+export interface StoredColumns {
+  /** The result columns of a query, or the table's columns for a write with RETURNING. */
+  readonly names: readonly string[];
+  /** The rewritten SQL, memoized by {@link preserveStoredValues}. */
+  rewritten?: string;
+}
+
+/** The cached lookups for one version of the schema. */
+interface SchemaCache {
+  /** The result of {@link CONVERTED_TABLES} in lower case; undefined until the first read. */
   tables?: readonly string[];
-  /** What is sent for a text, by that text. */
-  readonly sent: Map<string, string>;
+  /** The result of each lookup, by SQL. `null` means that the statement needs no rewrite. */
+  readonly columns: Map<string, StoredColumns | null>;
 }
 
+/** Finds out from the schema which statements need {@link preserveStoredValues}. */
 export class StoredValues {
-  /** Replaced as a whole, so that who still looks at the old one leaves nothing of it in the new one. */
-  #schema: Schema = { sent: new Map() };
+  /** Replaced as a whole, so that a lookup that is still running cannot put stale data into the new cache. */
+  #cache: SchemaCache = { columns: new Map() };
 
-  /** Forgets the schema, which has changed. */
-  forget(): void {
-    this.#schema = { sent: new Map() };
+  /** Clears the cache. Call it after a schema change. */
+  invalidate(): void {
+    this.#cache = { columns: new Map() };
   }
 
-  /** What to send instead of `sql`, or `sql` itself where nothing would be changed. */
-  async statementFor(sql: string, run: Run): Promise<string> {
-    const statement = classify(sql);
-    const yields = statement.kind === 'read' || statement.returning;
-    if (!yields || /^explain\b/i.test(statement.sql)) return sql;
-    const schema = this.#schema;
-    const known = schema.sent.get(sql);
-    if (known !== undefined) return known;
-    // Each caller looks by itself, within its own limits and on its own connection.
-    schema.tables ??= (await run(CHANGED_TABLES, 'none')).rows.map(([name]) =>
-      String(name).toLowerCase(),
-    );
-    const text = statement.sql.toLowerCase();
-    const isChanged = schema.tables.some((name) => text.includes(name));
-    const sent = isChanged ? await unchanged(statement, run) : sql;
-    // Another client may change the columns that `*` stands for.
-    const isLasting = !isChanged || !statement.followsSchema;
-    if (isLasting && sql.length <= KNOWN_LENGTH) {
-      if (schema.sent.size >= KNOWN_TEXTS) schema.sent.clear();
-      schema.sent.set(sql, sent);
+  /** Returns undefined if the protocol converts none of the values that the statement returns. */
+  async lookUp(statement: BoundStatement, run: Run): Promise<StoredColumns | undefined> {
+    const { sql, parsed } = statement;
+    const returnsRows = parsed.kind === 'read' || parsed.returning;
+    if (!returnsRows || /^explain\b/i.test(parsed.sql)) return undefined;
+    const cache = this.#cache;
+    const cached = cache.columns.get(sql);
+    if (cached !== undefined) return cached ?? undefined;
+    // Concurrent callers do not share this query, because each has its own deadline and connection.
+    cache.tables ??= (await run(CONVERTED_TABLES)).rows.map(([name]) => String(name).toLowerCase());
+    const text = parsed.sql.toLowerCase();
+    const isAffected = cache.tables.some((name) => text.includes(name));
+    const columns = isAffected ? { names: await findColumns(statement, run) } : undefined;
+    // Another client may change the columns that `*` expands to.
+    const isCacheable = !isAffected || !parsed.followsSchema;
+    if (isCacheable && sql.length <= MAX_CACHED_LENGTH) {
+      if (cache.columns.size >= MAX_CACHE_ENTRIES) cache.columns.clear();
+      cache.columns.set(sql, columns ?? null);
     }
-    return sent;
+    return columns;
   }
 }
 
-/** Whether a result has values that the protocol has made of others: another client has changed the schema. */
-export function hasChangedValues({ rows }: SqlResult): boolean {
-  return rows.some((row) => row.some(isChangedValue));
+async function findColumns(statement: BoundStatement, run: Run): Promise<readonly string[]> {
+  const { sql, returning } = statement.parsed;
+  if (!returning) {
+    return (
+      columnAliases(sql) ??
+      (await run(statement.with(`SELECT * FROM (\n${sql}\n) LIMIT 0`))).columns
+    );
+  }
+  const table = targetTable(sql);
+  if (table === undefined) return [];
+  return (await run(new BoundStatement(`SELECT * FROM ${table} LIMIT 0`))).columns;
 }
 
-function isChangedValue(value: SqlValue): boolean {
+/** The table that a write modifies, as written in the SQL. Undefined after WITH, which may name other tables first. */
+function targetTable(sql: string): string | undefined {
+  const all: readonly Token[] = [...tokens(sql)];
+  if (isWord(all[0], 'WITH')) return undefined;
+  const verb = all.findIndex((token) => ['INTO', 'UPDATE', 'FROM'].some((it) => isWord(token, it)));
+  const at = verb + (isWord(all[verb + 1], 'OR') ? 3 : 1);
+  const last = isPunctuation(all[at + 1], '.') ? at + 2 : at;
+  return sql.slice(all[at]?.start, all[last]?.end);
+}
+
+/** Whether a result contains converted values, which means that another client changed the schema after the lookup. */
+export function hasConvertedValues({ rows }: SqlResult): boolean {
+  return rows.some((row) => row.some(isConverted));
+}
+
+function isConverted(value: SqlValue): boolean {
   return typeof value === 'boolean' || value instanceof Date;
 }
 
-async function unchanged(statement: Statement, run: Run): Promise<string> {
-  if (statement.returning) return returningUnchanged(statement.sql, run);
-  const columns =
-    columnAliases(statement.sql) ??
-    (await run(`SELECT * FROM (\n${statement.sql}\n) LIMIT 0`, 'asked')).columns;
-  const names = columns.map((_, at) => `c${at}`);
-  const selected = columns.map((column, at) => `+c${at} AS ${quoted(column)}`);
-  return `WITH ${RESULT}(${names.join()}) AS (\n${statement.sql}\n) SELECT ${selected.join()} FROM ${RESULT}`;
+/** Selects `columns` as expressions. @param columns the result of {@link StoredValues.lookUp} for this statement */
+export function preserveStoredValues(
+  statement: BoundStatement,
+  columns: StoredColumns | undefined,
+): BoundStatement {
+  if (columns === undefined) return statement;
+  const { sql, returning } = statement.parsed;
+  columns.rewritten ??= (returning ? rewriteReturning : wrapQuery)(sql, columns.names);
+  return statement.with(columns.rewritten);
 }
 
-/** What writes cannot stand within another statement: its RETURNING clause names the columns as expressions. */
-async function returningUnchanged(sql: string, run: Run): Promise<string> {
+function wrapQuery(sql: string, columns: readonly string[]): string {
+  const names = columns.map((_, at) => `c${at}`);
+  const selected = columns.map((column, at) => `+c${at} AS ${quoted(column)}`);
+  return `WITH ${RESULT}(${names.join()}) AS (\n${sql}\n) SELECT ${selected.join()} FROM ${RESULT}`;
+}
+
+/** A write cannot be wrapped in another statement, so its RETURNING clause is rewritten instead. */
+function rewriteReturning(sql: string, columns: readonly string[]): string {
   const all = [...tokens(sql)];
   const clause = all.findLastIndex((token) => isWord(token, 'RETURNING'));
-  const table = writtenTable(sql, all);
-  const { columns } =
-    table === undefined ? { columns: [] } : await run(`SELECT * FROM ${table} LIMIT 0`, 'none');
   const items = splitAtCommas(all.slice(clause + 1)).flatMap((item) => {
     const [name, as] = item;
     if (isPunctuation(name, '*') && columns.length > 0) return columns.map(asExpression);
     const text = sql.slice(name?.start, item.at(-1)?.end);
-    // Anything else is an expression already.
+    // Anything but a name is already an expression.
     if (name?.kind !== 'word' && name?.kind !== 'quoted') return text;
     if (isWord(as, 'AS')) return `+${text}`;
     const column = columns.find((it) => it.toLowerCase() === name.text.toLowerCase());
@@ -113,15 +148,6 @@ async function returningUnchanged(sql: string, run: Run): Promise<string> {
 
 function asExpression(column: string): string {
   return `+${quoted(column)} AS ${quoted(column)}`;
-}
-
-/** The table that a statement writes to, as it is written; undefined behind a WITH, which may name others first. */
-function writtenTable(sql: string, all: readonly Token[]): string | undefined {
-  if (isWord(all[0], 'WITH')) return undefined;
-  const verb = all.findIndex((token) => ['INTO', 'UPDATE', 'FROM'].some((it) => isWord(token, it)));
-  const at = verb + (isWord(all[verb + 1], 'OR') ? 3 : 1);
-  const last = isPunctuation(all[at + 1], '.') ? at + 2 : at;
-  return sql.slice(all[at]?.start, all[last]?.end);
 }
 
 function quoted(name: string): string {

@@ -1,6 +1,4 @@
 /** A connection of the embedded engine in the hands of one caller: transactions, and the write ticket while one writes. */
-import { Deadline } from '../../client/deadline.js';
-import { FifoLock } from '../../client/fifo-lock.js';
 import {
   hasSeveralWrites,
   inSavepoint,
@@ -8,7 +6,9 @@ import {
   type Sequence,
   sequenceOf,
 } from '../../client/connection/sequence.js';
-import { classify, type Statement } from '../../client/sql/statement.js';
+import { Deadline } from '../../client/deadline.js';
+import { FifoLock } from '../../client/fifo-lock.js';
+import type { Statement } from '../../client/sql/statement.js';
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import type {
@@ -19,6 +19,7 @@ import type {
   SqlRunOptions,
   TransactionMode,
 } from '../engine.js';
+import { BoundStatement } from '../rewrites/bound-statement.js';
 import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
 import type { SqliteHandle } from './sqlite-handle.js';
 
@@ -33,6 +34,10 @@ export interface SqliteLease {
   giveBack(broken: boolean): Promise<void>;
 }
 
+const BEGIN = new BoundStatement('BEGIN');
+const BEGIN_IMMEDIATE = new BoundStatement('BEGIN IMMEDIATE');
+const COMMIT = new BoundStatement('COMMIT');
+const ROLLBACK = new BoundStatement('ROLLBACK');
 const NO_RESULT: SqlResult = { columns: [], rows: [], rowsAffected: 0, lastInsertId: 0 };
 /**
  * A rollback waits for the statements given before it, each of which has a deadline. Milliseconds, more than the
@@ -66,8 +71,8 @@ export class SqliteConnection implements SqlConnection {
     parameters: readonly SqlParameter[] = [],
     options: SqlRunOptions = {},
   ): Promise<SqlResult> {
-    const statement = classify(sql);
-    const { kind, beginMode } = statement;
+    const statement = new BoundStatement(sql, parameters);
+    const { kind, beginMode } = statement.parsed;
     const steps = options.followedBy && sequenceOf({ sql, parameters }, options.followedBy);
     if (this.state !== 'ended' || kind !== 'rollback') this.refuseUnusable();
     if (kind === 'begin')
@@ -76,8 +81,8 @@ export class SqliteConnection implements SqlConnection {
     else if (kind === 'rollback') await this.rollback();
     else {
       const run = (left: SqlCallOptions): Promise<SqlResult> =>
-        steps ? this.runSequence(steps, left) : this.lease.handle.run(sql, parameters, left);
-      return this.inTransactionsTurn(options, (left) => this.runNow(statement, left, run));
+        steps ? this.runSequence(steps, left) : this.lease.handle.run(statement, left);
+      return this.inTransactionsTurn(options, (left) => this.runNow(statement.parsed, left, run));
     }
     return NO_RESULT;
   }
@@ -89,7 +94,7 @@ export class SqliteConnection implements SqlConnection {
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
     const { rollbacks } = this;
-    const rows = this.lease.handle.stream(sql, parameters, options);
+    const rows = this.lease.handle.stream(new BoundStatement(sql, parameters), options);
     const step = (): Promise<IteratorResult<SqlRow, void>> => this.noticingEnd(() => rows.next());
     this.streams.add(rows);
     try {
@@ -214,15 +219,18 @@ export class SqliteConnection implements SqlConnection {
     const { handle } = this.lease;
     const deadline = this.deadlineOf(options);
     const run = (sql: string, parameters: readonly SqlParameter[] = []): Promise<SqlResult> =>
-      handle.run(sql, parameters, leftOf(deadline, options));
+      handle.run(new BoundStatement(sql, parameters), leftOf(deadline, options));
     const work = (): Promise<SqlResult> =>
       runSteps(steps, ({ statement, parameters }) => run(statement.sql, parameters));
     if (this.state === 'open' && !hasSeveralWrites(steps)) return work();
     const abandon = async (): Promise<void> => {
       if (this.state === 'open') this.state = 'ended';
-      else await handle.run('ROLLBACK').catch((error: unknown) => this.noteFailedRollback(error));
+      else await handle.run(ROLLBACK).catch((error: unknown) => this.noteFailedRollback(error));
     };
-    return inSavepoint({ run, cleanUp: (sql) => handle.run(sql), abandon }, work);
+    return inSavepoint(
+      { run, cleanUp: (sql) => handle.run(new BoundStatement(sql)), abandon },
+      work,
+    );
   }
 
   /** @returns whether the transaction may still be open; the connection is then not used again */
@@ -248,7 +256,7 @@ export class SqliteConnection implements SqlConnection {
     }
     try {
       const left = leftOf(deadline, options);
-      await this.lease.handle.run(mode === 'immediate' ? 'BEGIN IMMEDIATE' : 'BEGIN', [], left);
+      await this.lease.handle.run(mode === 'immediate' ? BEGIN_IMMEDIATE : BEGIN, left);
       this.state = 'open';
     } catch (error) {
       this.leaveTicket();
@@ -260,7 +268,7 @@ export class SqliteConnection implements SqlConnection {
     if (this.state === 'idle') {
       throw new DqliteError('MISUSE', { what: 'COMMIT', reason: 'no transaction is open' });
     }
-    await this.noticingEnd(() => this.lease.handle.run('COMMIT', [], options)).catch(failCommit);
+    await this.noticingEnd(() => this.lease.handle.run(COMMIT, options)).catch(failCommit);
     this.state = 'idle';
     this.leaveTicket();
   }
@@ -271,7 +279,7 @@ export class SqliteConnection implements SqlConnection {
     this.rollbacks += 1;
     await this.endStreams();
     try {
-      await this.lease.handle.run('ROLLBACK');
+      await this.lease.handle.run(ROLLBACK);
     } catch (error) {
       if (this.noteFailedRollback(error)) throw error;
     }
@@ -300,12 +308,12 @@ export class SqliteConnection implements SqlConnection {
    */
   private async isStillOpen(): Promise<boolean> {
     try {
-      await this.lease.handle.run('BEGIN');
+      await this.lease.handle.run(BEGIN);
     } catch (error) {
       return isWithinTransaction(error);
     }
     // The rollback that the caller owes undoes this one as well, should it fail here.
-    await this.lease.handle.run('ROLLBACK').catch(() => undefined);
+    await this.lease.handle.run(ROLLBACK).catch(() => undefined);
     return false;
   }
 

@@ -1,13 +1,11 @@
 /** One open sqlite3 database handle: single statements, one at a time, each with a limit that interrupts it. */
-import { isUtf8 } from 'node:buffer';
-import { Deadline } from '../../client/deadline.js';
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
-import { classify } from '../../client/sql/statement.js';
+import { Deadline } from '../../client/deadline.js';
 import { DqliteError } from '../../errors/index.js';
 import { clearInterval, setInterval } from '../../timers.js';
-import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import type { SqlCallOptions, SqlResult, SqlRow } from '../engine.js';
-import { type BoundStatement, inlineParameters } from '../rewrites/literals.js';
+import { BoundStatement } from '../rewrites/bound-statement.js';
+import { rewrite } from '../rewrites/rewrites.js';
 import type { Sqlite3Binding, Sqlite3Database, Sqlite3Error, Sqlite3Row } from './binding.js';
 import {
   mayBeRounded,
@@ -17,8 +15,6 @@ import {
 } from './exact-integers.js';
 import { fromSqlite3Error, isInterrupted } from './sqlite-errors.js';
 
-/** Largest number of parameters that SQLite binds. */
-const MAX_PARAMETERS = 32_766;
 /** How long another process may hold the file before a statement fails with BUSY, milliseconds. */
 const BUSY_TIMEOUT_MS = 5_000;
 /** An interrupt only reaches a statement that has begun, so it is repeated until the statement ends. */
@@ -54,8 +50,8 @@ export class SqliteHandle {
     const handle = new SqliteHandle(db, file, deadlineMs);
     try {
       db.configure('busyTimeout', BUSY_TIMEOUT_MS);
-      await handle.rows(plain('PRAGMA journal_mode = WAL'), {});
-      await handle.rows(plain('PRAGMA foreign_keys = ON'), {});
+      await handle.rows(new BoundStatement('PRAGMA journal_mode = WAL'), {});
+      await handle.rows(new BoundStatement('PRAGMA foreign_keys = ON'), {});
     } catch (error) {
       await handle.close();
       throw error;
@@ -63,13 +59,9 @@ export class SqliteHandle {
     return handle;
   }
 
-  async run(
-    sql: string,
-    parameters: readonly SqlParameter[] = [],
-    options: SqlCallOptions = {},
-  ): Promise<SqlResult> {
-    const { kind, returning, parameterCount } = classify(sql);
-    const statement = bindable(sql, parameters, parameterCount);
+  async run(given: BoundStatement, options: SqlCallOptions = {}): Promise<SqlResult> {
+    const { kind, returning } = given.parsed;
+    const statement = rewrite(given, 'sqlite');
     if (kind === 'write' && !returning) return this.write(statement, options);
     const rows = returning
       ? await this.returningRows(statement, options)
@@ -85,21 +77,20 @@ export class SqliteHandle {
 
   /** The rows of a query, fetched one at a time. */
   async *stream(
-    sql: string,
-    parameters: readonly SqlParameter[] = [],
+    given: BoundStatement,
     options: SqlCallOptions = {},
   ): AsyncGenerator<SqlRow, void, undefined> {
-    const { kind, parameterCount } = classify(sql);
+    const { kind } = given.parsed;
     if (kind !== 'read') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A streamed statement',
         reason: 'only statements that read can be streamed',
       });
     }
-    const statement = bindable(sql, parameters, parameterCount);
+    const statement = rewrite(given, 'sqlite');
     const columns = await this.columnsOf(statement, options);
     if (columns.length === 0) return;
-    const exact = { ...statement, sql: withExactIntegers(statement.sql, columns) };
+    const exact = statement.with(withExactIntegers(statement.sql, columns));
     for await (const row of this.steps(exact, options)) yield toExactRow(row, columns);
   }
 
@@ -137,7 +128,10 @@ export class SqliteHandle {
   /** Ignores the caller's limits, and never claims that nothing happened: the write may be committed already. */
   private async exactLastInsertId(): Promise<bigint> {
     try {
-      const [row] = await this.rows(plain('SELECT CAST(last_insert_rowid() AS TEXT) AS id'), {});
+      const [row] = await this.rows(
+        new BoundStatement('SELECT CAST(last_insert_rowid() AS TEXT) AS id'),
+        {},
+      );
       return BigInt(String(row?.['id']));
     } catch (error) {
       throw error instanceof Error ? outcomeUnknown(error, this.file) : error;
@@ -152,7 +146,7 @@ export class SqliteHandle {
     const rows = await this.rows(statement, options);
     if (!query || !rows.some(mayBeRounded)) return rows;
     const columns = Object.keys(rows[0] ?? {});
-    const exact = { ...statement, sql: withExactIntegers(statement.sql, columns) };
+    const exact = statement.with(withExactIntegers(statement.sql, columns));
     return (await this.rows(exact, options)).map((row) => toExactRow(row, columns));
   }
 
@@ -161,17 +155,17 @@ export class SqliteHandle {
     statement: BoundStatement,
     options: SqlCallOptions,
   ): Promise<readonly SqlRow[]> {
-    await this.rows(plain('SAVEPOINT microcluster_returning'), options);
+    await this.rows(new BoundStatement('SAVEPOINT microcluster_returning'), options);
     try {
       const rows = await this.rows(statement, options);
       const exact = rows.some(mayBeRounded)
         ? await this.repeatExactly(statement, Object.keys(rows[0] ?? {}), options)
         : rows;
-      await this.rows(plain('RELEASE microcluster_returning'), options);
+      await this.rows(new BoundStatement('RELEASE microcluster_returning'), options);
       return exact;
     } catch (error) {
-      await this.rows(plain('ROLLBACK TO microcluster_returning'), {}).catch(() => []);
-      await this.rows(plain('RELEASE microcluster_returning'), {}).catch(() => []);
+      await this.rows(new BoundStatement('ROLLBACK TO microcluster_returning'), {}).catch(() => []);
+      await this.rows(new BoundStatement('RELEASE microcluster_returning'), {}).catch(() => []);
       throw error;
     }
   }
@@ -189,8 +183,8 @@ export class SqliteHandle {
           'sqlite3 rounds integers beyond 2^53 in a RETURNING clause; return their columns without an alias, or select them afterwards',
       });
     }
-    await this.rows(plain('ROLLBACK TO microcluster_returning'), options);
-    const rows = await this.rows({ ...statement, sql }, options);
+    await this.rows(new BoundStatement('ROLLBACK TO microcluster_returning'), options);
+    const rows = await this.rows(statement.with(sql), options);
     return rows.map((row) => toExactRow(row, columns));
   }
 
@@ -256,41 +250,4 @@ export class SqliteHandle {
       });
     });
   }
-}
-
-function plain(sql: string): BoundStatement {
-  return { sql, parameters: [] };
-}
-
-/** sqlite3 binds only 32-bit integers as such, loses bigints and turns empty blobs into NULL: those become literals. */
-function bindable(
-  sql: string,
-  parameters: readonly SqlParameter[],
-  expected: number,
-): BoundStatement {
-  if (parameters.length !== expected) {
-    throw new DqliteError('PARAMETER_COUNT', { given: parameters.length, expected });
-  }
-  const excess = parameters.length > MAX_PARAMETERS;
-  const inline = (value: SqlParameter, index: number): boolean =>
-    needsLiteral(value) || (excess && index >= MAX_PARAMETERS);
-  const bound = parameters.some(inline)
-    ? inlineParameters(sql, parameters, inline)
-    : { sql, parameters };
-  return { sql: bound.sql, parameters: bound.parameters.map(asBound) };
-}
-
-function asBound(value: SqlParameter): SqlParameter {
-  if (value instanceof StoredText) return value.toString();
-  return value instanceof StoredReal ? value.value : value;
-}
-
-function needsLiteral(value: SqlParameter): boolean {
-  // It would be bound as an integer.
-  if (value instanceof StoredReal) return Number.isInteger(value.value);
-  // A string would have other bytes.
-  if (value instanceof StoredText) return !isUtf8(value.bytes);
-  if (typeof value === 'bigint') return true;
-  if (typeof value === 'number') return Number.isInteger(value) && value !== (value | 0);
-  return value instanceof Uint8Array && value.byteLength === 0;
 }

@@ -177,7 +177,9 @@ export class PooledDriver extends AbstractSqliteDriver {
 
   /** Shows what the base class does; see {@link displaySql} for what is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
-    return displaySql(sql, parameters, (text) => adjustWrite(text, this.dataSource.entityMetadatas));
+    return displaySql(sql, parameters, (text) =>
+      adjustWrite(text, this.dataSource.entityMetadatas),
+    );
   }
 
   /** JSON is stored as text, which every SQLite reads: only 3.45 and later have a binary form, and dqlite is often older. */

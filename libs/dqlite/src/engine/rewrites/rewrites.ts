@@ -1,0 +1,89 @@
+/**
+ * The rewrites that a statement goes through on its way to the database, in order.
+ *
+ * A rewrite is synchronous, does no I/O, and returns its input if it has nothing to change. Each layer applies the
+ * entries for its stage. The stages cannot be merged into one call, because the `SqlEngine` interface lies between
+ * them: an application can implement that interface, and can call it without TypeORM.
+ *
+ * Two kinds of rewrite cannot be in the list:
+ *
+ * - Before it, `escapeQueryWithParameters()` in the TypeORM driver adjusts the output of query builders. It replaces
+ *   `CURRENT_TIMESTAMP`, quotes columns and adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
+ *   named parameters into `?` (`typeorm/display-sql.ts`). This needs entity metadata, must not touch raw queries, and
+ *   works on a template that is not valid SQL yet (`:...ids`).
+ * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
+ *   sqlite3 may have rounded (`../sqlite/exact-integers.ts`). This needs the result.
+ *
+ * The client never rewrites a statement. It only removes the final semicolon and the surrounding comments.
+ */
+import type { BoundStatement } from './bound-statement.js';
+import { shortenColumnNames } from './column-names.js';
+import { limitExpressionDepth } from './expression-depth.js';
+import { adaptToSqlite3, inlineNulStrings, limitParameterCount } from './parameter-rewrites.js';
+import { preserveStoredValues, type StoredColumns } from './stored-values.js';
+
+/**
+ * Where a statement is rewritten.
+ *
+ * - `typeorm`: in the query runner, before the statement reaches an engine.
+ * - `dqlite`: in `DqliteEngine`.
+ * - `dqlite-sequence`: in `DqliteEngine`, for a write with `followedBy` and the statements that follow it. Their results
+ *   are returned as they arrive, so their columns cannot be renamed.
+ * - `sqlite`: in `SqliteEngine`.
+ */
+export type Stage = 'typeorm' | 'dqlite' | 'dqlite-sequence' | 'sqlite';
+
+/** The information that a rewrite cannot derive from the statement. The caller fetches it first. */
+export interface RewriteContext {
+  /** Set if the caller wants stored values and the protocol could convert some. See `StoredValues.lookUp()`. */
+  readonly storedColumns?: StoredColumns | undefined;
+}
+
+interface Rewrite {
+  readonly stages: readonly Stage[];
+  readonly apply: (statement: BoundStatement, context: RewriteContext) => BoundStatement;
+}
+
+const REWRITES: readonly Rewrite[] = [
+  // 1. Parenthesizes long AND and OR chains. This comes first because both engines need it, and because the lookup for
+  // step 2 runs the statement as a subquery, which SQLite must be able to compile.
+  {
+    stages: ['typeorm'],
+    apply: (statement) => statement.with(limitExpressionDepth(statement.sql)),
+  },
+
+  // 2. Selects each column as an expression, so that the protocol does not convert its values.
+  {
+    stages: ['dqlite', 'dqlite-sequence'],
+    apply: (statement, { storedColumns }) => preserveStoredValues(statement, storedColumns),
+  },
+
+  // 3. Replaces column names that are too long for the protocol. This follows step 2, because the server sends the
+  // names of the outermost SELECT, and step 2 adds one with the long names.
+  { stages: ['dqlite'], apply: shortenColumnNames },
+
+  // The remaining steps write parameter values into the SQL, which then differs from call to call. They come last
+  // because step 2 caches its result by SQL.
+
+  // 4. Inlines strings that contain NUL, which the protocol would truncate.
+  { stages: ['dqlite', 'dqlite-sequence'], apply: inlineNulStrings },
+
+  // 5. Inlines parameters beyond 255. This follows step 4, so that it counts only the parameters that are still bound.
+  { stages: ['dqlite', 'dqlite-sequence'], apply: limitParameterCount },
+
+  // 6. Inlines the values that the sqlite3 package binds incorrectly.
+  { stages: ['sqlite'], apply: adaptToSqlite3 },
+];
+
+/** Applies the rewrites of `stage`, in order. */
+export function rewrite(
+  statement: BoundStatement,
+  stage: Stage,
+  context: RewriteContext = {},
+): BoundStatement {
+  let current = statement;
+  for (const { stages, apply } of REWRITES) {
+    if (stages.includes(stage)) current = apply(current, context);
+  }
+  return current;
+}
