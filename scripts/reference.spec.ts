@@ -99,6 +99,31 @@ it('every heading that a comment names, as in protocol.md, "Trust", is there', (
   expect(names.length).toBeGreaterThan(100);
 });
 
+it('the catalog of log events lists exactly the warnings and errors that the daemon logs', () => {
+  const listed = run(`
+    import { WARNING_EVENTS } from './scripts/reference/log-events.mjs';
+    console.log(Object.keys(WARNING_EVENTS).join(' '));
+  `)
+    .trim()
+    .split(' ');
+  const source = [...texts]
+    .filter(([file]) => /^libs\/microcluster\/src\/.*(?<!spec|fixture)\.ts$/.test(file))
+    .map(([, text]) => text.replaceAll(/\/\*[^]*?\*\//g, ''))
+    .join('\n');
+  const logged = [...source.matchAll(/(?:\.(?:warn|error)\(\{\s*event:|#warn\()\s*'([a-z-]+)'/g)];
+  expect(logged.length).toBeGreaterThan(40);
+  expect(logged.map(([, event = '']) => event).filter((event) => !listed.includes(event))).toEqual(
+    [],
+  );
+
+  // Some names are built at run time, such as `${operation}-failed` and `disk-space-${level}`.
+  const appears = (event: string) =>
+    [event, event.replace(/-failed$|^certificate-|^disk-space-/, '')].some((name) =>
+      source.includes(`'${name}'`),
+    );
+  expect(listed.filter((event) => !appears(event))).toEqual([]);
+});
+
 it('no file refers to a folder that is not in the repository', () => {
   const strangers = [...texts].filter(([, text]) => /(?<![\w.-])spec\/\w/.test(text));
   expect(strangers.map(([file]) => file)).toEqual([]);

@@ -1,106 +1,97 @@
-/** `docs/reference/errors.md`: the errors of both catalogues. */
-import ts from 'typescript';
-import { cell, codeCell, constantOf, parse, table } from './source.mjs';
+/** Generates `docs/reference/errors.md` from the error catalogs. */
+import { DATABASE, FRAMEWORK, loadCatalogs, PROBLEMS } from './catalogs.mjs';
+import { cell, codeCell, table } from './source.mjs';
 
-const FRAMEWORK = 'libs/microcluster/src/errors/catalogue.ts';
-const REASONS = 'libs/microcluster/src/errors/reasons.ts';
-const DATABASE = 'libs/dqlite/src/errors/catalogue.ts';
-
-/** What a client and the log are told, as `libs/microcluster/src/errors/escaped-error.ts` decides it. */
-const ESCAPED = [
-  ['An `HttpException`', 'its status and text', 'nothing'],
+/** The response and the log entry for an uncaught error, as `libs/microcluster/src/errors/escaped-error.ts` decides. */
+const UNCAUGHT = [
+  ['An `HttpException`', 'its status and message', 'nothing'],
   [
-    'What `http-errors` and plugins of Fastify throw',
-    'its status, and its text unless `expose` is false',
-    'request and stack',
+    'An error from `http-errors` or a Fastify plugin',
+    'its status, and its message unless `expose` is false',
+    'the request and the stack',
   ],
   [
-    'An error of the framework with status 400 to 499, such as `RECORD_NOT_FOUND`',
-    'its status and text',
+    'A framework error with status 400 to 499, such as `RECORD_NOT_FOUND`',
+    'its status and message',
     'nothing',
   ],
   [
-    'What the cluster cannot do at the moment: `NO_LEADER`, `BUSY`, `TIMEOUT`, `NOT_READY`, `DISK_FULL` and the like; errors of `MicroclusterClient`',
-    'its status, such as 503; its text if trusted, else that of the status, such as `Service Unavailable`',
-    'request and text in one line, where the client has not read it',
+    'A temporary failure of the cluster, such as `NO_LEADER`, `BUSY`, `TIMEOUT`, `NOT_READY` or `DISK_FULL`; an error from `MicroclusterClient`',
+    'its status, such as 503. A trusted client gets the message; others get the status text, such as `Service Unavailable`',
+    'the request and the message, if the client did not get the message',
   ],
-  ['`CONSTRAINT`: a value is there already', '409 `Conflict`', 'request and text in one line'],
+  ['`CONSTRAINT` for a duplicate value', '409 `Conflict`', 'the request and the message'],
   [
-    '`CONSTRAINT` for another reason, `INVALID_PARAMETER`',
+    'Any other `CONSTRAINT`; `INVALID_PARAMETER`',
     '400 `Bad Request`',
-    'request and text in one line',
+    'the request and the message',
   ],
   [
-    'An error of the framework with status 500, such as `FAILED`, and `OUTCOME_UNKNOWN`',
-    '500; its text if trusted, else `Internal server error`',
-    'request and stack',
+    'A framework error with status 500, such as `FAILED`; `OUTCOME_UNKNOWN`',
+    '500. A trusted client gets the message; others get `Internal server error`',
+    'the request and the stack',
   ],
   [
-    "Anything else: a wrong statement, TypeORM's `EntityNotFoundError`, a missing file, an error that merely has a `status`, a defect",
+    "Anything else: invalid SQL, TypeORM's `EntityNotFoundError`, a missing file, an error that merely has a `status`, a bug",
     '500 `Internal server error`',
-    'request and stack',
+    'the request and the stack',
   ],
 ];
 
-/** The entries of a catalogue in groups, as the comments between them name these. */
-function groupsOf(file, constant) {
-  const groups = [];
-  for (const property of constantOf(file, constant).properties) {
-    const comments = ts.getLeadingCommentRanges(file.text, property.getFullStart()) ?? [];
-    const titles = comments.map(({ pos, end }) =>
-      file.text.slice(pos, end).replace(/^\/\/\s*/, ''),
-    );
-    if (titles.length > 0) groups.push({ title: titles.join(' '), entries: [] });
-    groups.at(-1).entries.push({
-      code: property.name.getText(file),
-      values: property.initializer.arguments.map((argument) => argument.text),
-    });
-  }
-  return groups;
-}
-
-function sections(groups, head, rowOf) {
-  return groups
-    .map(({ title, entries }) => `### ${title}\n\n${table(head, entries.map(rowOf))}`)
+/** One table for each group of entries. */
+function sections(entries, head, rowOf) {
+  return [...new Set(entries.map(({ group }) => group))]
+    .map((title) => {
+      const rows = entries.filter(({ group }) => group === title).map(rowOf);
+      return `### ${title}\n\n${table(head, rows)}`;
+    })
     .join('\n\n');
 }
 
+function messageAndHint({ template, hint = '' }) {
+  return [cell(hint === '' ? template : template.slice(0, -`; ${hint}`.length)), cell(hint)];
+}
+
 export async function errorsPage(root) {
-  const framework = groupsOf(await parse(root, FRAMEWORK), 'MICROCLUSTER_ERRORS');
-  const reasons = constantOf(await parse(root, REASONS), 'ERROR_REASONS').properties.map(
-    (property) => [codeCell(property.name.text), cell(property.initializer.text)],
-  );
-  const database = groupsOf(await parse(root, DATABASE), 'DQLITE_ERRORS');
+  const { framework, reasons, database } = await loadCatalogs(root);
   return `# Errors
 
-<!-- Made by npm run docs from ${FRAMEWORK} and ${DATABASE}. -->
+<!-- Generated by npm run docs from ${FRAMEWORK}, ${PROBLEMS} and ${DATABASE}. -->
 
-Codes are stable; texts may be reworded where the wire protocol does not fix them. \`{name}\` stands for what is known when the error occurs.
+Codes and reasons are stable. Messages can change between releases, unless the wire protocol fixes them. \`{name}\` is a placeholder. If an error has a hint, its message ends with a semicolon and the hint. [Troubleshooting](../troubleshooting.md) has longer advice for the common errors.
 
 ## What becomes of an error
 
-What a handler, guard, interceptor, pipe or middleware of the application throws is answered by the application's exception filters. Where none of them does:
+The application's exception filters handle the errors that its handlers, guards, interceptors, pipes and middleware throw. If no filter catches an error, the framework responds as follows:
 
-${table(['Thrown', 'A client reads', 'The log says'], ESCAPED)}
+${table(['Error', 'The client gets', 'The log records'], UNCAUGHT)}
 
-An error of the framework or the database counts as one also when it is the \`cause\` of another error, and its code is always in the header \`X-Microcluster-Error\`, or with \`@RawResponse()\` in \`errorCode\` of the body. [Security](../explanation/security.md) tells who is trusted. Endpoints below \`/core\` answer with the whole text, as the protocol wants it.
+The same rules apply if a framework or database error is the \`cause\` of another error. Its code is always in the \`X-Microcluster-Error\` header or, with \`@RawResponse()\`, in the \`errorCode\` field of the body. [Security](../explanation/security.md) explains which clients are trusted. Endpoints under \`/core\` respond with the full message, as the protocol requires.
 
 ## Errors of the framework
 
-\`isMicroclusterError(error, code)\` of \`@microcluster/nest\` recognises them.
+Test for these with \`isMicroclusterError(error, code)\` from \`@microcluster/nest\`.
 
-${sections(framework, ['Code', 'Status', 'Text'], ({ code, values: [status, text] }) => [codeCell(code), status, cell(text)])}
+${sections(framework, ['Code', 'Status', 'Message', 'Hint'], (entry) => [codeCell(entry.code), entry.status, ...messageAndHint(entry)])}
 
 ### Reasons
 
-Some codes say no more than the status, such as \`FAILED\` and \`UNAVAILABLE\`. Where a caller can act on what has happened, the error has a \`reason\`, also in a \`MicroclusterClientError\`, and over HTTP in the header \`X-Microcluster-Reason\`. Members in Go name none.
+Generic codes such as \`FAILED\` and \`UNAVAILABLE\` say no more than the HTTP status. If a caller can act on the specific problem, the error also has a \`reason\`. The reason is sent in the \`X-Microcluster-Reason\` header and is available as \`reason\` on a \`MicroclusterClientError\`. Go members send no reasons, and later releases can add new ones.
 
-${table(['Reason', 'What to do'], reasons)}
+${table(
+  ['Reason', 'Meaning', 'Hint'],
+  reasons.map(({ code, description, hint }) => [codeCell(code), cell(description), cell(hint)]),
+)}
 
 ## Errors of the database
 
-\`isDqliteError(error, code)\` of \`@microcluster/dqlite\` recognises them. *Repeat* is what may be done again without risking a second effect: the \`statement\`, the \`transaction\`, the work on \`other-node\` that leads now, or \`none\`. *Effect* is what is known of the request that failed. Both are usual values, which an error may narrow down.
+Test for these with \`isDqliteError(error, code)\` from \`@microcluster/dqlite\`.
 
-${sections(database, ['Code', 'Text', 'Repeat', 'Effect'], ({ code, values: [text, retry, outcome] }) => [codeCell(code), cell(text), retry, outcome])}
+- \`retry\` says what you can retry without applying a write twice: the \`statement\`, the whole \`transaction\`, the same work on the new leader (\`other-node\`), or \`none\`.
+- \`outcome\` says whether the failed request took effect: \`not-executed\` and \`rejected\` mean that it did not, and \`unknown\` means that it may have.
+
+The tables show the defaults. Read both properties from the error, which can override them.
+
+${sections(database, ['Code', 'Message', 'Hint', 'Retry', 'Outcome'], (entry) => [codeCell(entry.code), ...messageAndHint(entry), entry.retry, entry.outcome])}
 `;
 }

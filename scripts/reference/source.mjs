@@ -45,6 +45,13 @@ export function constantOf(file, name) {
   throw new Error(`${file.fileName} has no constant ${name}`);
 }
 
+/** Evaluates a TypeScript file that imports only types, and returns its exports. */
+export async function exportsOf(file) {
+  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
+  const { outputText } = ts.transpileModule(file.text, { compilerOptions });
+  return import(`data:text/javascript,${encodeURIComponent(outputText)}`);
+}
+
 /** Text for a cell of a table. */
 export function cell(text) {
   return flat(text).replaceAll('|', '\\|').replaceAll('<', '&lt;');

@@ -235,6 +235,7 @@ export const recordings: readonly Recording[] = [
     '503 Service Unavailable',
     'UNAVAILABLE',
     'Database is not yet initialized',
+    'NOT_IN_CLUSTER',
   ]),
   answers(
     'the members',
@@ -248,6 +249,7 @@ export const recordings: readonly Recording[] = [
     '404 Not Found',
     'FAILED',
     'Cluster member "c9" not found in truststore; please provide a node address',
+    'MEMBER_NOT_FOUND',
   ]),
   refuses('leaving a cluster of one', ready, go('DELETE', '/core/1.0/cluster/c1?force=1'), [
     '500 Internal Server Error',
@@ -331,6 +333,7 @@ export const recordings: readonly Recording[] = [
     '404 Not Found',
     'RECORD_NOT_FOUND',
     'CoreTokenRecord not found',
+    'TOKEN_NOT_FOUND',
   ]),
   answers(
     'a token for three hours, in nanoseconds',
@@ -415,6 +418,7 @@ export const recordings: readonly Recording[] = [
     '404 Not Found',
     'RECORD_NOT_FOUND',
     'CoreTokenRecord not found',
+    'TOKEN_NOT_FOUND',
   ]),
   refuses('joining with one extension, a bare text', readyStranger, joinRequest('"items"'), [
     '500 Internal Server Error',
@@ -437,6 +441,7 @@ export const recordings: readonly Recording[] = [
     '503 Service Unavailable',
     'DATABASE_NOT_OPEN',
     'Database is not yet initialized',
+    'NOT_IN_CLUSTER',
   ]),
 
   // 17

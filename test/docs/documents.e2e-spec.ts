@@ -183,21 +183,3 @@ it('the command line prints the help that its reference shows', async () => {
     });
   }
 });
-
-it('every warning in the log of a daemon is among those to look up', async () => {
-  const page = await readFile(join(REPOSITORY, 'docs/troubleshooting.md'), 'utf8');
-  const sources = join(REPOSITORY, 'libs/microcluster/src');
-  const files = (await readdir(sources, { recursive: true })).filter((file) =>
-    /(?<!\.spec|\.fixture)\.ts$/.test(file),
-  );
-  const texts = await Promise.all(files.map((file) => readFile(join(sources, file), 'utf8')));
-  const warnings = texts.flatMap((text) =>
-    [
-      ...text
-        .replaceAll(/\/\*[^]*?\*\//g, '')
-        .matchAll(/(?:\.(?:warn|error)\(\{\s*event:|#warn\()\s*'([a-z-]+)'/g),
-    ].map((match) => match[1] ?? ''),
-  );
-  expect(warnings.length).toBeGreaterThan(40);
-  expect(warnings.filter((event) => !page.includes(`\`${event}\``))).toEqual([]);
-});

@@ -218,7 +218,7 @@ describe('a member', () => {
         const failure = await failureOf(first);
         expect(failure).toContain(join(stateDir, 'node.lock'));
         expect(failure).toContain(
-          'its file system is mounted read-only; find out why, as dmesg tells of failing disks, then make it writable with mount -o remount,rw',
+          'its file system is mounted read-only; check dmesg for a failing disk, then make it writable with mount -o remount,rw',
         );
       } finally {
         execFileSync('umount', [stateDir]);

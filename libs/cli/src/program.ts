@@ -1,5 +1,5 @@
 /** The commands of `microctl`, their flags and their help. What they do is loaded only when it is needed. */
-import { visible } from '@microcluster/nest/operator-input';
+import { explainCommandError, visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { adviceFor } from './advice.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
@@ -10,7 +10,7 @@ import { defineCare, defineDescribe, defineEvents } from './definitions/daemon.j
 import { defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineTokens } from './definitions/tokens.js';
-import { adviseOn, UnfinishedError } from './errors.js';
+import { UnfinishedError } from './errors.js';
 import { CommandRun, type Environment, type GlobalOptions } from './perform.js';
 import type { Terminal } from './terminal.js';
 import { packageVersion } from './version.js';
@@ -60,7 +60,7 @@ export async function run(
       terminal.err(`Interrupted${about}\n`);
       return INTERRUPTED;
     }
-    terminal.err(`Error: ${visible(adviseOn(error, terminal.isInteractive))}\n`);
+    terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
     if (isDebugging && error instanceof Error) terminal.err(`${error.stack ?? ''}\n`);
     return FAILURE;
   }

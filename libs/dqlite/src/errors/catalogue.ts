@@ -19,91 +19,124 @@ export type RetryAdvice = 'statement' | 'transaction' | 'other-node' | 'none';
  */
 export type ErrorOutcome = 'not-executed' | 'unknown' | 'rejected';
 
-interface CatalogueEntry {
-  /** One sentence; `{name}` is replaced by the parameter of that name. */
-  readonly template: string;
+interface CatalogEntry<Template extends string = string> {
+  /** The whole message, including the hint. `{name}` is replaced by the parameter of that name. */
+  readonly template: Template;
+  /** What to do about the error. */
+  readonly hint?: string;
   readonly retry: RetryAdvice;
   readonly outcome: ErrorOutcome;
 }
 
-const entry = <const T extends string>(template: T, retry: RetryAdvice, outcome: ErrorOutcome) => ({
-  template,
-  retry,
-  outcome,
-});
+function entry<const T extends string>(
+  text: T,
+  retry: RetryAdvice,
+  outcome: ErrorOutcome,
+): CatalogEntry<T>;
+function entry<const T extends string, const H extends string>(
+  text: T,
+  retry: RetryAdvice,
+  outcome: ErrorOutcome,
+  hint: H,
+): CatalogEntry<`${T}; ${H}`>;
+function entry(
+  text: string,
+  retry: RetryAdvice,
+  outcome: ErrorOutcome,
+  hint?: string,
+): CatalogEntry {
+  return hint === undefined
+    ? { template: text, retry, outcome }
+    : { template: `${text}; ${hint}`, hint, retry, outcome };
+}
 
-/** Append-only: codes are public and stable. Retry and outcome are defaults that the thrower may sharpen. */
+/**
+ * Append-only: the codes are public and stable. `retry` and `outcome` are defaults that an individual error can
+ * override. Entries with a doc comment are listed in `docs/troubleshooting.md`.
+ */
 export const DQLITE_ERRORS = {
   // The cluster and its leader
   NOT_LEADER: entry(
-    'The node at {address} is not the leader and did nothing; send the request to the leader',
+    'The node at {address} is not the leader and did not run the request',
     'other-node',
     'not-executed',
+    'send it to the leader',
   ),
   LEADERSHIP_LOST: entry(
-    'The node at {address} lost the leadership before the request had an effect; repeat it on the new leader',
+    'The node at {address} lost leadership before the request took effect',
     'other-node',
     'not-executed',
+    'retry it on the new leader',
   ),
   OUTCOME_UNKNOWN: entry(
-    'The write sent to {address} may or may not have been committed ({reason}); check before repeating it',
+    'The write sent to {address} may or may not have been committed ({reason})',
     'none',
     'unknown',
+    'check before you retry it',
   ),
   NO_LEADER: entry(
-    'No leader was found among {servers} ({reason}); check that a majority of the voters is running',
+    'No leader was found among {servers} ({reason})',
     'other-node',
     'not-executed',
+    'check that a majority of the voters is running',
   ),
   CONNECTION_LOST: entry(
-    'The connection to the node at {address} was lost ({reason}); connect again',
+    'The connection to the node at {address} was lost ({reason})',
     'other-node',
     'not-executed',
+    'reconnect',
   ),
   MEMBERSHIP: entry(
-    'The node at {address} refused the membership change: {reason}',
+    'The node at {address} rejected the membership change: {reason}',
     'none',
     'rejected',
   ),
   LAST_VOTER: entry(
-    'Node {id} is the only voter and cannot be demoted or removed, which would stop the cluster for ever; promote another node first',
+    'Node {id} is the only voter and cannot be demoted or removed, because the cluster would stop permanently',
     'none',
     'not-executed',
+    'promote another node first',
   ),
   // Statements and transactions
   BUSY: entry(
-    'The database at {address} is locked by another writer ({reason}); repeat the statement',
+    'The database at {address} is locked by another writer ({reason})',
     'statement',
     'not-executed',
+    'retry the statement',
   ),
   BUSY_SNAPSHOT: entry(
-    'Another writer committed after this transaction had read from the database at {address}; roll back and run the transaction again, or begin it as immediate',
+    'Another writer committed after this transaction had read from the database at {address}',
     'transaction',
     'not-executed',
+    'roll back and retry the transaction, or start it with BEGIN IMMEDIATE',
   ),
   CONSTRAINT: entry('{reason}', 'none', 'rejected'),
-  SQL: entry('The database at {address} answered: {reason}', 'none', 'rejected'),
+  SQL: entry('The database at {address} reported: {reason}', 'none', 'rejected'),
   TRANSACTION_ENDED: entry(
-    'The transaction on {address} had ended before this statement could run; roll back and run it again',
+    'The transaction on {address} had ended before this statement could run',
     'transaction',
     'not-executed',
+    'roll back and retry it',
   ),
   STATEMENT_REFUSED: entry('{statement} was not sent: {reason}', 'none', 'not-executed'),
   INVALID_PARAMETER: entry('Parameter {position} cannot be sent: {reason}', 'none', 'not-executed'),
   INVALID_DATABASE_NAME: entry(
-    "The database name '{name}' cannot be used; use 1 to 200 letters, digits, '_', '.' or '-', not ending in '-wal'",
+    "The database name '{name}' cannot be used",
     'none',
     'not-executed',
+    "use 1 to 200 letters, digits, '_', '.' or '-', not ending in '-wal'",
   ),
   TOO_MANY_PARAMETERS: entry(
-    'The statement has {count} parameters and the server at {address} takes at most {limit}; split the statement, or install libdqlite 1.12 or later on the cluster',
+    'The statement has {count} parameters, but the server at {address} accepts at most {limit}',
     'none',
     'not-executed',
+    'split the statement, or install libdqlite 1.12 or later on the cluster',
   ),
   COLUMN_HEADER_TOO_LARGE: entry(
-    'The column names of the result take more than 4,080 bytes, which dqlite cannot send; select fewer columns or use shorter aliases',
+    'The column names of the result take more than 4,080 bytes, which dqlite cannot send',
     'none',
     'not-executed',
+    'select fewer columns or use shorter aliases',
   ),
   // Requests and waiting
   PROTOCOL: entry(
@@ -111,70 +144,97 @@ export const DQLITE_ERRORS = {
     'none',
     'not-executed',
   ),
+  /**
+   * Streams or transactions of the application hold all connections of the pool.
+   *
+   * @message Waiting for a free connection to the database did not finish ...
+   * @remedy Close them sooner, or raise [`poolSize`](explanation/consistency.md#deadlines-and-connections).
+   */
   TIMEOUT: entry('{what} did not finish within {ms} ms', 'none', 'not-executed'),
   ABORTED: entry('{what} was cancelled', 'none', 'not-executed'),
   CLOSED: entry('{what} is closed', 'none', 'not-executed'),
-  NOT_OPEN: entry('{what} is not open yet; open it first', 'none', 'not-executed'),
+  NOT_OPEN: entry('{what} is not open yet', 'none', 'not-executed', 'open it first'),
   MISUSE: entry('{what}: {reason}', 'none', 'not-executed'),
   // The native node
   LIBRARY_MISSING: entry(
-    "libdqlite was not found (tried {tried}); install the engine package that 'npm run pack' writes, or set MICROCLUSTER_LIBDQLITE to the path of a library",
+    'libdqlite was not found (tried {tried})',
     'none',
     'not-executed',
+    "install the engine package that 'npm run pack' writes, or set MICROCLUSTER_LIBDQLITE to the path of a library",
   ),
   LIBRARY_SYMBOL_MISSING: entry(
-    'The library {library} has no function {symbol}; install libdqlite 1.11 or later',
+    'The library {library} has no function {symbol}',
     'none',
     'not-executed',
+    'install libdqlite 1.11 or later',
   ),
   NODE_STATE: entry('Cannot {action}: the node is {state}', 'none', 'not-executed'),
   DIRECTORY_LOCKED: entry(
-    'The directory {directory} is in use by another node; stop that one first',
+    'The directory {directory} is in use by another node',
     'none',
     'not-executed',
+    'stop that node first',
   ),
   NODE_START_FAILED: entry('The node at {address} did not start: {reason}', 'none', 'not-executed'),
   NODE_CRASHED: entry('The database process ended unexpectedly ({reason})', 'none', 'unknown'),
   PARAMETER_COUNT: entry(
-    'The statement takes {expected} parameters and was given {given}; dqlite would quietly use NULL for what is missing',
+    'The statement takes {expected} parameters and was given {given}; dqlite would silently bind NULL to missing parameters',
     'none',
     'not-executed',
   ),
   STATE_FILES: entry('{file}: {reason}', 'none', 'not-executed'),
   // The application layer
   NODE_REMOVED: entry(
-    'Node {id} at {address} was removed from the cluster; empty its directory {directory} before it joins again',
+    'Node {id} at {address} was removed from the cluster',
     'none',
     'not-executed',
+    'empty its directory {directory} before it joins again',
   ),
   REMOVAL_REFUSED: entry('Node {id} cannot be removed: {reason}', 'none', 'not-executed'),
   LIBSQLITE3_MISSING: entry(
-    "The library {library} was not found, which reads and writes backups; install it (on Debian: 'apt install libsqlite3-0')",
+    'The library {library} was not found, but backups need it',
     'none',
     'not-executed',
+    "install it (on Debian: 'apt install libsqlite3-0')",
   ),
+  /**
+   * The leader failed during a read that may have caused the failure.
+   *
+   * @message The leader at ... failed while it ran this read
+   * @remedy Check that the query terminates and that its result fits in memory, then retry it.
+   */
   READ_NOT_RETRIED: entry(
-    'The leader at {address} failed while it ran this read. The read may have caused the failure, so it was not retried; check that it is not endless or too large before you run it again',
+    'The leader at {address} failed while it ran this read. The read may have caused the failure, so it was not retried',
     'none',
     'not-executed',
+    'check that it is not endless or too large before you run it again',
   ),
+  /**
+   * A read transaction or stream stayed open while a large amount of data was written.
+   *
+   * @remedy End read transactions promptly, and read large tables in pages
+   * ([limits](explanation/consistency.md#long-reads)).
+   */
   SNAPSHOT_TOO_OLD: entry(
-    'A read transaction or stream was ended because {reason}; end read transactions promptly, and read large tables in pages',
+    'A read transaction or stream was ended because {reason}',
     'none',
     'not-executed',
+    'end read transactions promptly, and read large tables in pages',
   ),
   INCOMPATIBLE_DEPENDENCY: entry(
-    'The installed {dependency} ({version}) is not compatible with @microcluster/dqlite: {api} is missing or has changed; install the version of {dependency} that last worked, or upgrade @microcluster/dqlite',
+    'The installed {dependency} ({version}) is not compatible with @microcluster/dqlite: {api} is missing or has changed',
     'none',
     'not-executed',
+    'install the version of {dependency} that last worked, or upgrade @microcluster/dqlite',
   ),
   // The embedded engine
   SQLITE3_MISSING: entry(
-    "The npm package sqlite3 is not installed or was not compiled for this Node.js; run 'npm install sqlite3' (compiling it takes a C++ compiler, make and python3)",
+    'The npm package sqlite3 is not installed or was not compiled for this Node.js',
     'none',
     'not-executed',
+    "run 'npm install sqlite3' (compiling it requires a C++ compiler, make and python3)",
   ),
-} as const satisfies Record<string, CatalogueEntry>;
+} as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of this library. */
 export type DqliteErrorCode = keyof typeof DQLITE_ERRORS;

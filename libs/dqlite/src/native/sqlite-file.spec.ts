@@ -125,7 +125,7 @@ it('ends a statement whose signal aborts, and goes on with the next one', async 
 });
 
 it('says what is wrong with a file', async () => {
-  expect(() => SqliteFile.open(name, 'read')).toThrow(/data\.db answered: unable to open/);
+  expect(() => SqliteFile.open(name, 'read')).toThrow(/data\.db reported: unable to open/);
   await writeFile(name, 'no database, but long enough to be looked at as if it were one'.repeat(9));
   const file = SqliteFile.open(name, 'read');
   await expect(file.run('SELECT * FROM sqlite_master')).rejects.toThrow(/file is not a database/);

@@ -200,7 +200,7 @@ describe('a call over the control socket', () => {
     await expect(client.ready()).rejects.toMatchObject({
       code: 'UNREACHABLE',
       status: 503,
-      message: `Cannot connect to the control socket ${socketPath}: it does not exist; start the daemon (again, if it runs), or check the path of the state directory`,
+      message: `Cannot connect to the control socket ${socketPath}: it does not exist; start the daemon (restart it if it is running), or check the path of the state directory`,
     });
     // A socket that a killed daemon has left behind.
     await promisify(execFile)(process.execPath, [
@@ -288,7 +288,7 @@ describe('a call to a member', () => {
     await expect(client.ready()).rejects.toMatchObject({
       code: 'UNTRUSTED',
       status: 502,
-      message: `Cannot connect to ${address}: it shows another certificate than the cluster's; check that the address belongs to a member of this cluster`,
+      message: `Cannot connect to ${address}: it presents a certificate that is not the cluster's; check that the address belongs to a member of this cluster`,
     });
     expect(server.requests).toHaveLength(0);
   });
@@ -318,7 +318,7 @@ describe('a call to a member', () => {
     cleanups.splice(0, 1);
     await expect(client.ready()).rejects.toMatchObject({
       code: 'UNREACHABLE',
-      message: `Cannot connect to ${address}: nothing listens there; check the address, and that the daemon runs there`,
+      message: `Cannot connect to ${address}: nothing listens there; check the address, and that the daemon is running`,
     });
   });
 

@@ -60,7 +60,11 @@ export class ClusterEndpoints {
   async join({ body }: CoreRequest): Promise<unknown> {
     const status = this.daemon.databaseStatus();
     if (!status.open) {
-      throw new MicroclusterError('DATABASE_NOT_OPEN', { reason: status.text });
+      throw new MicroclusterError(
+        'DATABASE_NOT_OPEN',
+        { reason: status.text },
+        { reason: status.reason },
+      );
     }
     const joiner = parseValue(clusterMemberSchema, body, 'ClusterMember');
     const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);

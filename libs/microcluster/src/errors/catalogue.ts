@@ -1,23 +1,40 @@
-/** Every error that the framework itself answers with or throws: its HTTP status and its text. */
+/** The error codes of the framework, each with its HTTP status, its message and, where one helps, a hint. */
 
-interface CatalogueEntry {
-  /** HTTP status of the reply when the error reaches a client. */
+interface CatalogEntry<Template extends string = string> {
+  /** The HTTP status of the response if the error reaches a client. */
   readonly status: number;
-  /** One sentence; `{name}` is replaced by the parameter of that name. */
-  readonly template: string;
+  /** The whole message, including the hint. `{name}` is replaced by the parameter of that name. */
+  readonly template: Template;
+  /** What to do about the error. */
+  readonly hint?: string;
 }
 
-const entry = <const T extends string>(status: number, template: T) => ({ status, template });
+function entry<const T extends string>(status: number, text: T): CatalogEntry<T>;
+function entry<const T extends string, const H extends string>(
+  status: number,
+  text: T,
+  hint: H,
+): CatalogEntry<`${T}; ${H}`>;
+function entry(status: number, text: string, hint?: string): CatalogEntry {
+  return hint === undefined
+    ? { status, template: text }
+    : { status, template: `${text}; ${hint}`, hint };
+}
 
 /**
- * Append-only: codes are public and stable. Texts that `docs/reference/protocol.md` has are part of the wire
- * protocol and must not be reworded.
+ * Append-only: the codes are public and stable. Messages that appear in `docs/reference/protocol.md` are part of the
+ * wire protocol and must not be reworded. Entries with a doc comment are listed in `docs/troubleshooting.md`.
  */
 export const MICROCLUSTER_ERRORS = {
   // Routing and access
   NOT_FOUND: entry(404, 'not found'),
   METHOD_NOT_FOUND: entry(404, "Method '{method}' not found"),
   NOT_IMPLEMENTED: entry(501, 'not implemented'),
+  /**
+   * The client presented no certificate that the cluster trusts.
+   *
+   * @remedy Use the control socket on the machine itself, or send the request from a member.
+   */
   NOT_AUTHORIZED: entry(403, 'not authorized'),
   AUTHENTICATION_FAILED: entry(403, 'Failed to authenticate request: {reason}'),
   SHUTTING_DOWN: entry(503, 'Daemon is shutting down'),
@@ -39,13 +56,15 @@ export const MICROCLUSTER_ERRORS = {
   SOCKET_LISTEN_FAILED: entry(500, 'Failed to listen on unix socket "{path}": {reason}'),
   SOCKET_GROUP_UNKNOWN: entry(
     500,
-    'The group "{group}" of the control socket does not exist; create it or name another one',
+    'The group "{group}" of the control socket does not exist',
+    'create it, or configure another group',
   ),
-  LISTENER_NAME_TAKEN: entry(500, 'A listener named "{name}" is open already; close it first'),
+  LISTENER_NAME_TAKEN: entry(500, 'A listener named "{name}" is already open', 'close it first'),
   LISTENER_UNKNOWN: entry(500, 'No listener named "{name}" is open'),
   INVALID_LISTEN_ADDRESS: entry(
     400,
-    'The address "{address}" cannot be listened on; use ip:port, with IPv6 in brackets',
+    'The address "{address}" cannot be listened on',
+    'use ip:port, with IPv6 in brackets',
   ),
   INVALID_KEY_PAIR: entry(
     400,
@@ -53,36 +72,44 @@ export const MICROCLUSTER_ERRORS = {
   ),
   LISTEN_REFUSED: entry(
     500,
-    'app.listen() is not used with MicroclusterAdapter: the daemon opens the listeners itself; call app.init() and configure addresses in MicroclusterModule',
+    'app.listen() is not used with MicroclusterAdapter: the daemon opens the listeners itself',
+    'call app.init() and configure addresses in MicroclusterModule',
   ),
   METRICS_LISTEN_FAILED: entry(
     500,
-    'Failed to serve the metrics at "{address}": {reason}; choose another address in the option "metrics"',
+    'Failed to serve the metrics at "{address}": {reason}',
+    'choose another address in the option "metrics"',
   ),
   // Placing controllers on listeners
   CONTROLLER_UNPLACED: entry(
     500,
-    'The controller route {route} is served by no listener; tag its class with @CoreApi(), @ServeUnix() or @Server(), or name it in the resources of a server',
+    'The controller route {route} is served by no listener',
+    'tag its class with @CoreApi(), @ServeUnix() or @Server(), or list it in the resources of a server',
   ),
   ROUTES_UNPLACED: entry(
     500,
-    'The routes {routes} belong to no controller and are served by no listener; declare a public server in MicroclusterModule, place them with assignPath() of the adapter, or remove what makes them',
+    'The routes {routes} belong to no controller and are served by no listener',
+    'declare a public server in MicroclusterModule, place them with assignPath() of the adapter, or remove the code that registers them',
   ),
   GATEWAY_UNPLACED: entry(
     500,
-    'The gateway {gateway} is served by no listener; declare a public server in MicroclusterModule, or tag its class with @CoreApi(), @ServeUnix() or @Server()',
+    'The gateway {gateway} is served by no listener',
+    'declare a public server in MicroclusterModule, or tag its class with @CoreApi(), @ServeUnix() or @Server()',
   ),
   GATEWAY_CONFLICT: entry(
     500,
-    'The gateways {gateway} and {other} share their clients at "{path}", but are tagged for different callers; tag both alike, or give one of them another path',
+    'The gateways {gateway} and {other} share their clients at "{path}", but are tagged for different callers',
+    'give both the same tags, or move one of them to another path',
   ),
   DATABASE_TWICE: entry(
     500,
-    'TypeOrmModule.forRoot() opens a database beside that of the cluster; remove it, or give it a name if the application needs both',
+    "TypeOrmModule.forRoot() opens a second database in addition to the cluster's",
+    'remove it, or give it a name if the application needs both',
   ),
   APPLICATION_INCOMPLETE: entry(
     503,
-    'A plugin of the application could not be loaded; the log of this member has the details',
+    'A plugin of the application could not be loaded',
+    "see this member's log for details",
   ),
   PLACEMENT_CONTRADICTION: entry(
     500,
@@ -106,71 +133,111 @@ export const MICROCLUSTER_ERRORS = {
     500,
     'Endpoint from server "{server}" conflicts with reserved namespace "/core" ({method} {path} of {route})',
   ),
-  // Life cycle and engine
+  // Lifecycle and engine
   NOT_READY: entry(503, 'Daemon is not ready yet'),
   NOT_INITIALISED: entry(503, 'Database is not yet initialized'),
   BUSY_MEMBERSHIP: entry(
     503,
-    'Another change of membership is in progress on this member; try again when it is done',
+    'Another membership change is in progress on this member',
+    'try again when it has finished',
   ),
   HOOK_TIMEOUT: entry(
     503,
-    'The hook "{hook}" has not ended within {limitMs} ms and is no longer waited for',
+    'The hook "{hook}" did not finish within {limitMs} ms and was abandoned',
   ),
   EVENTS_TOO_SLOW: entry(
     503,
-    'The client takes events more slowly than they happen; connect again with the id of the last one it has',
+    'The client reads events more slowly than they occur',
+    'reconnect with the ID of the last event received',
   ),
   TOO_MANY_EVENT_STREAMS: entry(
     503,
-    'This member serves {limit} streams of events already; end one of them or ask another member',
+    'This member already serves {limit} event streams',
+    'close one of them, or connect to another member',
   ),
   ENGINE_CANNOT_JOIN: entry(
     400,
-    'This member uses the embedded sqlite engine, which cannot have peers; start it with engine "dqlite" to join or form a cluster',
+    'This member uses the embedded sqlite engine, which cannot have peers',
+    'start it with engine "dqlite" to join or form a cluster',
   ),
   ENGINE_HAS_NO_PEERS: entry(
     400,
-    'This member uses the embedded sqlite engine, which has no peers; start it with engine "dqlite" first',
+    'This member uses the embedded sqlite engine, which has no peers',
+    'start it with engine "dqlite" first',
   ),
   ENGINE_MISMATCH: entry(
     500,
-    'The state in {directory} belongs to the engine "{recorded}" but "{wanted}" was asked for; start with the recorded engine',
+    'The state in {directory} belongs to the engine "{recorded}" but "{wanted}" was requested',
+    'start with the recorded engine',
   ),
+  /**
+   * The member was removed while its daemon was stopped. Its state was moved aside.
+   *
+   * @remedy Join it again with a new token.
+   */
   MEMBER_REMOVED: entry(
     500,
-    'The cluster removed the member "{name}" while it was away; it can join again with a new token',
+    'The cluster removed the member "{name}" while it was offline',
+    'it can join again with a new token',
   ),
   INCOMPATIBLE_DEPENDENCY: entry(
     500,
     'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',
   ),
+  /**
+   * A file in the state directory is damaged or was edited by hand. If the message says `the cluster knows`, the file is
+   * `daemon.yaml` or `server.crt`, and nothing else has changed.
+   *
+   * @remedy Restore the previous file ([Damaged files](#damaged-files-and-full-disks)). To rotate a certificate, use
+   * `microctl certificates renew`.
+   */
   STATE_FILE_UNREADABLE: entry(500, '{file} cannot be read: {reason}'),
+  /**
+   * The member rejects writes before the disk is completely full.
+   *
+   * @message The file system of ... has only ... MiB left
+   * @remedy Free some space, or enlarge the file system. Writes resume automatically.
+   */
   DISK_FULL: entry(
     507,
-    'The file system of {directory} has only {free} MiB left, of which {minimum} MiB are kept free, so nothing is written until there is more; delete what is not needed, or enlarge it',
+    'The file system of {directory} has only {free} MiB left, of which {minimum} MiB are kept free, so writes are rejected',
+    'delete what is not needed, or enlarge it',
   ),
   MEMORY_FULL: entry(
     507,
-    'The database has {database} MiB, for which a member needs {needed} MiB of memory, and this one can have {reachable} MiB, so no rows are added; delete what is not needed, or give the members more memory',
+    'The database has {database} MiB, for which a member needs {needed} MiB of memory, but this member has only {reachable} MiB, so inserts are rejected',
+    'delete what is not needed, or give the members more memory',
   ),
   // Recovery
+  /**
+   * This member has newer data than the recovery archive.
+   *
+   * @message Refusing to load ...: the log of ... ends at ..., but the archive ends at ...
+   * @remedy [Recover from the newer member](how-to/recover.md#recover-from-the-newer-member), or
+   * [discard its newer data](how-to/recover.md#discard-the-newer-data).
+   */
   RECOVERY_ARCHIVE_STALE: entry(
     409,
     'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, but the archive ends at {archivePosition}. Nothing was changed. Recover from "{name}", unless "microctl cluster list --local" shows a higher position on another member: stop all daemons, delete this archive, run "microctl --state-dir {stateDir} cluster edit" with the same changes, and copy the new archive to the other members. To discard the newer data instead, run "microctl --state-dir {stateDir} cluster load --discard-newer-data".',
   ),
+  /**
+   * This member and the recovery archive each have data that the other lacks.
+   *
+   * @message Refusing to load ...: ... they have diverged since an earlier recovery
+   * @remedy [Back up both sides, and choose one](how-to/recover.md#the-stale-member-has-already-been-started).
+   */
   RECOVERY_ARCHIVE_DIVERGED: entry(
     409,
     'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, the archive ends at {archivePosition}, and they have diverged since an earlier recovery, so each has entries that the other lacks. Nothing was changed. Stop all daemons, and save the data of "{name}" with "microctl --state-dir {stateDir} backup". To keep the data of the archive, run "microctl --state-dir {stateDir} cluster load --discard-newer-data". To recover from "{name}" instead, delete this archive, run "microctl --state-dir {stateDir} cluster edit", and copy the new archive to the other members.',
   ),
-  // With a text of the thrower's own
+  // Generic codes
   BAD_REQUEST: entry(400, '{reason}'),
   FORBIDDEN: entry(403, '{reason}'),
   RECORD_NOT_FOUND: entry(404, '{what} not found'),
   CONFLICT: entry(409, '{reason}'),
   UNAVAILABLE: entry(503, '{reason}'),
   FAILED: entry(500, '{reason}'),
-} as const satisfies Record<string, CatalogueEntry>;
+} as const satisfies Record<string, CatalogEntry>;
 
 /** Stable, machine-readable name of an error of the framework. */
 export type MicroclusterErrorCode = keyof typeof MICROCLUSTER_ERRORS;

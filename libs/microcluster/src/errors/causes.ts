@@ -6,6 +6,11 @@ export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Returns `thrown` if it is an `Error`, and otherwise wraps it in one. */
+export function toError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}
+
 /** `error` and its causes, outermost first. */
 export function* causesOf(error: unknown): Generator<unknown, void> {
   const seen = new Set<unknown>();

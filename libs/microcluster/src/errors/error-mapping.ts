@@ -4,6 +4,7 @@ import { HttpException } from '@nestjs/common';
 import { MICROCLUSTER_ERRORS } from './catalogue.js';
 import { causesOf, errorMessage } from './causes.js';
 import { isClientError } from './client-error.js';
+import { findReason } from './hints.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
 /** How an error looks to a client. */
@@ -83,7 +84,9 @@ function hasUnknownOutcome(error: unknown): boolean {
 function reasonOf(error: unknown): { readonly reason?: string } {
   for (const cause of causesOf(error)) {
     if (isMicroclusterError(cause) || isClientError(cause)) {
-      if (cause.reason !== undefined) return { reason: cause.reason };
+      const { reason } = cause;
+      if (reason === undefined) continue;
+      return isClientError(cause) && findReason(reason)?.isLocal === true ? {} : { reason };
     } else if (isDatabaseError(cause) && stringProperty(cause, 'code') === 'NO_LEADER') {
       return { reason: 'NO_LEADER' };
     }

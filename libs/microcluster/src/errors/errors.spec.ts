@@ -9,6 +9,8 @@ import { describeError, messageOf, statusOf } from './error-mapping.js';
 import { InvalidValueError } from './invalid-value-error.js';
 import { MicroclusterError, isMicroclusterError } from './microcluster-error.js';
 import { noLeader } from './no-leader.js';
+import { ERROR_REASONS } from './reasons.js';
+import { specificError } from './specific-error.js';
 
 describe('the catalogue', () => {
   it.each(Object.entries(MICROCLUSTER_ERRORS))('%s has a status and a text', (_code, entry) => {
@@ -54,6 +56,23 @@ describe('the reason of an error', () => {
     ],
   ])('is told, whoever has found it: %s', (_what, error) => {
     expect(describeError(error).reason).toBe('NO_LEADER');
+  });
+
+  it('refines the code without replacing it', () => {
+    const error = specificError('ADDRESS_TAKEN', 'Remote with address "a" exists');
+    expect(isMicroclusterError(error, 'FAILED')).toBe(true);
+    expect(describeError(error)).toMatchObject({
+      status: 500,
+      code: 'FAILED',
+      reason: 'ADDRESS_TAKEN',
+      text: 'Remote with address "a" exists',
+    });
+    expect(ERROR_REASONS.ADDRESS_TAKEN).toMatch(/^Another member has this address: use a/);
+  });
+
+  it('is not forwarded if it describes only the peer that responded', () => {
+    const error = MicroclusterClientError.replied(503, 'x', null, undefined, 'NOT_IN_CLUSTER');
+    expect(describeError(error)).not.toHaveProperty('reason');
   });
 
   it('is left out where nobody could act on it', () => {

@@ -5,6 +5,7 @@ import {
   type MicroclusterErrorParameters,
 } from './catalogue.js';
 import type { ErrorReason } from './reasons.js';
+import { fillTemplate } from './template.js';
 
 const BRAND = Symbol.for('@microcluster/nest/error');
 
@@ -43,7 +44,7 @@ export class MicroclusterError<
   ) {
     const entry = MICROCLUSTER_ERRORS[code];
     super(
-      fill(entry.template, parameters),
+      fillTemplate(entry.template, parameters),
       details.cause === undefined ? undefined : { cause: details.cause },
     );
     this.name = 'MicroclusterError';
@@ -69,8 +70,4 @@ export function isMicroclusterError<C extends MicroclusterErrorCode>(
     return false;
   }
   return codes.length === 0 || codes.some((code) => code === error.code);
-}
-
-function fill(template: string, parameters: Readonly<Record<string, unknown>>): string {
-  return template.replace(/\{(\w+)\}/g, (_, name: string) => String(parameters[name]));
 }

@@ -1,12 +1,12 @@
-/** The cluster cannot decide now; whoever asked may ask again. */
-import { MicroclusterError } from './microcluster-error.js';
+/** The error for a request that needs a leader while the cluster has none. The caller can retry. */
+import { explain } from './hints.js';
+import type { MicroclusterError } from './microcluster-error.js';
+import { REASONS } from './problems.js';
+import { specificError } from './specific-error.js';
 
-/** @param more a further sentence */
-export function noLeader(more = '', cause?: unknown): MicroclusterError {
-  const text = 'The cluster has no leader at the moment; try again in a few seconds';
-  return new MicroclusterError(
-    'UNAVAILABLE',
-    { reason: more === '' ? text : `${text}. ${more}` },
-    { reason: 'NO_LEADER', cause },
-  );
+/** @param note a sentence that follows the hint */
+export function noLeader(note = '', cause?: unknown): MicroclusterError {
+  const text = explain(REASONS.NO_LEADER);
+  const message = note === '' ? text : `${text}. ${note}`;
+  return specificError('NO_LEADER', message, { cause, verbatim: true });
 }

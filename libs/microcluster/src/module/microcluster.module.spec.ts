@@ -234,7 +234,7 @@ describe('MicroclusterModule', () => {
 
   it('refuses to share the application with the database that it had before', async () => {
     await expect(start(besideAnother())).rejects.toThrow(
-      /^TypeOrmModule.forRoot\(\) opens a database beside that of the cluster/,
+      /^TypeOrmModule.forRoot\(\) opens a second database in addition to the cluster's/,
     );
   });
 

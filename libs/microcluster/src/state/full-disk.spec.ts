@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { writeFileAtomic, writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { expect, it, onTestFinished } from 'vitest';
-import { withAdvice } from '../errors/system-advice.js';
+import { withFileHint } from '../errors/hints.js';
 
 it('names the file when the disk is full, and leaves what was there', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'atomic-'));
@@ -18,7 +18,7 @@ it('names the file when the disk is full, and leaves what was there', async () =
   const failure: unknown = await writeStreamAtomic(file, write(), 0o600).catch(
     (error: unknown) => error,
   );
-  expect(withAdvice(failure).message).toBe(
+  expect(withFileHint(failure).message).toBe(
     `ENOSPC: no space left on device, write '${file}'; its file system is full; delete what is not needed, or enlarge it`,
   );
   expect(await readdir(directory)).toEqual(['server.key']);

@@ -30,7 +30,7 @@ export class MemberIdentity {
    */
   get cluster(): KeyPair {
     if (this.clusterPair === undefined) {
-      throw new MicroclusterError('NOT_INITIALISED', {});
+      throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
     return this.clusterPair;
   }

@@ -1,6 +1,6 @@
 /** How the members answer the announcement of a certificate, and whether enough of them can follow. */
 import { isClientError } from '../../errors/client-error.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer } from '../peers/peers.js';
 
@@ -37,6 +37,6 @@ export function requireMajority(replies: readonly PeerAnswer<unknown>[]): void {
   const all = replies.length + 1;
   const reached = all - replies.filter((reply) => answerOf(reply) === 'away').length;
   if (reached * 2 > all) return;
-  const reason = `Only ${reached} of ${all} members can be reached, and nothing was changed; start more of them and try again`;
-  throw new MicroclusterError('UNAVAILABLE', { reason }, { reason: 'MEMBERS_UNREACHABLE' });
+  const message = `Only ${reached} of ${all} members can be reached, and nothing was changed`;
+  throw specificError('MEMBERS_UNREACHABLE', message);
 }

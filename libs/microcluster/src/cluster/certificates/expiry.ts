@@ -1,6 +1,7 @@
 /** Watches the dates of certificates: warns before they end, and tells the way out when one is not in force. */
 import { X509Certificate } from 'node:crypto';
 import type { LoggerService } from '@nestjs/common';
+import { hintFor } from '../../errors/hints.js';
 import { expiryOf } from '../../state/certificates/inspect.js';
 
 /** Warnings begin this many days before the end. */
@@ -62,7 +63,7 @@ export function dateFaults(certificates: readonly CertificateFile[], now: Date):
     const clock = `the clock of this machine says ${now.toISOString()}`;
     if (now < from) {
       const problem = `the certificate ${file} is valid only from ${from.toISOString()}, and ${clock}`;
-      return [{ name, kind: 'not-yet-valid', problem, todo: 'set the clock' }];
+      return [{ name, kind: 'not-yet-valid', problem, todo: hintFor('CERTIFICATE_NOT_YET_VALID') }];
     }
     if (now > to) {
       const problem = `the certificate ${file} expired on ${to.toISOString()}, and ${clock}`;
@@ -93,10 +94,10 @@ export function logExpiry(
 function wayOutOfExpiry(name: string): string {
   switch (name) {
     case 'server':
-      return 'run microctl certificates renew here if this is the only member; otherwise remove this member on another one with microctl cluster remove --force, empty its state directory, and let it join again';
+      return hintFor('MEMBER_CERTIFICATE_EXPIRED');
     case 'cluster':
-      return 'run microctl certificates set cluster CERTIFICATE KEY if this is the only member; otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them';
+      return hintFor('CLUSTER_CERTIFICATE_EXPIRED');
     default:
-      return `run microctl certificates set ${name} CERTIFICATE KEY`;
+      return hintFor('SERVER_CERTIFICATE_EXPIRED', { name });
   }
 }

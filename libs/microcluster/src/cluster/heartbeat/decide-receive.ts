@@ -2,6 +2,7 @@
 import { trustedOf, type MemberRow } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
@@ -85,10 +86,10 @@ export function refusedHeartbeat(reason: ReceiveRefusal): MicroclusterError {
     case 'not-authorized':
       return new MicroclusterError('NOT_AUTHORIZED', {});
     case 'no-leader':
-      return new MicroclusterError(
-        'UNAVAILABLE',
-        { reason: 'Failed to respond to heartbeat: this member knows no leader right now' },
-        { reason: 'NO_LEADER' },
+      return specificError(
+        'NO_LEADER',
+        'Failed to respond to heartbeat: this member knows no leader right now',
+        { verbatim: true },
       );
     case 'not-leader':
       return new MicroclusterError('FORBIDDEN', {

@@ -194,7 +194,7 @@ describe('a round', () => {
       event: 'hook-abandoned',
       error: expect.objectContaining({
         code: 'HOOK_TIMEOUT',
-        message: 'The hook "heartbeat" has not ended within 100 ms and is no longer waited for',
+        message: 'The hook "heartbeat" did not finish within 100 ms and was abandoned',
       }),
     };
     expect(cluster.warnings).toEqual([abandoned, abandoned]);

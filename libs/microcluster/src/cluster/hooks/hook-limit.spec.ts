@@ -22,7 +22,7 @@ it('a hook that hangs is told at its limit, and named', async () => {
   await expect(run).rejects.toMatchObject({
     code: 'HOOK_TIMEOUT',
     status: 503,
-    message: 'The hook "postRemove" has not ended within 20 ms and is no longer waited for',
+    message: 'The hook "postRemove" did not finish within 20 ms and was abandoned',
   });
   expect(told?.aborted).toBe(true);
 });

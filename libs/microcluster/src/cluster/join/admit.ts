@@ -8,6 +8,7 @@ import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
+import { specificError } from '../../errors/specific-error.js';
 import { describeExtensionsMismatch } from '../../protocol/extensions.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, TokenResponse, WireKeyPair } from '../../protocol/schemas.js';
@@ -76,14 +77,14 @@ export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMembe
   // Nobody would let its database in, and it would wait for that until it gives up.
   if (!isWithinValidity(joiner.certificate)) {
     const { validFrom, validTo } = new X509Certificate(joiner.certificate);
-    const reason = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${currentDate().toISOString()}; check the clocks of both machines`;
-    throw new MicroclusterError('FAILED', { reason }, { reason: 'CLOCKS_DIFFER' });
+    const message = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${currentDate().toISOString()}`;
+    throw specificError('CLOCKS_DIFFER', message);
   }
   const holder = trust.byAddress(joiner.address);
   // Of the same name it may be the joiner itself, which was killed and starts over: the table will tell.
   if (holder !== undefined && holder.name !== joiner.name) {
-    const reason = `Remote with address "${joiner.address}" exists`;
-    throw new MicroclusterError('FAILED', { reason }, { reason: 'ADDRESS_TAKEN' });
+    const message = `Remote with address "${joiner.address}" exists`;
+    throw specificError('ADDRESS_TAKEN', message);
   }
 }
 
@@ -104,7 +105,7 @@ export async function checkCredentials(
 ): Promise<void> {
   const mismatch = describeExtensionsMismatch(joiner.extensions, schema.extensions);
   if (mismatch !== undefined) {
-    throw new MicroclusterError('FAILED', { reason: mismatch }, { reason: 'RELEASE_DIFFERS' });
+    throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
   }
   const limits = { signal, deadlineMs: CREDENTIALS_LIMIT };
   await records
@@ -193,8 +194,8 @@ export function requireTokenName(
   certificateNames: readonly string[],
 ): void {
   if (!token.anyName && requested !== token.name) {
-    const reason = `The join token was issued for "${token.name}" but the member asks to join as "${requested}"; join as "${token.name}", or make a token for "${requested}" or for any name`;
-    throw new MicroclusterError('BAD_REQUEST', { reason }, { reason: 'TOKEN_FOR_ANOTHER_NAME' });
+    const message = `The join token was issued for "${token.name}" but the member asks to join as "${requested}"`;
+    throw specificError('TOKEN_FOR_ANOTHER_NAME', message);
   }
   if (!certificateNames.includes(requested)) {
     throw new MicroclusterError('FAILED', {
@@ -221,8 +222,8 @@ export function requireDistinctName(name: string, members: readonly { name: stri
 function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
   const { internal, external } = schema.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
-    const reason = `The joining member has schema version ${joiner.schema_internal_version}/${joiner.schema_external_version} (internal/external) but the cluster has ${internal}/${external}; install the same release on both`;
-    throw new MicroclusterError('FAILED', { reason }, { reason: 'RELEASE_DIFFERS' });
+    const message = `The joining member has schema version ${joiner.schema_internal_version}/${joiner.schema_external_version} (internal/external) but the cluster has ${internal}/${external}`;
+    throw specificError('RELEASE_DIFFERS', message);
   }
 }
 
@@ -236,7 +237,7 @@ function requireNoUpgrade(joiner: ClusterMember, rows: readonly MemberRow[]): vo
     return check.kind === 'wait' ? check.blockedBy : check.newer;
   });
   if (others.length > 0) {
-    const reason = `The cluster is being upgraded, and ${[...new Set(others)].join(', ')} has another release than the joining member; finish the upgrade first`;
-    throw new MicroclusterError('FAILED', { reason }, { reason: 'UPGRADE_IN_PROGRESS' });
+    const message = `The cluster is being upgraded, and ${[...new Set(others)].join(', ')} has another release than the joining member`;
+    throw specificError('UPGRADE_IN_PROGRESS', message);
   }
 }

@@ -2,6 +2,7 @@
 import { currentDate } from '@microcluster/dqlite/timers';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 
@@ -32,7 +33,7 @@ async function completeIn(
   const rows = await members.list();
   const check = checkRelease('schema', release, rows);
   if (check.kind === 'behind') {
-    throw new MicroclusterError('FAILED', { reason: check.message }, { reason: 'RELEASE_DIFFERS' });
+    throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
   // Not by its text: the leader has stored the first certificate of the file alone, as Node writes it.
   const row = rows.find((one) => isSameCertificate(one.certificate, certificate));

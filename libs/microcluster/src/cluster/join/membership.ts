@@ -1,6 +1,7 @@
 /** Where bootstrap, join and admission begin on this member. */
 import { requireReplication } from '../../database/engine/open-engine.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
@@ -29,8 +30,8 @@ export class Membership {
   async initialise(control: Control, signal: AbortSignal): Promise<void> {
     const { daemon, startHooks } = this.deps;
     if (!daemon.accepts({ type: 'start' })) {
-      const reason = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;
-      throw new MicroclusterError('FAILED', { reason }, { reason: 'ALREADY_INITIALISED' });
+      const message = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;
+      throw specificError('ALREADY_INITIALISED', message, { verbatim: true });
     }
     if (startHooks.haveUsedDatabase) {
       throw new MicroclusterError('FAILED', {

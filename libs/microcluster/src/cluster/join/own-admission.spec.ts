@@ -77,11 +77,11 @@ it('asks again while there is no leader', async () => {
 
 it('says what a token is that no member knows', async () => {
   const one = await member({ status: 404, error: 'CoreTokenRecord not found' });
-  await expect(join([one.address])).rejects.toThrow('make a new one with "tokens add"');
+  await expect(join([one.address])).rejects.toThrow('create a new one with "tokens add"');
 });
 
 it('says that a cluster on loopback cannot be joined from another machine', async () => {
   await expect(join([await freeAddress()])).rejects.toThrow(
-    /nothing listens there; .*; the token names loopback addresses alone/,
+    /nothing listens there; .*; the token lists only loopback addresses/,
   );
 });

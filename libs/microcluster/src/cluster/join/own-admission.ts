@@ -5,7 +5,10 @@ import { sleep as pause } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import { isClientError } from '../../errors/client-error.js';
+import { explain, identifyReason } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { PROBLEMS } from '../../errors/problems.js';
+import { specificError } from '../../errors/specific-error.js';
 import type { JoinToken } from '../../protocol/join-token.js';
 import { isLoopback } from '../../protocol/member-address.js';
 import type { TokenResponse } from '../../protocol/schemas.js';
@@ -25,9 +28,6 @@ const FETCH_LIMIT = 5_000;
 const RETRY_PAUSE = 1_000;
 /** How long undoing a failed join may wait for the cluster, milliseconds. */
 const WITHDRAWAL_LIMIT = 60_000;
-
-const FOUNDED_ON_LOOPBACK =
-  '; the token names loopback addresses alone, by which no other machine reaches the cluster: found that with an address of the network';
 
 /** What a joiner asks with. */
 export interface JoinerDeps {
@@ -136,7 +136,11 @@ export async function askForAdmission(
     if (!mayChange || performance.now() > deadline) {
       const isNobodyThere = kinds.size === 1 && kinds.has('failed');
       const isElsewhere = isNobodyThere && token.joinAddresses.every(isLoopback);
-      throw unsuccessful(failures, last, isElsewhere ? FOUNDED_ON_LOOPBACK : '');
+      throw unsuccessful(
+        failures,
+        last,
+        isElsewhere ? `; ${explain(PROBLEMS.TOKEN_ONLY_LOOPBACK)}` : '',
+      );
     }
     await pause(RETRY_PAUSE, undefined, { signal });
   }
@@ -212,13 +216,13 @@ function mayHaveTakenEffect(error: unknown): boolean {
 
 function unsuccessful(failures: number, last: Error | undefined, about: string): MicroclusterError {
   const error = last?.message ?? 'the token names no address';
-  // Members in Go say no more either.
-  const hint = error.includes('CoreTokenRecord not found')
-    ? ': the token was used already, was revoked or has expired; make a new one with "tokens add"'
-    : about;
-  const reason = `${failures} join attempts were unsuccessful. Last error: ${error}${hint}`;
-  const status = isClientError(last, 'REPLIED') ? { status: last.status } : {};
-  return new MicroclusterError('FAILED', { reason }, { ...status, cause: last });
+  const message = `${failures} join attempts were unsuccessful. Last error: ${error}`;
+  const details = { ...(isClientError(last, 'REPLIED') && { status: last.status }), cause: last };
+  if (identifyReason(last) === 'TOKEN_NOT_FOUND') {
+    const problem = 'the token was already used, was revoked or has expired';
+    return specificError('JOIN_TOKEN_INVALID', `${message}: ${problem}`, details);
+  }
+  return new MicroclusterError('FAILED', { reason: `${message}${about}` }, details);
 }
 
 function errorOf(error: unknown): Error {

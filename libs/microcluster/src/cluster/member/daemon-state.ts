@@ -33,7 +33,8 @@ export class DaemonState {
   transition(event: LifeCycleEvent): void {
     const next = nextState(this.current, event);
     if (next === undefined) {
-      throw new MicroclusterError('UNAVAILABLE', { reason: this.databaseStatus().text });
+      const { text, reason } = this.databaseStatus();
+      throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
     const blockedBy = next.name === 'waiting' ? { blockedBy: next.blockedBy } : {};
     this.logger.log({ event: 'life-cycle', from: this.current.name, to: next.name, ...blockedBy });

@@ -105,9 +105,19 @@ export interface DatabaseStatus {
 export function databaseStatus(state: LifeCycleState): DatabaseStatus {
   switch (state.name) {
     case 'not-initialised':
-      return { open: false, transactions: false, text: 'Database is not yet initialized' };
+      return {
+        open: false,
+        transactions: false,
+        reason: 'NOT_IN_CLUSTER',
+        text: 'Database is not yet initialized',
+      };
     case 'starting':
-      return { open: false, transactions: false, text: 'Database is still starting' };
+      return {
+        open: false,
+        transactions: false,
+        reason: 'DATABASE_STARTING',
+        text: 'Database is still starting',
+      };
     case 'waiting':
       return {
         open: false,

@@ -52,7 +52,7 @@ export class MemberRuntime {
    */
   get opened(): OpenEngine {
     if (this.engine === undefined) {
-      throw new MicroclusterError('NOT_INITIALISED', {});
+      throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
     return this.engine;
   }

@@ -42,7 +42,11 @@ export class MemberList {
   async read(): Promise<ListedMembers> {
     const status = this.status();
     if (!status.transactions) {
-      throw new MicroclusterError('UNAVAILABLE', { reason: status.text });
+      throw new MicroclusterError(
+        'UNAVAILABLE',
+        { reason: status.text },
+        { reason: status.reason },
+      );
     }
     const probes = new Map<string, ReturnType<MemberList['probe']>>();
     const probe = ({ name, address }: MemberRow) => {

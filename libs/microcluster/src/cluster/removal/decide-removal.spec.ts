@@ -44,6 +44,7 @@ describe('the decision on a removal', () => {
       kind: 'refuse',
       status: 404,
       reason: 'Cluster member "c9" not found in truststore; please provide a node address',
+      errorReason: 'MEMBER_NOT_FOUND',
     });
   });
 

@@ -2,6 +2,7 @@
 import type { NodeInfo } from '@microcluster/dqlite';
 import { PENDING, type MemberRow } from '../../database/tables/members-table.js';
 import type { RemovalRecord } from '../../database/tables/removals-table.js';
+import type { ErrorReason } from '../../errors/reasons.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
@@ -32,7 +33,12 @@ export interface RemovalTarget {
 
 /** What to do. */
 export type RemovalDecision =
-  | { readonly kind: 'refuse'; readonly status: number; readonly reason: string }
+  | {
+      readonly kind: 'refuse';
+      readonly status: number;
+      readonly reason: string;
+      readonly errorReason?: ErrorReason;
+    }
   /** An earlier request has done all of it. */
   | { readonly kind: 'done' }
   /** The leader is meant: another one has to lead first, and is then asked. */
@@ -48,7 +54,7 @@ export function decideRemoval(input: RemovalInput): RemovalDecision {
   if (known === undefined && given === undefined) {
     if (input.record?.isDone === true) return { kind: 'done' };
     const reason = `Cluster member "${name}" not found in truststore; please provide a node address`;
-    return refuse(404, reason);
+    return { kind: 'refuse', status: 404, reason, errorReason: 'MEMBER_NOT_FOUND' };
   }
   if (known !== undefined && given !== undefined && given !== known) {
     const reason = `Provided address "${given}" does not match address "${known}" of cluster member "${name}"`;

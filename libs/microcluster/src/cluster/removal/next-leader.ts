@@ -2,7 +2,7 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/timers';
 import { isClientError } from '../../errors/client-error.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 
 /** Pause between two looks at who leads, milliseconds. */
@@ -42,8 +42,8 @@ export async function leaderAfter(
   } catch (error) {
     signal.throwIfAborted();
     if (!limit.aborted) throw error;
-    const reason = `${former} leads no more, and no other leader shows; try again in a few seconds`;
-    throw new MicroclusterError('UNAVAILABLE', { reason }, { reason: 'NO_LEADER', cause: error });
+    const message = `${former} leads no more, and no other leader shows`;
+    throw specificError('NO_LEADER', message, { cause: error });
   }
 }
 

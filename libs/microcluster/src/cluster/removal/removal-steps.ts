@@ -1,6 +1,7 @@
 /** The steps of a removal on the leader, each of which tolerates that its work is done already (protocol.md, "Removal"). */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../../errors/causes.js';
+import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { SkippedStep } from '../../protocol/schemas.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
@@ -96,7 +97,13 @@ function removalSteps(
         if (isAway) return 'the member cannot be reached';
         await effects
           .runPreRemove(target, force, signal)
-          .catch(failedWith(`Failed to execute pre-remove hook on cluster member "${name}"`));
+          .catch(
+            failedWith(`Failed to execute pre-remove hook on cluster member "${name}"`, (error) =>
+              isClientError(error, 'UNREACHABLE', 'UNTRUSTED')
+                ? 'REMOVAL_TARGET_UNREACHABLE'
+                : undefined,
+            ),
+          );
         return undefined;
       },
     },

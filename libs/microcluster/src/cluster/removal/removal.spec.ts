@@ -71,7 +71,7 @@ async function names(): Promise<readonly string[]> {
 
 describe('a removal whose hook hangs at the leader', () => {
   const failure =
-    'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" has not ended within 50 ms and is no longer waited for';
+    'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" did not finish within 50 ms and was abandoned';
 
   it('fails at the limit of a request, and lets the next one pass', async () => {
     const told: AbortSignal[] = [];

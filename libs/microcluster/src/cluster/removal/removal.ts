@@ -97,7 +97,7 @@ export class Removal {
         throw new MicroclusterError(
           'FAILED',
           { reason: decision.reason },
-          { status: decision.status },
+          { status: decision.status, reason: decision.errorReason },
         );
       case 'done':
         return [];

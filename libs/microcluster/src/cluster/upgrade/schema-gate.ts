@@ -21,7 +21,7 @@ import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import { tryOnCopy } from '../../database/update-trial/try-on-copy.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedUpdates } from './failed-updates.js';
@@ -232,11 +232,7 @@ export class SchemaGate implements Release {
       if (check.kind === 'behind') {
         this.args.logger.warn({ event: 'release-behind', newer: check.newer });
         // Rolls back, so that nobody waits for the version that this release would have stored.
-        throw new MicroclusterError(
-          'FAILED',
-          { reason: check.message },
-          { reason: 'RELEASE_DIFFERS' },
-        );
+        throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
       }
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
       return check.kind === 'wait' ? check.blockedBy : [];

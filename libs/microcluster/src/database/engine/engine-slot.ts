@@ -11,7 +11,7 @@ export class EngineSlot {
   /** @throws MicroclusterError `NOT_INITIALISED` while it is empty */
   readonly current = (): SqlEngine => {
     if (this.engine === undefined) {
-      throw new MicroclusterError('NOT_INITIALISED', {});
+      throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
     return this.engine;
   };

@@ -77,7 +77,7 @@ describe('an engine on a disk that fills up', () => {
     const refusal = {
       code: 'DISK_FULL',
       status: 507,
-      message: `The file system of ${directory} has only 5 MiB left, of which 64 MiB are kept free, so nothing is written until there is more; delete what is not needed, or enlarge it`,
+      message: `The file system of ${directory} has only 5 MiB left, of which 64 MiB are kept free, so writes are rejected; delete what is not needed, or enlarge it`,
     };
     await expect(insert()).rejects.toMatchObject(refusal);
     await expect(connection.run('DELETE FROM t')).rejects.toMatchObject(refusal);

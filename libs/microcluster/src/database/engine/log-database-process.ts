@@ -1,7 +1,8 @@
 /** Logs which library a database process has loaded, and why one has ended. */
 import type { DqliteProcess } from '@microcluster/dqlite';
+import { repairFor } from '../../errors/hints.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { INSTALL_PINNED_ENGINE, libraryLabel } from './library-advice.js';
+import { libraryLabel } from './library-advice.js';
 
 /** Call this before `host` starts. */
 export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs['logger']): void {
@@ -22,7 +23,7 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
       event: 'database-engine-can-lose-data',
       engine,
       reason: library.dataLossRisks.join(' '),
-      advice: INSTALL_PINNED_ENGINE,
+      advice: repairFor('ENGINE_CAN_LOSE_DATA'),
     });
   });
 }

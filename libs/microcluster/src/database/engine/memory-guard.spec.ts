@@ -74,7 +74,7 @@ describe('a database that outgrows the memory', () => {
       code: 'MEMORY_FULL',
       status: 507,
       message:
-        'The database has 4 MiB, for which a member needs 10 MiB of memory, and this one can have 5 MiB, so no rows are added; delete what is not needed, or give the members more memory',
+        'The database has 4 MiB, for which a member needs 10 MiB of memory, but this member has only 5 MiB, so inserts are rejected; delete what is not needed, or give the members more memory',
     });
     const connection = await engine.acquire();
     await connection.begin('immediate');

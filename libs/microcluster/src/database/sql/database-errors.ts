@@ -1,9 +1,11 @@
 /** The errors of the core tables, with the texts that members of every make know (protocol.md, "Join token"). */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 
 /** Another row has the name, the address or the certificate already: 409. */
 export function memberExists(column: 'name' | 'address' | 'certificate'): MicroclusterError {
   const reason = `This "core_cluster_members" entry already exists (same ${column})`;
+  if (column === 'certificate') return specificError('CERTIFICATE_TAKEN', reason);
   return new MicroclusterError('CONFLICT', { reason });
 }
 
@@ -37,5 +39,9 @@ export function tokenInUse(name: string): MicroclusterError {
 
 /** No such token, or spent: 404. */
 export function tokenNotFound(): MicroclusterError {
-  return new MicroclusterError('RECORD_NOT_FOUND', { what: 'CoreTokenRecord' });
+  return new MicroclusterError(
+    'RECORD_NOT_FOUND',
+    { what: 'CoreTokenRecord' },
+    { reason: 'TOKEN_NOT_FOUND' },
+  );
 }

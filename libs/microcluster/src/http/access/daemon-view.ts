@@ -37,7 +37,11 @@ export interface DaemonView {
 /** What is true until a daemon is attached: nothing is open, nobody is trusted. */
 export const DETACHED_VIEW: DaemonView = {
   isShuttingDown: () => false,
-  databaseStatus: () => ({ open: false, text: 'Database is not yet initialized' }),
+  databaseStatus: () => ({
+    open: false,
+    reason: 'NOT_IN_CLUSTER',
+    text: 'Database is not yet initialized',
+  }),
   address: () => '',
   trustedMember: () => undefined,
   preInitTrustsEverybody: () => false,

@@ -1,6 +1,7 @@
 /** The address of a listener: read, and found to be free before anything is opened there. */
 import { connect, createServer, type ListenOptions, type NetConnectOpts } from 'node:net';
 import { errorMessage } from '../../errors/causes.js';
+import { explain, findSystemProblem } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { Address, DEFAULT_PORT } from '../../protocol/address.js';
@@ -60,17 +61,9 @@ export async function tryListening(where: ListenOptions): Promise<void> {
   });
 }
 
-/** What the system's own text does not say. */
-const ADVICE = {
-  EADDRNOTAVAIL:
-    'no network interface of this machine has this address; a member whose machine has got another one is moved with "microctl cluster edit", and a clone of a machine begins with an empty state directory',
-  EACCES:
-    'a port below 1024 needs the capability CAP_NET_BIND_SERVICE; grant it, or choose a higher port',
-};
-
 /** The error for an address that the system does not give. */
 export function listenFailed(cause: unknown): MicroclusterError {
-  const advice = Object.entries(ADVICE).find(([code]) => isSystemError(cause, code))?.[1];
-  const reason = [errorMessage(cause), ...(advice === undefined ? [] : [advice])].join('; ');
+  const problem = findSystemProblem('listen', cause);
+  const reason = errorMessage(cause) + (problem === undefined ? '' : `; ${explain(problem)}`);
   return new MicroclusterError('LISTEN_FAILED', { reason }, { cause });
 }

@@ -103,7 +103,7 @@ describe('an error of the framework', () => {
       new MicroclusterError('DISK_FULL', { directory: '/state', free: 1, minimum: 64 }),
       507,
       'DISK_FULL',
-      'The file system of /state has only 1 MiB left, of which 64 MiB are kept free, so nothing is written until there is more; delete what is not needed, or enlarge it',
+      'The file system of /state has only 1 MiB left, of which 64 MiB are kept free, so writes are rejected; delete what is not needed, or enlarge it',
       'Insufficient Storage',
     ],
     [
@@ -135,7 +135,7 @@ describe('an error of the framework', () => {
       new DqliteError('OUTCOME_UNKNOWN', { address: members, reason: 'cut' }),
       500,
       'OUTCOME_UNKNOWN',
-      `The write sent to ${members} may or may not have been committed (cut); check before repeating it`,
+      `The write sent to ${members} may or may not have been committed (cut); check before you retry it`,
       'Internal server error',
     ],
     [

@@ -6,7 +6,7 @@ import { StartHooks } from '../../cluster/hooks/start-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { errorMessage, stackOf } from '../../errors/causes.js';
 import { ConfigurationError, isExpectedFailure } from '../../errors/expected-failure.js';
-import { withAdvice } from '../../errors/system-advice.js';
+import { withFileHint } from '../../errors/hints.js';
 import {
   MicroclusterAdapter,
   type MicroclusterAdapterOptions,
@@ -124,7 +124,7 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
   } catch (error) {
     // A stop interrupts the start, which is no failure.
     if (stopping !== undefined) return;
-    const failure = withAdvice(error);
+    const failure = withFileHint(error);
     report(failure);
     stop({ failure });
   }
@@ -185,7 +185,7 @@ async function printTrial(
     process.stdout.write(`${await tryUpdates(module, backup, stopping.signal)}\n`);
     return EXIT_STATUS.stopped;
   } catch (error) {
-    report(withAdvice(error));
+    report(withFileHint(error));
     return EXIT_STATUS.failed;
   }
 }

@@ -1,5 +1,5 @@
 /** Which library each member runs, and whether its database process responds. */
-import { INSTALL_PINNED_ENGINE } from '../../database/engine/library-advice.js';
+import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -43,7 +43,7 @@ function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseP
       check: 'engine',
       member,
       problem: `${member} runs ${library}, which can lose an acknowledged write. ${risks.join(' ')}`,
-      repair: INSTALL_PINNED_ENGINE,
+      repair: repairFor('ENGINE_CAN_LOSE_DATA'),
     },
   ];
 }

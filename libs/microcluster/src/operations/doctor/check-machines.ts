@@ -1,4 +1,5 @@
 /** Clocks and disks of the machines. */
+import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { reportersOf, type Reporter } from './views.js';
@@ -26,7 +27,7 @@ function clock({ name, skewMs, uncertaintyMs }: Reporter): Finding[] {
       check: 'clocks',
       member: name,
       problem: `The clock of ${name} is ${seconds} s ${skewMs < 0 ? 'behind' : 'ahead of'} this machine's`,
-      repair: `On both machines, run: timedatectl set-ntp true`,
+      repair: repairFor('CLOCK_SKEW'),
     },
   ];
 }

@@ -1,4 +1,5 @@
 /** Do the member table and the database's configuration name the same members? */
+import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -18,7 +19,7 @@ export function checkMembership(facts: Facts): Finding[] {
         check: 'membership',
         member: '',
         problem: 'The member table is empty: somebody has deleted all members from it',
-        repair: 'Restart the daemon of one member, which writes there again whom it trusts',
+        repair: repairFor('MEMBER_TABLE_EMPTY'),
       },
     ];
   }
@@ -48,7 +49,7 @@ export function checkMembership(facts: Facts): Finding[] {
         check: 'membership',
         member: row.name,
         problem: `${row.name} answers, but the leader's last heartbeat to it is ${Math.round(age / 1_000)} s old`,
-        repair: 'Look for heartbeat-round-failed in the log of the leader, and compare the clocks',
+        repair: repairFor('HEARTBEAT_STALE'),
       });
     }
   }

@@ -1,4 +1,5 @@
 /** Can the cluster decide anything, and could it still after one more failure? */
+import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -92,8 +93,7 @@ function withoutLeader(facts: Facts): Finding[] {
       check: 'quorum',
       member: '',
       problem: 'No member knows a leader of the database',
-      repair:
-        'Start the daemon on the members that do not answer; more than half of the voters must run',
+      repair: repairFor('QUORUM_LOST'),
     },
   ];
 }

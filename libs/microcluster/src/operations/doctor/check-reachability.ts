@@ -1,4 +1,5 @@
 /** Does each daemon answer, and is its database open? */
+import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -25,7 +26,7 @@ function localDaemon(facts: Facts): Finding[] {
         ? `The daemon runs but does not answer on its control socket: ${daemonFault}`
         : `The daemon of this machine does not answer: ${daemonFault}`,
       repair: isUp
-        ? "Restart the daemon's service, and use an account that may open the control socket"
+        ? repairFor('CONTROL_SOCKET_UNREACHABLE')
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
     },
   ];
@@ -79,7 +80,7 @@ function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts
               check: 'daemon',
               member: knownName,
               problem: `${name} was not asked: ${answer.reason}`,
-              repair: "Run the doctor with the daemon's account, for example with sudo",
+              repair: repairFor('DOCTOR_CANNOT_READ_KEYS'),
             },
           ];
     case 'report': {

@@ -1,4 +1,5 @@
 /** Does every member trust every member, and nobody else? */
+import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -64,8 +65,7 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
       ...finding,
       severity: 'critical',
       problem: `${at.name} knows ${row.name} with ${differences.join(' and ')}`,
-      repair:
-        'Wait for two heartbeats, which correct it, and run the doctor again; if it stays, look into the log of the leader',
+      repair: repairFor('TRUST_ENTRY_OUTDATED'),
     },
   ];
 }

@@ -1,4 +1,5 @@
 /** Do all members run the same release, schema, extensions and engine? */
+import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { upgradeOf } from './upgrade-state.js';
@@ -14,7 +15,7 @@ export function checkVersions(facts: Facts): Finding[] {
       check: 'engine',
       what: 'database engines',
       of: ({ engine }) => engine,
-      repair: 'Remove the member with the embedded engine and let it join again with dqlite',
+      repair: repairFor('ENGINES_DIFFER'),
     }),
     ...embedded(members),
   ];
@@ -27,23 +28,21 @@ function differingReleases(members: readonly Reporter[]): Finding[] {
       check: 'versions',
       what: 'versions',
       of: ({ version }) => version,
-      repair:
-        'Finish the upgrade: install the same release on all of them and restart their daemons',
+      repair: repairFor('VERSIONS_DIFFER'),
     }),
     ...differing(members, {
       severity: 'warning',
       check: 'versions',
       what: 'schema versions',
       of: (report) => `${report.schema_internal_version}/${report.schema_external_version}`,
-      repair:
-        'Upgrade and restart the daemons with the lower schema version; the others wait for them',
+      repair: repairFor('SCHEMA_VERSIONS_DIFFER'),
     }),
     ...differing(members, {
       severity: 'warning',
       check: 'versions',
       what: 'API extensions',
       of: ({ extensions }) => extensions.join(' '),
-      repair: 'Install the same release on all of them; until then nobody can join',
+      repair: repairFor('API_EXTENSIONS_DIFFER'),
     }),
   ];
 }
@@ -84,8 +83,7 @@ function embedded(members: readonly Reporter[]): Finding[] {
       check: 'engine',
       member: only.name,
       problem: 'The embedded engine keeps one copy of the data, and nobody can join',
-      repair:
-        'For a cluster, start the daemon with MICROCLUSTER_ENGINE=dqlite; it carries the data over',
+      repair: repairFor('ENGINE_EMBEDDED'),
     },
   ];
 }

@@ -2,7 +2,7 @@
 import { readMemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import type { DqliteMember } from './member-records.js';
 
 /** How long all members together are asked, milliseconds. */
@@ -36,8 +36,8 @@ export async function refuseRunningMembers(
   );
   const name = answers.find((answer) => answer !== undefined);
   if (name === undefined) return;
-  const reason = `Contacted cluster member at "${name}"; please shut down all cluster members`;
-  throw new MicroclusterError('CONFLICT', { reason });
+  const message = `Contacted cluster member at "${name}"; please shut down all cluster members`;
+  throw specificError('DAEMON_RUNNING', message);
 }
 
 /** Somebody with the cluster's certificate took the question; what became of it does not matter. */

@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { specificError } from '../../errors/specific-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { giveToOwner } from '../../state/give-to-owner.js';
 import { acquireStateLock, type StateLock } from '../../state/state-lock.js';
@@ -57,6 +58,6 @@ function isListenedOn(socketPath: string): Promise<boolean> {
 }
 
 function isRunning(socketPath: string, cause?: unknown): MicroclusterError {
-  const reason = `Daemon is running (socket path exists: "${socketPath}")`;
-  return new MicroclusterError('CONFLICT', { reason }, { cause });
+  const message = `Daemon is running (socket path exists: "${socketPath}")`;
+  return specificError('DAEMON_RUNNING', message, { cause });
 }

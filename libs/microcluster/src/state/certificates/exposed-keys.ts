@@ -5,6 +5,7 @@ import path from 'node:path';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import type { LoggerService } from '@nestjs/common';
 import { z } from 'zod';
+import { hintFor } from '../../errors/hints.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import {
@@ -135,7 +136,7 @@ function remember(stateDir: string, file: string, pem: string): Promise<void> {
 async function checkMode(file: string, logger: Log): Promise<void> {
   const { mode } = await stat(file);
   if ((mode & OTHERS) === 0) return;
-  const todo = 'run chmod 600 on it, and replace the key if others may have read it';
+  const todo = hintFor('KEY_FILE_READABLE');
   logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
 }
 
@@ -149,7 +150,7 @@ async function takeOutKey(stateDir: string, file: string, logger: Log): Promise<
   const { mode } = await stat(file);
   if (await isLink(file)) {
     if ((mode & OTHERS) === 0) return;
-    const todo = 'let the link lead to a file with the certificates alone, and replace the key';
+    const todo = hintFor('KEY_IN_LINKED_CERTIFICATE');
     logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
     return;
   }
@@ -158,9 +159,7 @@ async function takeOutKey(stateDir: string, file: string, logger: Log): Promise<
   // Also where nobody could read the file: members sent each other its text, and the member table had it.
   if (isCopy) await remember(stateDir, file, key);
   const isTakenOut = isCopy && (await replaceIfPossible(file, certificatesIn(text), mode & 0o777));
-  const todo = isTakenOut
-    ? 'replace the certificate by one with a new key, since others may have read this one'
-    : 'move the private key into a file of its own, since this one is for everybody';
+  const todo = hintFor(isTakenOut ? 'KEY_REMOVED_FROM_CERTIFICATE' : 'KEY_IN_CERTIFICATE');
   logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
 }
 

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { StateDirectory } from '../state/state-directory.js';
 import { MicroclusterError } from './microcluster-error.js';
-import { withAdvice } from './system-advice.js';
+import { withFileHint } from './hints.js';
 
 function systemError(code: string, more: object = { path: '/state/server.key' }): Error {
   return Object.assign(new Error(`${code}: refused, open '/state/server.key'`), { code, ...more });
@@ -29,7 +29,7 @@ describe('the advice about a failed start', () => {
       { cause },
     );
 
-    const advised = withAdvice(error);
+    const advised = withFileHint(error);
 
     expect(advised.message).toContain(`Failed: ${code}: refused, open '/state/server.key'; `);
     expect(advised.message).toContain(todo);
@@ -41,11 +41,11 @@ describe('the advice about a failed start', () => {
     ['that needs none', systemError('EEXIST')],
     ['of ours', new MicroclusterError('NOT_READY', {})],
   ])('is not given on an error %s', (_what, error) => {
-    expect(withAdvice(error)).toBe(error);
+    expect(withFileHint(error)).toBe(error);
   });
 
   it('makes an error of whatever was thrown', () => {
-    expect(withAdvice('no reason').message).toBe('no reason');
+    expect(withFileHint('no reason').message).toBe('no reason');
   });
 });
 
@@ -54,7 +54,7 @@ describe.skipIf(process.getuid?.() !== 0)('a state directory on a read-only file
     const directory = await mkdtemp(path.join(tmpdir(), 'read-only-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro,size=1m,mode=755', 'tmpfs', directory]);
     try {
-      const refusal = await StateDirectory.open(directory).catch(withAdvice);
+      const refusal = await StateDirectory.open(directory).catch(withFileHint);
 
       expect(String(refusal)).toContain(`${path.join(directory, 'node.lock')}`);
       expect(String(refusal)).toContain('its file system is mounted read-only');

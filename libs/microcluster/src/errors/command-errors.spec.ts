@@ -1,6 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import { adviseOn } from './errors.js';
+import { MicroclusterClientError } from './client-error.js';
+import { explainCommandError } from './hints.js';
+import { specificError } from './specific-error.js';
 
 it.each([
   ['Database is not yet initialized', 'microctl init'],
@@ -28,32 +30,55 @@ it.each([
   ['This "core_cluster_members" entry already exists (same certificate)', 'delete server.crt'],
   ['CoreTokenRecord not found', 'microctl tokens list'],
 ])('adds what to do to %j', (text, todo) => {
-  const advice = adviseOn(new Error(text), true);
+  const advice = explainCommandError(new Error(text), true);
   expect(advice.startsWith(`${text}; `)).toBe(true);
   expect(advice).toContain(todo);
 });
 
 it('adds nothing for programs, which compare the texts', () => {
   const text = 'Database is not yet initialized';
-  expect(adviseOn(new Error(text), false)).toBe(text);
+  expect(explainCommandError(new Error(text), false)).toBe(text);
 });
 
 it('says in words that a file is missing', async () => {
   const error = await readFile('/nowhere/monday.mcb').catch((cause: unknown) => cause);
-  expect(adviseOn(error, true)).toBe('There is no file "/nowhere/monday.mcb"; check the path');
+  expect(explainCommandError(error, true)).toBe(
+    'There is no file "/nowhere/monday.mcb"; check the path',
+  );
 });
 
 it('says in words that a directory is no file', async () => {
   const error = await readFile('/').catch((cause: unknown) => cause);
-  expect(adviseOn(error, true)).toMatch(/^A directory was given where a file is needed;/);
+  expect(explainCommandError(error, true)).toMatch(
+    /^A directory was given where a file is needed;/,
+  );
 });
 
 it('says in words that a pipe cannot be read twice', () => {
-  expect(adviseOn(new Error('ESPIPE: invalid seek, read'), true)).toContain('write it to a file');
+  expect(explainCommandError(new Error('ESPIPE: invalid seek, read'), true)).toContain(
+    'write it to a file',
+  );
 });
 
 it('leaves alone what says enough', () => {
-  expect(adviseOn(new Error('No leader was found; try again'), true)).toBe(
+  expect(explainCommandError(new Error('No leader was found; try again'), true)).toBe(
     'No leader was found; try again',
   );
+});
+
+it('takes the hint from the reason, whatever the message is', () => {
+  const error = MicroclusterClientError.replied(404, 'gone', null, undefined, 'MEMBER_NOT_FOUND');
+  expect(explainCommandError(new Error('gone', { cause: error }), true)).toBe(
+    'gone; run "microctl cluster list" to see the names',
+  );
+});
+
+it('does not repeat a hint that the message includes', () => {
+  const error = specificError('CLOCKS_DIFFER', 'Not valid yet');
+  expect(explainCommandError(error, true)).toBe('Not valid yet; check the clocks of both machines');
+});
+
+it('adds no hint for revoking to the failed join of an older release', () => {
+  const text = 'Last error: CoreTokenRecord not found: the token was used already';
+  expect(explainCommandError(new Error(text), true)).toBe(text);
 });

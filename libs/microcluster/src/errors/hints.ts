@@ -1,0 +1,94 @@
+/** Looks up advice in the catalog of problems. The CLI loads this file at startup, so keep its imports light. */
+import { causesOf, errorMessage, toError } from './causes.js';
+import {
+  PROBLEMS,
+  REASONS,
+  type Problem,
+  type ProblemCode,
+  type Reason,
+  type SystemOperation,
+} from './problems.js';
+import { fillTemplate, type TemplateValues } from './template.js';
+
+const REASONS_BY_NAME: ReadonlyMap<string, Reason> = new Map(Object.entries(REASONS));
+
+/** Node's message for a failed file operation. The message survives where `code` does not, such as in a response. */
+const FILE_ERROR_MESSAGE = /^(E[A-Z]+): (?:[\w ]+, \w+ '(.*)'|.*)$/s;
+
+/** The hint for a problem, as a lowercase clause. */
+export function hintFor(code: ProblemCode, values: TemplateValues = {}): string {
+  return fillTemplate(PROBLEMS[code].hint, values);
+}
+
+/** The hint for a problem, capitalized to stand alone, as in the `repair` of a doctor finding. */
+export function repairFor(code: ProblemCode): string {
+  const hint = hintFor(code);
+  return hint.charAt(0).toUpperCase() + hint.slice(1);
+}
+
+/** Formats a problem as `description; hint`. */
+export function explain({ description, hint }: Problem, values: TemplateValues = {}): string {
+  return fillTemplate(`${description}; ${hint}`, values);
+}
+
+/** The catalog entry for a reason, or `undefined` if only a newer release knows the reason. */
+export function findReason(name: string): Reason | undefined {
+  return REASONS_BY_NAME.get(name);
+}
+
+/** The problem that the `code` of a system error indicates during `operation`. */
+export function findSystemProblem(operation: SystemOperation, error: unknown): Problem | undefined {
+  const code = stringProperty(error, 'code');
+  if (code === undefined) return undefined;
+  return Object.values<Problem>(PROBLEMS).find(
+    ({ system }) => system?.[0] === operation && system.includes(code),
+  );
+}
+
+/**
+ * The outermost reason of `error` and its causes. Go daemons and older releases send no reason with most messages that
+ * the protocol fixes, so those are identified by their text.
+ */
+export function identifyReason(error: unknown): string | undefined {
+  for (const cause of causesOf(error)) {
+    const reason = stringProperty(cause, 'reason');
+    if (reason !== undefined && REASONS_BY_NAME.has(reason)) return reason;
+  }
+  const message = errorMessage(error);
+  return [...REASONS_BY_NAME].find(([, { fixedMessage }]) => fixedMessage?.test(message))?.[0];
+}
+
+/**
+ * The message that a command prints for `error`. It explains a file error in plain words.
+ *
+ * @param isInteractive whether to append the hint to a message that the protocol fixes. Scripts compare those messages.
+ */
+export function explainCommandError(error: unknown, isInteractive: boolean): string {
+  const message = errorMessage(error);
+  const [, code, path] = FILE_ERROR_MESSAGE.exec(message) ?? [];
+  const fileProblem = findSystemProblem('command-file', { code });
+  if (fileProblem && (path !== undefined || !fileProblem.description.includes('{path}'))) {
+    return explain(fileProblem, { path });
+  }
+  const reason = isInteractive ? findReason(identifyReason(error) ?? '') : undefined;
+  return reason?.fixedMessage === undefined ? message : `${message}; ${reason.hint}`;
+}
+
+/** Appends advice if a file system error caused `error`. Returns any other error unchanged. */
+export function withFileHint(error: unknown): Error {
+  const failure = toError(error);
+  for (const cause of causesOf(failure)) {
+    // Only file errors have a path. EACCES from listen(), for example, needs different advice.
+    if (stringProperty(cause, 'path') === undefined) continue;
+    const problem = findSystemProblem('daemon-file', cause);
+    if (problem === undefined) continue;
+    return new Error(`${failure.message}; ${explain(problem)}`, { cause: failure });
+  }
+  return failure;
+}
+
+function stringProperty(error: unknown, name: string): string | undefined {
+  const value: unknown =
+    typeof error === 'object' && error !== null ? Reflect.get(error, name) : undefined;
+  return typeof value === 'string' ? value : undefined;
+}

@@ -1,0 +1,451 @@
+/**
+ * The catalog of specific problems, each with a hint. Errors, the CLI, log lines and the doctor take their advice from
+ * here (see `hints.ts`).
+ *
+ * `npm run docs` adds every entry that has a doc comment to `docs/troubleshooting.md`. `@message` is what the operator
+ * sees, and `@remedy` is Markdown that replaces the hint on that page.
+ */
+import type { MicroclusterErrorCode } from './catalogue.js';
+
+/** What the process was doing when a system call failed. The same `errno` needs different advice in each case. */
+export type SystemOperation =
+  | 'daemon-file'
+  | 'command-file'
+  | 'listen'
+  | 'connect-member'
+  | 'connect-socket';
+
+export interface Problem {
+  /** What happened. */
+  readonly description: string;
+  /** What to do, as a lowercase clause that can follow a message. `{name}` is a placeholder. */
+  readonly hint: string;
+  /** The operation and the Node error codes that identify the problem, if the operating system reports it. */
+  readonly system?: readonly [SystemOperation, ...string[]];
+}
+
+/** A problem that callers see as `error.reason` and in the `X-Microcluster-Reason` header. */
+export interface Reason extends Problem {
+  /** The error code that this reason usually refines. */
+  readonly refines: MicroclusterErrorCode;
+  /**
+   * Set if the Go protocol fixes the message. The message then cannot include the hint, so the CLI appends it. The
+   * pattern identifies the problem in responses from Go daemons and older releases, which send no reason for it.
+   */
+  readonly fixedMessage?: RegExp;
+  /** Set if the reason describes the responding daemon. A member does not forward it from a peer to its own caller. */
+  readonly isLocal?: true;
+}
+
+/** Append-only: the names are public. */
+export const REASONS = {
+  /**
+   * Most voters are offline or partitioned from this member, or an election is in progress.
+   *
+   * @message No leader was found among ...
+   * @message The cluster has no leader at the moment
+   * @remedy Retry. If the error lasts longer than 30 s, start the members that `cluster list` shows as `UNREACHABLE`.
+   * If they are lost, [recover the cluster](how-to/recover.md).
+   */
+  NO_LEADER: {
+    refines: 'UNAVAILABLE',
+    description: 'The cluster has no leader at the moment',
+    hint: 'try again in a few seconds',
+  },
+  MEMBERS_UNREACHABLE: {
+    refines: 'UNAVAILABLE',
+    description: 'Too few members are reachable, and nothing was changed',
+    hint: 'start more of them and try again',
+  },
+  /**
+   * This member runs the new release. Either other members do not have it yet, or one of its migrations has failed.
+   *
+   * @message Database is waiting for an upgrade: ... not yet received the update
+   * @message Database is waiting for an upgrade: update ... cannot be applied
+   * @remedy [Upgrade](how-to/upgrade.md) the other members. If the message says `cannot be applied`, do not upgrade
+   * them: [roll this member back](how-to/upgrade.md#roll-back-a-failed-upgrade).
+   */
+  UPGRADE_IN_PROGRESS: {
+    refines: 'FAILED',
+    description: 'The cluster is waiting for members that run the previous release',
+    hint: 'finish the upgrade first',
+  },
+  /**
+   * The cluster runs a newer release than this member.
+   *
+   * @message This node's version is behind, please upgrade
+   * @remedy Install that release on this member.
+   */
+  RELEASE_DIFFERS: {
+    refines: 'FAILED',
+    description: "The member's schema version or API extensions differ from the cluster's",
+    hint: 'install the same release on both',
+  },
+  /**
+   * This daemon already belongs to a cluster, possibly a single-member cluster that was bootstrapped by mistake.
+   * Removing the only member fails with `Cannot leave a cluster with 1 members`.
+   *
+   * @message Unable to initialize cluster: Database is online
+   * @remedy Only if you can discard its data: stop the daemon, empty its state directory (including hidden files), start
+   * it, and [join the cluster](how-to/members.md#add-a-member).
+   */
+  ALREADY_INITIALISED: {
+    refines: 'FAILED',
+    description: 'The daemon already belongs to a cluster, or is bootstrapping or joining one',
+    hint: 'check its status with "microctl cluster list"',
+  },
+  TOKEN_FOR_ANOTHER_NAME: {
+    refines: 'BAD_REQUEST',
+    description: 'The join token was issued for another name',
+    hint: 'join with the name in the token, or create a token for the requested name or for any name',
+  },
+  /** @message Remote with address "..." exists */
+  ADDRESS_TAKEN: {
+    refines: 'FAILED',
+    description: 'Another member has this address',
+    hint: 'use a different address, or first remove the member that has this one (with --force if it is lost)',
+    fixedMessage: /Remote with address ".*" exists$/,
+  },
+  CLOCKS_DIFFER: {
+    refines: 'FAILED',
+    description: 'The clock of the joining machine or of the cluster is wrong',
+    hint: 'check the clocks of both machines',
+  },
+  /**
+   * A commit or a request was sent, but its response did not arrive.
+   *
+   * @message ... may or may not have been committed ...
+   * @message ... may or may not have taken effect ...
+   * @remedy Unless the write is idempotent, check whether it took effect before you retry it
+   * ([Consistency](explanation/consistency.md)).
+   */
+  OUTCOME_UNKNOWN: {
+    refines: 'FAILED',
+    description: 'The request may or may not have taken effect',
+    hint: 'check before you retry it',
+  },
+  /**
+   * @message Database is not yet initialized
+   * @remedy Run `microctl init`. If the daemon was a member, its log says whether the cluster removed it. Otherwise it
+   * was started with another state directory: see the first line of the log.
+   */
+  NOT_IN_CLUSTER: {
+    refines: 'DATABASE_NOT_OPEN',
+    description: 'The daemon does not belong to a cluster',
+    hint: 'run "microctl init". If this machine was a member, check its log: the cluster may have removed it, or the daemon may be using another state directory',
+    fixedMessage: /^Database is not yet initialized$/,
+    isLocal: true,
+  },
+  /** @message Database is still starting */
+  DATABASE_STARTING: {
+    refines: 'DATABASE_NOT_OPEN',
+    description: 'The daemon is starting, bootstrapping or joining',
+    hint: 'if this persists, run "microctl doctor"',
+    fixedMessage: /^Database is still starting$/,
+    isLocal: true,
+  },
+  /** @message This "core_cluster_members" entry already exists (same certificate) */
+  CERTIFICATE_TAKEN: {
+    refines: 'CONFLICT',
+    description: 'Another member has the same server.crt, for example because a machine was cloned',
+    hint: 'each member needs a separate certificate, so delete server.crt and server.key in the state directory of the joining member, and restart its daemon',
+    fixedMessage: /already exists \(same certificate\)$/,
+  },
+  /** @message Cluster member "..." not found in truststore */
+  MEMBER_NOT_FOUND: {
+    refines: 'FAILED',
+    description: 'The cluster has no member with this name',
+    hint: 'run "microctl cluster list" to see the names',
+    fixedMessage: /^Cluster member ".*" not found in truststore;/,
+  },
+  /** @message CoreTokenRecord not found */
+  TOKEN_NOT_FOUND: {
+    refines: 'RECORD_NOT_FOUND',
+    description: 'The cluster has no such join token',
+    hint: 'run "microctl tokens list" to see the existing tokens',
+    // If a colon follows, a joining member has already added the hint of JOIN_TOKEN_INVALID.
+    fixedMessage: /CoreTokenRecord not found(?!:)/,
+  },
+  /** @message ... join attempts were unsuccessful. Last error: CoreTokenRecord not found */
+  JOIN_TOKEN_INVALID: {
+    refines: 'FAILED',
+    description: 'The join token was already used, was revoked or has expired',
+    hint: 'create a new one with "tokens add"',
+  },
+  /** @message Failed to execute pre-remove hook on cluster member "...": Cannot connect to ... */
+  REMOVAL_TARGET_UNREACHABLE: {
+    refines: 'FAILED',
+    description: 'The member to be removed is unreachable',
+    hint: 'if the machine is lost, run the command again with --force',
+    fixedMessage: /^Failed to execute pre-remove hook on .*: Cannot connect to /,
+  },
+  /**
+   * @message Daemon is running (socket path exists: ...)
+   * @message Contacted cluster member at ...; please shut down all cluster members
+   */
+  DAEMON_RUNNING: {
+    refines: 'CONFLICT',
+    description: 'Recovery requires all daemons to be stopped',
+    hint: 'stop a service through its service manager, for example with "systemctl stop", because the manager may restart it after "microctl shutdown"',
+    fixedMessage: /Daemon is running \(socket path exists|; please shut down all cluster members$/,
+  },
+} as const satisfies Record<string, Reason>;
+
+/** All problems. Only the names in {@link REASONS} are public. */
+export const PROBLEMS = {
+  ...REASONS,
+
+  // Files of the daemon. The hint follows the system's message, which names the file.
+  FILE_SYSTEM_READ_ONLY: {
+    system: ['daemon-file', 'EROFS'],
+    description: 'its file system is mounted read-only',
+    hint: 'check dmesg for a failing disk, then make it writable with mount -o remount,rw',
+  },
+  FILE_ACCESS_DENIED: {
+    system: ['daemon-file', 'EACCES'],
+    description: "the daemon's account cannot access it",
+    hint: 'change its owner with chown (or chown -R for the whole state directory), and check the modes of its parent directories',
+  },
+  FILE_PROTECTED: {
+    system: ['daemon-file', 'EPERM'],
+    description: 'it is protected',
+    hint: 'check its owner, and that neither chattr +i nor a security module applies to it',
+  },
+  FILE_SYSTEM_FULL: {
+    system: ['daemon-file', 'ENOSPC'],
+    description: 'its file system is full',
+    hint: 'delete what is not needed, or enlarge it',
+  },
+  QUOTA_EXCEEDED: {
+    system: ['daemon-file', 'EDQUOT'],
+    description: "the daemon's account has exceeded its disk quota",
+    hint: 'delete unneeded files, or raise the quota',
+  },
+  DISK_FAILING: {
+    system: ['daemon-file', 'EIO'],
+    description: 'its disk cannot be read or written',
+    hint: 'check the kernel log with dmesg, and replace the disk',
+  },
+  PROCESS_FILE_LIMIT: {
+    system: ['daemon-file', 'EMFILE'],
+    description: 'the daemon has too many open files',
+    hint: 'raise its limit (LimitNOFILE under systemd)',
+  },
+  SYSTEM_FILE_LIMIT: {
+    system: ['daemon-file', 'ENFILE'],
+    description: 'the machine has too many open files',
+    hint: 'raise fs.file-max',
+  },
+
+  // Files that a command opens. The description replaces the system's message.
+  INPUT_MISSING: {
+    system: ['command-file', 'ENOENT'],
+    description: 'There is no file "{path}"',
+    hint: 'check the path',
+  },
+  INPUT_ACCESS_DENIED: {
+    system: ['command-file', 'EACCES', 'EPERM'],
+    description: 'This account may not open "{path}"',
+    hint: "use the daemon's account, for example with sudo",
+  },
+  INPUT_IS_DIRECTORY: {
+    system: ['command-file', 'EISDIR'],
+    description: 'A directory was given where a file is needed',
+    hint: 'check the path',
+  },
+  INPUT_IS_PIPE: {
+    system: ['command-file', 'ESPIPE'],
+    description: 'A pipe was given where a file is needed',
+    hint: 'write it to a file first',
+  },
+
+  // Listening
+  ADDRESS_NOT_LOCAL: {
+    system: ['listen', 'EADDRNOTAVAIL'],
+    description: 'no network interface of this machine has this address',
+    hint: 'if the address of the machine has changed, move the member with "microctl cluster edit". If the machine is a clone, start it with an empty state directory',
+  },
+  PORT_PRIVILEGED: {
+    system: ['listen', 'EACCES'],
+    description: 'a port below 1024 needs the capability CAP_NET_BIND_SERVICE',
+    hint: 'grant it, or choose a higher port',
+  },
+
+  // Connecting to a member
+  CONNECTION_REFUSED: {
+    system: ['connect-member', 'ECONNREFUSED'],
+    description: 'nothing listens there',
+    hint: 'check the address, and that the daemon is running',
+  },
+  CONNECTION_RESET: {
+    system: ['connect-member', 'ECONNRESET'],
+    description: 'it closed the connection',
+    hint: 'check that the address belongs to a daemon of this cluster, and read its log',
+  },
+  CONNECT_TIMEOUT: {
+    system: ['connect-member', 'ETIMEDOUT'],
+    description: 'the connection timed out',
+    hint: 'check the network and its firewalls',
+  },
+  HOST_UNREACHABLE: {
+    system: ['connect-member', 'EHOSTUNREACH'],
+    description: 'there is no route to it',
+    hint: 'check the network',
+  },
+  NETWORK_UNREACHABLE: {
+    system: ['connect-member', 'ENETUNREACH'],
+    description: 'there is no route to its network',
+    hint: 'check the network',
+  },
+  ADDRESS_INCOMPLETE: {
+    system: ['connect-member', 'EINVAL'],
+    description: 'the address is incomplete',
+    hint: 'add an IPv6 zone, such as %eth0',
+  },
+  PEER_CERTIFICATE_EXPIRED: {
+    system: ['connect-member', 'CERT_HAS_EXPIRED'],
+    description: 'its certificate has expired',
+    hint: 'rotate the cluster certificate',
+  },
+  PEER_CERTIFICATE_NOT_YET_VALID: {
+    system: ['connect-member', 'CERT_NOT_YET_VALID'],
+    description: 'its certificate is not valid yet',
+    hint: 'check the clocks of both machines',
+  },
+  PEER_CERTIFICATE_UNKNOWN: {
+    description: "it presents a certificate that is not the cluster's",
+    hint: 'check that the address belongs to a member of this cluster',
+  },
+  CONNECT_FAILED: {
+    description: 'the connection failed',
+    hint: 'check that a daemon is running there',
+  },
+  TOKEN_ONLY_LOOPBACK: {
+    description: 'the token lists only loopback addresses, which no other machine can reach',
+    hint: 'bootstrap the cluster with a network address',
+  },
+
+  // Connecting to the control socket
+  /**
+   * The daemon is not running, uses another state directory, or runs under another account.
+   *
+   * @message Cannot connect to the control socket ...
+   * @remedy Check the service and its log. Use the daemon's account, or an account in the socket's group.
+   */
+  SOCKET_MISSING: {
+    system: ['connect-socket', 'ENOENT'],
+    description: 'it does not exist',
+    hint: 'start the daemon (restart it if it is running), or check the path of the state directory',
+  },
+  SOCKET_PATH_INVALID: {
+    system: ['connect-socket', 'ENOTDIR'],
+    description: 'it does not exist',
+    hint: 'check the path of the state directory',
+  },
+  SOCKET_STALE: {
+    system: ['connect-socket', 'ECONNREFUSED'],
+    description: 'no daemon listens on it',
+    hint: 'start the daemon',
+  },
+  SOCKET_RESET: {
+    system: ['connect-socket', 'ECONNRESET'],
+    description: 'the daemon closed the connection',
+    hint: "check the daemon's log",
+  },
+  SOCKET_ACCESS_DENIED: {
+    system: ['connect-socket', 'EACCES'],
+    description: 'permission is denied',
+    hint: "use the daemon's account, or an account in the socket's group",
+  },
+
+  // Certificates and keys
+  CERTIFICATE_NOT_YET_VALID: {
+    description: 'A certificate is not valid yet',
+    hint: 'set the clock',
+  },
+  MEMBER_CERTIFICATE_EXPIRED: {
+    description: 'server.crt has expired',
+    hint: 'run microctl certificates renew here if this is the only member; otherwise run microctl cluster remove --force for this member on another one, empty its state directory, and join it again',
+  },
+  CLUSTER_CERTIFICATE_EXPIRED: {
+    description: 'cluster.crt has expired',
+    hint: 'run microctl certificates set cluster CERTIFICATE KEY if this is the only member; otherwise stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them',
+  },
+  SERVER_CERTIFICATE_EXPIRED: {
+    description: 'The certificate of an additional server has expired',
+    hint: 'run microctl certificates set {name} CERTIFICATE KEY',
+  },
+  KEY_FILE_READABLE: {
+    description: 'Other accounts can read a key file',
+    hint: 'run chmod 600 on it, and rotate the key if other users may have read it',
+  },
+  KEY_IN_LINKED_CERTIFICATE: {
+    description: 'A certificate file links to a readable file that contains a private key',
+    hint: 'point the link to a file that contains only the certificates, and rotate the key',
+  },
+  KEY_IN_CERTIFICATE: {
+    description: 'A certificate file contains a private key',
+    hint: 'move the private key into a separate file, because the certificate file is public',
+  },
+  KEY_REMOVED_FROM_CERTIFICATE: {
+    description: 'A certificate file contained a private key, which the daemon has removed',
+    hint: 'rotate the certificate and its key, because the key may be compromised',
+  },
+
+  // Findings of the doctor
+  ENGINE_CAN_LOSE_DATA: {
+    description: 'The installed libdqlite has a known bug that can lose an acknowledged write',
+    // The package name depends on the member's platform, which a doctor on another machine does not know.
+    hint: "install the package @microcluster/engine-linux-<arch> that 'npm run pack' writes, unset MICROCLUSTER_LIBDQLITE, and restart the daemon",
+  },
+  ENGINES_DIFFER: {
+    description: 'The members use different database engines',
+    hint: 'remove the member with the embedded engine, and join it again with dqlite',
+  },
+  ENGINE_EMBEDDED: {
+    description: 'The embedded engine keeps one copy of the data, and no member can join',
+    hint: 'for a cluster, start the daemon with MICROCLUSTER_ENGINE=dqlite, which keeps the data',
+  },
+  VERSIONS_DIFFER: {
+    description: 'The members run different versions',
+    hint: 'finish the upgrade: install the same release on all of them and restart their daemons',
+  },
+  SCHEMA_VERSIONS_DIFFER: {
+    description: 'The members have different schema versions',
+    hint: 'upgrade and restart the daemons with the lower schema version; the others wait for them',
+  },
+  API_EXTENSIONS_DIFFER: {
+    description: 'The members have different API extensions',
+    hint: 'install the same release on all of them; no member can join until then',
+  },
+  MEMBER_TABLE_EMPTY: {
+    description: 'The member table is empty',
+    hint: 'restart the daemon of one member, which refills the table from its trust store',
+  },
+  HEARTBEAT_STALE: {
+    description: 'A member is online, but the leader has not sent it a heartbeat recently',
+    hint: "search the leader's log for heartbeat-round-failed, and compare the clocks",
+  },
+  QUORUM_LOST: {
+    description: 'No member knows a leader',
+    hint: 'start the daemon on the unreachable members; a quorum needs more than half of the voters',
+  },
+  TRUST_ENTRY_OUTDATED: {
+    description: 'A trust store entry differs from the member table',
+    hint: "wait for two heartbeats, which correct it, and run the doctor again; if it persists, check the leader's log",
+  },
+  CLOCK_SKEW: {
+    description: 'The clocks of two members differ',
+    hint: 'on both machines, run: timedatectl set-ntp true',
+  },
+  CONTROL_SOCKET_UNREACHABLE: {
+    description: 'The daemon is running but does not respond on its control socket',
+    hint: "restart the daemon's service, and use an account that may open the control socket",
+  },
+  DOCTOR_CANNOT_READ_KEYS: {
+    description: 'The doctor cannot read the keys that it needs to call other members',
+    hint: "run the doctor with the daemon's account, for example with sudo",
+  },
+} as const satisfies Record<string, Problem>;
+
+export type ProblemCode = keyof typeof PROBLEMS;

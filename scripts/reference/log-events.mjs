@@ -1,0 +1,343 @@
+/**
+ * The events that a daemon logs as warnings or errors, for the table in `docs/troubleshooting.md`. The texts are
+ * Markdown, with links relative to that page. `scripts/reference.spec.ts` compares the names with the source.
+ */
+export const WARNING_EVENTS = {
+  'application-not-started': {
+    description: 'A Nest lifecycle hook or a `databaseOpen` hook failed.',
+    hint: 'Fix the hook that the line names. The next start calls it again.',
+  },
+  'authority-unreadable': {
+    description: 'A CA chain received during a join could not be read and was skipped.',
+    hint: 'If clients need the chain, [set it again](how-to/rotate-certificates.md).',
+  },
+  'background-queries-dropped': {
+    description:
+      '1,000 ticks of one timer are waiting for the database, and further ticks are dropped.',
+    hint: 'Initialize or upgrade the member, or [start the timer in a `databaseOpen` hook](how-to/start-with-data.md#run-work-only-while-the-database-is-open).',
+  },
+  'bootstrap-failed': {
+    description: '`microctl init --bootstrap` failed and was rolled back.',
+    hint: 'Fix the cause that the line names, then retry.',
+  },
+  'certificate-catch-up-failed': {
+    description: 'Members that missed a certificate rotation could not be updated in this round.',
+    hint: 'No action needed. The next round retries.',
+  },
+  'certificate-dates-unknown': {
+    description: 'A certificate file could not be read for the expiry check.',
+    hint: 'Check the file that the line names.',
+  },
+  'certificate-expired': {
+    description: 'A certificate has expired and is no longer trusted.',
+    hint: 'See [Expired certificates](#expired-certificates).',
+  },
+  'certificate-expires-soon': {
+    description: 'A certificate expires in the number of days that the line gives.',
+    hint: 'Run `microctl certificates renew`, or set a new certificate.',
+  },
+  'certificate-files-unused': {
+    description:
+      '`certificates/` contains misnamed files for a server, so the server presents another certificate.',
+    hint: 'Name them `<server>.crt` and `<server>.key`.',
+  },
+  'certificate-not-caught-up': {
+    description: 'A member still lacks the new certificate.',
+    hint: 'Start that member.',
+  },
+  'certificate-not-delivered': {
+    description: 'A new certificate did not reach one member.',
+    hint: 'Start that member. It then receives the certificate.',
+  },
+  'certificate-not-noted': {
+    description:
+      'An announced cluster certificate could not be saved, for example because the disk is full.',
+    hint: 'Free some space. The member then receives the certificate.',
+  },
+  'certificate-not-withdrawn': {
+    description:
+      'A rotation of the cluster certificate was announced to this member but never completed.',
+    hint: 'If the rotation was intended, retry it.',
+  },
+  'certificate-not-yet-valid': {
+    description: 'The clock of this machine is behind, or the certificate starts in the future.',
+    hint: 'Set the clock.',
+  },
+  'certificate-replaced-only-here': {
+    description:
+      'A certificate was rotated while the database was closed, so the other members were not notified.',
+    hint: 'Rotate it again when the member is `ONLINE`.',
+  },
+  'cluster-event-listener-failed': {
+    description: 'An event listener of the application threw an error.',
+    hint: 'Fix the listener. The other listeners received the event.',
+  },
+  'connections-cut': {
+    description: 'Clients were still connected when the drain timeout of a listener expired.',
+    hint: 'If they need more time, raise `drainConnectionsTimeout`.',
+  },
+  'database-close-hook-failed': {
+    description: 'A `databaseClose` hook failed or timed out. The database closed anyway.',
+    hint: 'Fix the hook.',
+  },
+  'database-engine-can-lose-data': {
+    description: 'The member runs a library with a known bug that can lose an acknowledged write.',
+    hint: '[Move the cluster to the pinned engine](how-to/upgrade.md#move-a-cluster-to-the-pinned-engine).',
+  },
+  'database-process-restarting': {
+    description: 'The database process crashed, or was killed because it did not respond.',
+    hint: 'No action needed if it happens once. Otherwise read the reason, and check for low memory, a slow disk or an endless statement.',
+  },
+  'database-suspended-on-full-disk': {
+    description: 'The disk is full, so this member serves only reads.',
+    hint: 'Free some space.',
+  },
+  'disk-space-exhausted': {
+    description: 'The disk is almost full. Writes are rejected to protect the database.',
+    hint: 'Free some space.',
+  },
+  'disk-space-low': {
+    description: 'Free space is below the minimum. Writes are rejected to protect the database.',
+    hint: 'Free some space.',
+  },
+  'exposed-key-not-remembered': {
+    description: 'A key is compromised, and the daemon could not record that for the doctor.',
+    hint: 'Rotate the key now: [Rotate certificates](how-to/rotate-certificates.md).',
+  },
+  'free-space-unknown': {
+    description: 'The file system did not report its free space.',
+    hint: 'Check the disk and its mount.',
+  },
+  'handover-failed': {
+    description: 'The leader shut down without transferring leadership.',
+    hint: 'No action needed: the other members elect a leader. If it happens on every restart, check that a quorum of voters is running.',
+  },
+  'heartbeat-failed': {
+    description: 'The leader could not reach a member.',
+    hint: 'Start the member, or check the network.',
+  },
+  'heartbeat-round-failed': {
+    description: 'A heartbeat round was aborted.',
+    hint: 'If it happens repeatedly, run `microctl doctor`.',
+  },
+  'hook-abandoned': {
+    description: "The application's `heartbeat` hook took longer than two intervals.",
+    hint: 'Shorten the hook, or move its work to the background.',
+  },
+  'inherited-socket-unusable': {
+    description: 'systemd passed a socket that cannot be listened on.',
+    hint: 'See [Deploy](how-to/deploy.md).',
+  },
+  'inherited-socket-unused': {
+    description: 'systemd passed a socket that matches no listener.',
+    hint: "Compare its address with the daemon's options.",
+  },
+  'interrupted-initialisation-undone': {
+    description: 'The daemon exited during a bootstrap or join, which has now been rolled back.',
+    hint: 'Run `microctl init` again.',
+  },
+  'join-address-unreachable': {
+    description: 'One of the addresses in the join token is unreachable.',
+    hint: 'No action needed if the join succeeded through another address.',
+  },
+  'join-failed': {
+    description: '`microctl init` failed to join the cluster and was rolled back.',
+    hint: 'Fix the cause that the line names, then retry. The token is still valid.',
+  },
+  'join-refused': {
+    description: 'A member rejected the join.',
+    hint: 'See the reason in the line.',
+  },
+  'key-files-not-settled': {
+    description:
+      'Backup copies of the key pairs that existed before `microctl init` could not be deleted.',
+    hint: 'When the member is healthy, delete `.found-keys` in the state directory.',
+  },
+  'key-files-replaced': {
+    description: "The cluster's certificates replaced files that an operator had provided.",
+    hint: 'The old files are in the directory that the line names. Delete it when you no longer need them.',
+  },
+  'leadership-kept-on-full-disk': {
+    description: "The leader's disk is full, and the leadership transfer failed.",
+    hint: 'Free some space, and start more members.',
+  },
+  'leftover-not-deleted': {
+    description:
+      'A command that ran as root was killed and left a copy of the data, which the daemon cannot delete.',
+    hint: 'As root, delete the directory that the line names.',
+  },
+  'listener-certificate-kept': {
+    description:
+      'The new certificate files of a listener are unusable, so it still presents the old certificate.',
+    hint: 'Provide a certificate and its matching key.',
+  },
+  'listener-not-restored': {
+    description: 'An address change failed, and this listener could not be reopened.',
+    hint: 'Free the address, and set it again.',
+  },
+  'member-reaped': {
+    description: 'The leader removed a member that never completed its join.',
+    hint: 'Join the member again.',
+  },
+  'member-reset': {
+    description: 'This member was removed, and has moved its state aside.',
+    hint: 'No action needed.',
+  },
+  'member-reset-failed': {
+    description: 'This member was removed, but its files could not be moved aside.',
+    hint: 'Fix the cause that the line names, and restart the daemon.',
+  },
+  'member-shows-unknown-certificate': {
+    description:
+      "The server at a member's address presents a certificate that is not the cluster's.",
+    hint: 'Check which process listens on that address.',
+  },
+  'memory-short': {
+    description: 'The database needs more memory than this member has, so inserts are rejected.',
+    hint: 'Delete rows, or give the members more memory.',
+  },
+  'metrics-failed': {
+    description: 'A request for metrics failed.',
+    hint: 'See the reason in the line.',
+  },
+  'new-member-hook-failed': {
+    description:
+      'After a join, the `newMember` hook of another member failed, or that member was unreachable.',
+    hint: 'The join has succeeded, and the hook is not retried. Check the log of the member that the line names.',
+  },
+  'own-key-not-shared': {
+    description:
+      "The key pair of an additional server uses this member's private key, so it was not sent to a joining member.",
+    hint: 'Run `microctl certificates set` with another key for that server.',
+  },
+  'private-key-exposed': {
+    description: "Accounts other than the daemon's can read a private key.",
+    hint: 'Change the mode as the line says, and rotate the key: [Rotate certificates](how-to/rotate-certificates.md).',
+  },
+  'reaping-failed': {
+    description: 'The leader could not check for incomplete joins.',
+    hint: 'No action needed. The leader retries.',
+  },
+  'recovery-archive-kept': {
+    description: 'The recovery archive was created on this member, so it is not loaded here.',
+    hint: 'Delete it when all members are healthy.',
+  },
+  'recovery-completed': {
+    description: 'An interrupted recovery was completed.',
+    hint: 'No action needed.',
+  },
+  'recovery-loaded': {
+    description: 'The database was replaced with the contents of a recovery archive.',
+    hint: 'No action needed.',
+  },
+  'rejection-during-shutdown': {
+    description: 'An unhandled promise rejection occurred during shutdown.',
+    hint: 'Stop your timers in a shutdown hook, or handle their errors.',
+  },
+  'release-behind': {
+    description: 'The cluster runs a newer release than this member.',
+    hint: 'Upgrade this member.',
+  },
+  'removed-while-away': {
+    description:
+      'The cluster removed this member while its daemon was stopped, or an old image of the member was restored.',
+    hint: 'Join it again with a new token. If the other members still list it, run `cluster remove` first.',
+  },
+  'rollback-failed': {
+    description: 'A step of a failed bootstrap or join could not be rolled back.',
+    hint: 'Restart the daemon, which completes the rollback.',
+  },
+  'scheduled-backup-failed': {
+    description: 'A scheduled backup was not written.',
+    hint: 'Check the directory that the line names, and its disk.',
+  },
+  'schema-behind': {
+    description: 'Another member has a newer schema.',
+    hint: '[Upgrade](how-to/upgrade.md) this member.',
+  },
+  'schema-trial-skipped': {
+    description:
+      "The dry run of the new release's migrations was skipped, for the reason in the line.",
+    hint: 'No action needed. To test the migrations yourself, see [Upgrade a cluster](how-to/upgrade.md).',
+  },
+  'schema-update-failed': {
+    description: 'The program in `SCHEMA_UPDATE` failed.',
+    hint: 'Run it manually.',
+  },
+  'schema-update-impossible': {
+    description:
+      'A migration of the new release fails on the existing data. The other members keep running the old release.',
+    hint: 'Fix the data, or reinstall the old release: [Upgrade a cluster](how-to/upgrade.md).',
+  },
+  'schema-versions-refilled': {
+    description:
+      'The `schemas` table was empty, and was refilled with the versions that the members last ran.',
+    hint: 'Check whether other tables were emptied too. If so, [restore a backup](how-to/back-up-and-restore.md).',
+  },
+  'service-manager-unreachable': {
+    description: 'The daemon cannot write to `NOTIFY_SOCKET`.',
+    hint: 'See [Deploy](how-to/deploy.md).',
+  },
+  'shutdown-hook-abandoned': {
+    description:
+      'A shutdown hook did not finish while background work was waiting for a closed database.',
+    hint: 'No action needed. The queue delivers the job again.',
+  },
+  'start-hooks-slow': {
+    description:
+      "The application's Nest lifecycle hooks have been using the database for a long time.",
+    hint: 'Shorten them. The application serves no requests until they finish.',
+  },
+  'trust-file-invalid': {
+    description: 'A file in `truststore/` is damaged and was skipped.',
+    hint: 'No action needed. The next heartbeat rewrites it.',
+  },
+  'trust-files-missing': {
+    description: '`truststore/` was emptied. The daemon keeps the entries that it had loaded.',
+    hint: 'Find out what deleted the files. The next heartbeat rewrites them.',
+  },
+  'trust-listener-failed': {
+    description: 'A component of the daemon failed to apply a trust store change.',
+    hint: 'Restart the daemon if it rejects a new member.',
+  },
+  'trust-not-refreshed': {
+    description: 'The member list could not be read to refresh the trust store.',
+    hint: 'No action needed. The next heartbeat retries.',
+  },
+  'trust-plan-unreadable': {
+    description: 'A change to `truststore/` was interrupted, and its journal is unreadable.',
+    hint: 'Run `microctl doctor --fix`.',
+  },
+  'trust-reload-failed': {
+    description: '`truststore/` could not be reloaded after a change.',
+    hint: 'Check the files and their owner.',
+  },
+  'trust-update-failed': {
+    description: 'The database process was not notified of a trust store change.',
+    hint: 'Restart the daemon if a member cannot replicate with it.',
+  },
+  'trust-watch-degraded': {
+    description: 'External changes to `truststore/` are detected with a delay.',
+    hint: 'No action needed, unless you edit these files by hand.',
+  },
+  'truststore-add-failed': {
+    description: 'Another member could not be notified to trust a new member.',
+    hint: 'No action needed. The next heartbeat that reaches it updates its trust store.',
+  },
+  'truststore-remove-failed': {
+    description: 'Another member could not be notified to stop trusting a removed member.',
+    hint: 'Start that member, or check the network. It trusts the removed member until a heartbeat reaches it.',
+  },
+  'tunnel-refused': {
+    description: 'A database connection between two members was rejected.',
+    hint: 'No action needed. The other member reconnects.',
+  },
+  'upgrade-notice-failed': {
+    description: 'Another member could not be notified to check the schema versions again.',
+    hint: 'No action needed, unless that member keeps waiting for an upgrade: then run `microctl doctor`.',
+  },
+  'withdrawal-failed': {
+    description: "A failed join could not be rolled back on the cluster's side.",
+    hint: 'No action needed. The cluster removes the incomplete member, and `microctl doctor` shows it until then.',
+  },
+};
