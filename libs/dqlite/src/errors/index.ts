@@ -7,3 +7,4 @@ export {
   type RetryAdvice,
 } from './catalogue.js';
 export { DqliteError, isDqliteError, type DqliteErrorDetails } from './dqlite-error.js';
+export { toError } from './to-error.js';

@@ -1,5 +1,5 @@
 /** One native dqlite node as a state machine: whatever is called when, it never reaches libdqlite in a state that aborts it. */
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, toError } from '../errors/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import { unusableDirectory } from './damage.js';
 import { DirectoryLock } from './directory-lock.js';
@@ -236,7 +236,7 @@ export class DqliteNode {
     return new Promise((resolve, reject) => {
       this.#library[name].async(this.#pointer, (error, code) => {
         if (error === null || error === undefined) resolve(code);
-        else reject(error instanceof Error ? error : new Error(String(error)));
+        else reject(toError(error));
       });
     });
   }

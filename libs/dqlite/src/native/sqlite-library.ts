@@ -1,5 +1,5 @@
 /** The functions of libsqlite3 that are used, and how values go in and out of its statements. */
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, toError } from '../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../values.js';
 import { koffi, loadFirst } from './koffi.js';
 import { pinnedEngineFiles } from './pinned-engine.js';
@@ -150,7 +150,7 @@ function load(): Sqlite {
       new Promise((resolve, reject) => {
         bound.async(...given, (error: unknown, code: number) => {
           if (error === null || error === undefined) resolve(code);
-          else reject(error instanceof Error ? error : new Error(String(error)));
+          else reject(toError(error));
         });
       });
   const step = bind('step', 'int', ['void *']);

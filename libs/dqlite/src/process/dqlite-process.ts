@@ -1,7 +1,7 @@
 /** Runs a node in a supervised child process, so that an abort in libdqlite causes a short pause instead of a crash. */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { DqliteError, isDqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import type { LibraryProfile } from '../native/library-profile.js';
 import type {
   NodeChange,
@@ -153,7 +153,7 @@ export class DqliteProcess implements NodeHost {
       await this.#launch(run);
     } catch (error) {
       if (this.#run === run) this.#run = undefined;
-      if (this.status === 'starting') this.#report.set('failed', asError(error));
+      if (this.status === 'starting') this.#report.set('failed', toError(error));
       throw error;
     } finally {
       signal?.removeEventListener('abort', cancel);
@@ -355,7 +355,7 @@ export class DqliteProcess implements NodeHost {
       } catch (error) {
         if (signal.aborted) return;
         ranMs = 0;
-        this.#report.set('restarting', asError(error));
+        this.#report.set('restarting', toError(error));
       }
     }
   }
@@ -384,8 +384,4 @@ function checked(trust: TunnelTrust): TunnelTrust {
     const reason = 'a certificate cannot be parsed';
     throw new DqliteError('MISUSE', { what: 'The trust list', reason }, { cause });
   }
-}
-
-function asError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
 }

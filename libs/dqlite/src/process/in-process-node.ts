@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { DqliteError } from '../errors/index.js';
+import { DqliteError, toError } from '../errors/index.js';
 import type { NodeHost, NodeStartOptions, NodeStatus, TunnelTrust } from '../node-host.js';
 import type { NodeInfo } from '../values.js';
 import { AcceptedStreams } from './peers/accepted-streams.js';
@@ -31,7 +31,7 @@ export class InProcessNode implements NodeHost {
       this.#streams.setTrust(options.transport.kind === 'tunnel' ? options.transport : undefined);
       await this.#runner.start(options);
     } catch (error) {
-      this.#report.set('failed', error instanceof Error ? error : new Error(String(error)));
+      this.#report.set('failed', toError(error));
       throw error;
     }
     this.#report.set('running');

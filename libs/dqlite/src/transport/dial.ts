@@ -8,7 +8,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
-import { DqliteError, isDqliteError } from '../errors/index.js';
+import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
 import { clearTimeout, setTimeout } from '../timers.js';
@@ -238,7 +238,7 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
     const fail = (error: unknown) => {
       settle();
       socket.on('error', () => undefined);
-      reject(error instanceof Error ? error : new Error(String(error)));
+      reject(toError(error));
     };
     // Read by hand: a stream that was made to flow and paused would not flow for its next user.
     const onReadable = () => {

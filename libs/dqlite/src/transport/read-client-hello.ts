@@ -1,5 +1,6 @@
 /** Waits for the ClientHello on an accepted TCP socket. */
 import type { Socket } from 'node:net';
+import { toError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { ClientHelloReader, type ClientHello } from './client-hello.js';
@@ -41,7 +42,7 @@ export function readClientHello(
       try {
         hello = reader.push(segment);
       } catch (error) {
-        fail(error instanceof Error ? error : new Error(String(error)));
+        fail(toError(error));
         return;
       }
       if (hello === undefined) return;

@@ -1,6 +1,7 @@
 /** The rows of a query as the readable stream that TypeORM's `stream()` promises. */
 import { Readable } from 'node:stream';
 import type { SqlRow } from '../engine/engine.js';
+import { toError } from '../errors/index.js';
 
 /** Rows read ahead of the consumer. */
 const READ_AHEAD = 64;
@@ -54,7 +55,7 @@ export class RowStream extends Readable {
         if (!this.push(next.value)) return;
       }
     } catch (error) {
-      this.destroy(asError(error));
+      this.destroy(toError(error));
     } finally {
       this.pulling = false;
     }
@@ -70,12 +71,8 @@ export class RowStream extends Readable {
         await this.finished(error);
       }
     } catch (cause) {
-      reason ??= asError(cause);
+      reason ??= toError(cause);
     }
     done(reason);
   }
-}
-
-function asError(value: unknown): Error {
-  return value instanceof Error ? value : new Error(String(value));
 }

@@ -1,6 +1,7 @@
 /** Where a client connects to, and what it believes of the other side (protocol.md, "TLS"). */
 import net from 'node:net';
 import tls from 'node:tls';
+import { toError } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { Address } from '../protocol/address.js';
 import { switchIn } from '../protocol/operator-input/typed-word.js';
@@ -163,7 +164,7 @@ export async function established(
         // An error that is still under way must not become an uncaught one.
         socket.on('error', () => undefined);
         socket.destroy();
-        reject(reason instanceof Error ? reason : new Error(String(reason)));
+        reject(toError(reason));
       });
     const onReady = () => settle(resolve);
     const onError = (cause: Error) => fail(describe(cause));

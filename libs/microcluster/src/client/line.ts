@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { inRootContext } from '@microcluster/dqlite/root-context';
 import type { Client, Dispatcher } from 'undici';
+import { toError } from '../errors/causes.js';
 import type { Endpoint } from './endpoint.js';
 
 /** An idle connection is closed after this time, milliseconds: heartbeats, which keep it in use, come more often. */
@@ -102,7 +103,7 @@ export async function handOver(
   try {
     socket = await endpoint.connect(signal);
   } catch (error) {
-    callback(error instanceof Error ? error : new Error(String(error)), null);
+    callback(toError(error), null);
     return;
   }
   callback(null, socket);

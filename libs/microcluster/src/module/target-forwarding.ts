@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { Readable, pipeline, type Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest, preParsingHookHandler } from 'fastify';
 import type { TargetProxy } from '../core-api/target-proxy.js';
+import { toError } from '../errors/causes.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import {
   keepBody,
@@ -67,7 +68,7 @@ async function keepPayload(
   try {
     body = await collect(payload);
   } catch (error) {
-    done(error instanceof Error ? error : new Error(String(error)));
+    done(toError(error));
     return;
   }
   keepBody(request.raw, body);

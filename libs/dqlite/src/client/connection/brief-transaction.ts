@@ -1,5 +1,6 @@
 /** Transactions that the client opens by itself and that never wait for application code. */
 import { performance } from 'node:perf_hooks';
+import { toError } from '../../errors/index.js';
 import { Deadline } from '../deadline.js';
 import { classify } from '../sql/statement.js';
 import type { Channel } from './channel.js';
@@ -68,7 +69,7 @@ export class BriefTransactions {
     try {
       await this.#runner.command(ROLLBACK, [], deadline);
     } catch (error) {
-      this.#channel.destroy(error instanceof Error ? error : new Error(String(error)));
+      this.#channel.destroy(toError(error));
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Runs statements on one connection with an open database, and keeps the sixteen rules while doing so. */
-import { DqliteError, isDqliteError } from '../../errors/index.js';
+import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
@@ -401,6 +401,6 @@ export class SqlSession {
   }
 
   #abandon(error: unknown): void {
-    this.#channel.destroy(error instanceof Error ? error : new Error(String(error)));
+    this.#channel.destroy(toError(error));
   }
 }

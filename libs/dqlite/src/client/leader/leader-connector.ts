@@ -1,5 +1,5 @@
 /** Finds the node that leads and connects to it, through redirects and elections. */
-import { DqliteError } from '../../errors/index.js';
+import { DqliteError, toError } from '../../errors/index.js';
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { Dial, NodeInfo, NodeRole } from '../../values.js';
@@ -156,7 +156,7 @@ export class LeaderConnector {
           },
           (error: unknown) => {
             running--;
-            failure = error instanceof Error ? error : new Error(String(error));
+            failure = toError(error);
             startNext();
           },
         );

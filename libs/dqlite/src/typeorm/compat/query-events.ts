@@ -1,6 +1,7 @@
 /** What TypeORM wants around every statement: its log, its subscribers, and its error class. */
 import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
+import { toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 
 /**
@@ -58,7 +59,7 @@ export function failed(
   parameters: unknown[],
   thrown: unknown,
 ): QueryFailedError {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const error = toError(thrown);
   runner.dataSource.logger.logQueryError(error, sql, parameters, runner);
   return new QueryFailedError(sql, parameters, error);
 }

@@ -4,6 +4,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
+import { toError } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { explain, identifyReason } from '../../errors/hints.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -162,7 +163,7 @@ async function askAt(
   } catch (error) {
     signal.throwIfAborted();
     logger.warn({ event: 'join-address-unreachable', address, error });
-    return { kind: 'failed', error: errorOf(error) };
+    return { kind: 'failed', error: toError(error) };
   }
   requireFingerprint(token, certificate);
   await watch.asking(certificate);
@@ -189,7 +190,7 @@ async function askAt(
     signal.throwIfAborted();
     logger.warn({ event: 'join-refused', address, error });
     const kind = isClientError(error, 'REPLIED') ? 'refused' : 'failed';
-    return { kind: isWorthRetrying(error) ? 'busy' : kind, error: errorOf(error) };
+    return { kind: isWorthRetrying(error) ? 'busy' : kind, error: toError(error) };
   } finally {
     await client.close();
   }
@@ -223,8 +224,4 @@ function unsuccessful(failures: number, last: Error | undefined, about: string):
     return specificError('JOIN_TOKEN_INVALID', `${message}: ${problem}`, details);
   }
   return new MicroclusterError('FAILED', { reason: `${message}${about}` }, details);
-}
-
-function errorOf(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
 }

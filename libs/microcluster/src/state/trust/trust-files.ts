@@ -3,6 +3,7 @@ import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { z } from 'zod';
+import { toError } from '../../errors/causes.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { decodeText } from '../../protocol/operator-input/decode-text.js';
 import { Journal } from '../journal.js';
@@ -52,7 +53,7 @@ export async function readTrustFiles(directory: string): Promise<TrustFiles> {
       entries.set(file, parseTrustFile(decodeText(await readFile(location))));
     } catch (error) {
       if (isSystemError(error, 'ENOENT')) continue;
-      faults.set(file, error instanceof Error ? error : new Error(String(error)));
+      faults.set(file, toError(error));
     }
   }
   return { entries, faults };
@@ -93,7 +94,7 @@ export async function finishReplacement(directory: string): Promise<Error | unde
     directory,
     (entries) => applyReplacement(directory, entries),
     (error) => {
-      parseError = error instanceof Error ? error : new Error(String(error));
+      parseError = toError(error);
     },
   );
   return parseError;
