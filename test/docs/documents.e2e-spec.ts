@@ -157,7 +157,7 @@ it('the example of @microcluster/dqlite runs', async () => {
 
 it.each([
   ['docs/explanation/consistency.md', ''],
-  ['docs/reference/typeorm.md', 'libs/dqlite/test/typeorm-contract'],
+  ['docs/reference/guarantees.md', ''],
 ])('every promise in %s names a test that exists', async (document, folder) => {
   const text = await readFile(join(REPOSITORY, document), 'utf8');
   const paths = [...text.matchAll(/`((?:test|libs)\/[^`\s]+)`/g)].map((match) => match[1] ?? '');

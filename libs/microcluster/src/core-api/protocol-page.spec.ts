@@ -15,7 +15,7 @@ function exceptionsOf({ rule }: CoreRouteDefinition): string {
     rule.allowedBeforeInit && 'closed',
     rule.allowedWhileWaiting === true && 'waiting',
     rule.allowedDuringShutdown && 'stopping',
-    rule.allowUntrusted && 'strangers',
+    rule.allowUntrusted && 'untrusted',
   ]
     .filter((word) => word !== false)
     .join(' ');
