@@ -1,16 +1,15 @@
-/** How the members answer the announcement of a certificate, and whether enough of them can follow. */
+/** Classifies the members' responses to a certificate announcement, and checks that a majority is ready. */
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer } from '../peers/peers.js';
 
-/** How long a member may take to answer, milliseconds; one that does not is away. */
+/** A member that does not respond within this many milliseconds counts as offline. */
 export const ANSWER_LIMIT = 5_000;
 
-/** How one member has answered. */
 export type Answer = 'ready' | 'away' | 'refused';
 
-/** Members of the original have no such endpoint (404, 501), and follow without an announcement. */
+/** Go members have no announcement endpoint (404 or 501). They count as ready, and rotate without an announcement. */
 export function answerOf(reply: PeerAnswer<unknown>): Answer {
   if (!('error' in reply)) return 'ready';
   const { error } = reply;
@@ -18,7 +17,7 @@ export function answerOf(reply: PeerAnswer<unknown>): Answer {
   return error.status === 404 || error.status === 501 ? 'ready' : 'refused';
 }
 
-/** The first refusal, if there is one. */
+/** Returns the first rejection, if any. */
 export function refusalIn(
   replies: readonly PeerAnswer<unknown>[],
 ): { readonly member: TrustedMember; readonly error: unknown } | undefined {
@@ -27,11 +26,11 @@ export function refusalIn(
 }
 
 /**
- * More than half of the members must be able to follow, so that two parts of a divided cluster cannot both
- * replace a certificate and no longer know each other.
+ * Requires that more than half of the members are reachable. Otherwise both sides of a partition could rotate a
+ * certificate and never trust each other again.
  *
- * @param replies those of all other members
- * @throws MicroclusterError `UNAVAILABLE` when most are away
+ * @param replies the results of all other members
+ * @throws MicroclusterError `UNAVAILABLE` if no majority is online
  */
 export function requireMajority(replies: readonly PeerAnswer<unknown>[]): void {
   const all = replies.length + 1;

@@ -1,4 +1,4 @@
-/** Brings certificates to members that were away when they were replaced. */
+/** Delivers certificates to members that were offline during a rotation. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
@@ -24,22 +24,22 @@ export interface CatchUpDeps {
   readonly logger: LoggerService;
 }
 
-/** What a member was found to show. */
+/** Which certificate a member presents. */
 type Shown = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
 
 /**
- * Every member that knows a replaced cluster certificate looks at what the others show, and sends the new
- * one to those that show the old; a member that was away cannot ask for it, since it no longer recognises
- * anybody. Once all show the new one, the old one is no longer accepted.
+ * Every member that still accepts a previous cluster certificate checks which one the others present, and sends the new
+ * key pair to those that are behind. They cannot request it, because they no longer trust any peer's certificate. Once
+ * all members present the new certificate, the previous one is no longer accepted.
  */
 export class CertificateCatchUp {
-  /** The certificate that all members were seen to show in the last round. */
+  /** The fingerprint of the certificate that all members presented in the last round. */
   private agreed: string | undefined;
   private readonly strangers = new Set<string>();
 
   constructor(private readonly deps: CatchUpDeps) {}
 
-  /** One round. Failures of single members are logged or wait for the next round. */
+  /** Runs one round. A member that fails is retried in the next round. */
   async round(signal: AbortSignal): Promise<void> {
     const { identity, peers } = this.deps;
     await this.deliverAdditional(signal);
@@ -47,7 +47,7 @@ export class CertificateCatchUp {
     const current = fingerprintOf(identity.cluster.certificate);
     const shown = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
     const isAgreed = shown.every((what) => what === 'current');
-    // Twice in a row, so that what was being dialled at the moment of the replacement has settled.
+    // Require two consecutive rounds, so that connections that were opened during the rotation have settled.
     if (isAgreed && this.agreed === current) await this.deps.local.forgetPrevious(current);
     this.agreed = isAgreed ? current : undefined;
   }
@@ -90,7 +90,7 @@ export class CertificateCatchUp {
     const { state, peers, deliveries, logger } = this.deps;
     for (const [name, members] of Object.entries(await deliveries.pending())) {
       for (const memberName of members) {
-        // For each anew: it may have been replaced while the member before did not answer.
+        // Reload it for each member, because it may have been rotated while the previous request was timing out.
         const pair = await loadKeyPair(state.certificatesPath, name);
         const member = peers.others().find((other) => other.name === memberName);
         if (member === undefined || pair === undefined) {
@@ -108,7 +108,7 @@ export class CertificateCatchUp {
           await deliveries.settle(name, memberName);
           logger.log({ event: 'certificate-caught-up', certificate: name, member: memberName });
         } catch {
-          // Still away; the next round tries again.
+          // The member is still offline. The next round retries.
         }
       }
     }
@@ -119,7 +119,7 @@ function classify(certificate: string, identity: MemberIdentity): Shown {
   const shown = fingerprintOf(certificate);
   if (shown === fingerprintOf(identity.cluster.certificate)) return 'current';
   const { nextCertificate } = identity;
-  // It is among the replaced ones as well where the cluster goes back to it.
+  // Check this first: if the cluster is returning to a previous certificate, it is both announced and previous.
   if (nextCertificate !== undefined && shown === fingerprintOf(nextCertificate)) return 'announced';
   return identity.previousCertificates.some((previous) => fingerprintOf(previous) === shown)
     ? 'previous'

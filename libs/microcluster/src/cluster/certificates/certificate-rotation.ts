@@ -1,4 +1,4 @@
-/** Replaces a certificate on all members, in two phases, so that no request fails meanwhile. */
+/** Rotates a certificate on all members in two phases, so that no request fails during the rotation. */
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -21,17 +21,17 @@ export interface CertificateRotationDeps {
   readonly deliveries: Deliveries;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
-  /** Whether the database is open, without which there is no cluster to tell. */
+  /** Whether the database is open. If it is not, the rotation applies only to this member. */
   readonly isOpen: () => boolean;
 }
 
-/** What became of the members that do not have the new certificate yet, by name; empty when all have it. */
+/** For each member that does not have the new certificate yet, the reason. Empty if all members have it. */
 export type RotationReport = Readonly<Record<string, string>>;
 
 export interface RotationScope {
-  /** Whether all members get the certificate, or this one alone. */
+  /** Whether to rotate on all members, or only on this one. */
   readonly fanOut: boolean;
-  /** For this member alone: as in {@link LocalCertificates.replace}. */
+  /** For a local rotation only. See {@link LocalCertificates.replace}. */
   readonly replaces?: string | undefined;
 }
 
@@ -41,11 +41,11 @@ export class CertificateRotation {
   constructor(private readonly deps: CertificateRotationDeps) {}
 
   /**
-   * Replaces the certificate `name`: here, and with `fanOut` on all members. First everybody checks it and
-   * accepts it beside the present one; only then does anybody show it. Members that are away get it later.
+   * Rotates the certificate `name` on this member and, with `fanOut`, on all members. First every member validates it
+   * and accepts it in addition to the current one. Only then does any member present it. Offline members get it later.
    *
-   * @throws MicroclusterError when the pair is not usable, a member refuses it, or most members are away:
-   *   then no file has changed anywhere
+   * @throws MicroclusterError if the key pair is invalid, a member rejects it, or no majority is online. The
+   * certificate is then unchanged on all members.
    */
   replace(name: string, wire: WireKeyPair, scope: RotationScope): Promise<RotationReport> {
     return this.queue.run(() => this.run(name, wire, scope));
@@ -88,7 +88,7 @@ export class CertificateRotation {
     return report;
   }
 
-  /** Members of the original have no such endpoint; they replace the certificate in the second phase alone. */
+  /** Go members have no announcement endpoint, and take part only in the second phase. */
   private announceTo(
     members: readonly TrustedMember[],
     name: string,
@@ -144,13 +144,14 @@ export class CertificateRotation {
         error: reply.error,
       });
     }
-    // Members with an old cluster certificate are recognised by it; those of servers must be remembered.
+    // A member that missed a cluster certificate is detected by the old one that it presents. Other misses must be
+    // recorded.
     if (name !== 'cluster') await deliveries.set(name, Object.keys(late));
     return late;
   }
 }
 
-/** Where the first phase is announced (`PUT`) and withdrawn (`DELETE`). */
+/** The path for announcing a certificate (`PUT`) and withdrawing the announcement (`DELETE`). */
 export function announcementPath(name: string): string {
   return `/core/internal/certificates/${encodeURIComponent(name)}`;
 }

@@ -1,4 +1,4 @@
-/** Checks a key pair from outside completely before anything is done with it (protocol.md, "Certificates"). */
+/** Validates an externally supplied key pair before it is used (protocol.md, "Certificates"). */
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -8,21 +8,21 @@ import type { KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf, isWithinValidity, keyPairFault } from '../../state/certificates/inspect.js';
 import { handshakeFault, type Role } from './rehearsal.js';
 
-/** How strict the check of names is. */
+/** The requirements for a certificate's names and validity period. */
 export interface KeyPairDemands {
   /**
-   * Members compare the first DNS name of the cluster certificate, so it must have one. A listener of the
-   * user may as well be known by its IP address.
+   * Members compare the first DNS name of the cluster certificate, so it needs one. For an additional server, an IP
+   * address is enough.
    */
   readonly names: 'dns' | 'any';
   readonly now: Date;
 }
 
 /**
- * Turns the body of a request into a pair that can be used.
+ * Parses and validates the key pair in a request body.
  *
- * @param name of the certificate, for the text
- * @throws MicroclusterError `BAD_REQUEST`; no text quotes the key
+ * @param name the certificate's name, for error messages
+ * @throws MicroclusterError `BAD_REQUEST`. The message never contains the key.
  */
 export function checkKeyPair(name: string, wire: WireKeyPair, demands: KeyPairDemands): KeyPair {
   if (isNoPem(wire.cert)) refuse('Certificate must be base64 encoded PEM certificate');
@@ -46,9 +46,9 @@ export function checkKeyPair(name: string, wire: WireKeyPair, demands: KeyPairDe
 }
 
 /**
- * As {@link checkKeyPair}, and tries it by a handshake. For every pair that is about to take the place of another.
+ * Like {@link checkKeyPair}, but also tests a handshake. Use it for every key pair that is about to replace another.
  *
- * @param role what members do with it
+ * @param role how members will use the key pair
  */
 export async function checkNewKeyPair(
   name: string,
@@ -62,7 +62,7 @@ export async function checkNewKeyPair(
   return pair;
 }
 
-/** The form in which a pair travels. */
+/** Converts a key pair to its API representation. */
 export function wireOf({ certificate, privateKey, ca = '' }: KeyPair): WireKeyPair {
   return { cert: certificate, key: privateKey, ca };
 }
@@ -71,13 +71,13 @@ function isNoPem(text: string): boolean {
   return labelsIn(text).length === 0;
 }
 
-/** Its file is for everybody, and TLS passes over a private key in it. */
+/** The CA file is world-readable, and TLS would silently ignore a private key in it. */
 function authorityFault({ ca }: KeyPair): string | undefined {
   if (ca === undefined || certificateBlocks(ca).length > 0) return undefined;
   return `the CA is no certificate, but ${labelsIn(ca).join(', ')}`;
 }
 
-/** What a TLS listener would refuse, such as a key that is too short. */
+/** Finds problems that a TLS listener would reject, such as a key that is too short. */
 function useFault({ certificate, privateKey, ca }: KeyPair): string | undefined {
   try {
     createSecureContext({

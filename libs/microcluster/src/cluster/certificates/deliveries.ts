@@ -1,4 +1,4 @@
-/** Which members still have to get which additional server's certificate; kept across restarts. */
+/** Records which members have missed the rotation of an additional server's certificate. It survives restarts. */
 import { z } from 'zod';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../state/serial-queue.js';
@@ -16,20 +16,20 @@ export type PendingDeliveries = Readonly<Record<string, readonly string[]>>;
 export class Deliveries {
   private readonly queue = new SerialQueue();
 
-  /** @param directory `certificates/` of the state directory */
+  /** @param directory `certificates/` in the state directory */
   constructor(private readonly directory: string) {}
 
-  /** All of them; a file that cannot be read counts as empty, since a replacement can be repeated. */
+  /** Returns all pending updates. An unreadable file counts as empty, because the operator can repeat a rotation. */
   async pending(): Promise<PendingDeliveries> {
     return (await file.read(this.directory)) ?? {};
   }
 
-  /** Notes who lacks the certificate; nobody removes the note. */
+  /** Records the members that lack the certificate. An empty list removes the entry. */
   set(certificate: string, members: readonly string[]): Promise<void> {
     return this.change((pending) => ({ ...pending, [certificate]: members }));
   }
 
-  /** Notes that one member needs it no longer. */
+  /** Records that a member no longer needs the certificate. */
   settle(certificate: string, member: string): Promise<void> {
     return this.change((pending) => ({
       ...pending,

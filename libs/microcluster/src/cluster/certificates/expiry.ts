@@ -1,41 +1,41 @@
-/** Watches the dates of certificates: warns before they end, and tells the way out when one is not in force. */
+/** Checks validity periods: warns before a certificate expires, and suggests a remedy for one that is not valid. */
 import { X509Certificate } from 'node:crypto';
 import type { LoggerService } from '@nestjs/common';
 import { hintFor } from '../../errors/hints.js';
 import { expiryOf } from '../../state/certificates/inspect.js';
 
-/** Warnings begin this many days before the end. */
+/** Warnings begin this many days before expiry. */
 export const WARNING_DAYS = 30;
 
-/** A certificate (PEM) and the name by which `PUT cluster/certificates/{name}` replaces it. */
+/** A PEM certificate and its name in `PUT cluster/certificates/{name}`. */
 export interface NamedCertificate {
   readonly name: string;
   readonly certificate: string;
 }
 
-/** One that is kept in a file. */
+/** A certificate that is stored in a file. */
 export interface CertificateFile extends NamedCertificate {
   readonly file: string;
 }
 
-/** One certificate that needs attention. */
+/** A certificate that expires soon. */
 export interface ExpiryWarning {
   readonly name: string;
   readonly expires: Date;
-  /** Whole days until then; negative when it has ended. */
+  /** Whole days until expiry; negative if it has expired. */
   readonly days: number;
 }
 
-/** A certificate that is not in force now. */
+/** A certificate that is outside its validity period. */
 export interface DateFault {
   readonly name: string;
   readonly kind: 'expired' | 'not-yet-valid';
-  /** What is wrong, with the file, the date and the time here. */
+  /** Describes the problem, including the file, the certificate's date and the local time. */
   readonly problem: string;
   readonly todo: string;
 }
 
-/** Those that end within {@link WARNING_DAYS}, the most urgent first. Pure. */
+/** Returns the certificates that expire within {@link WARNING_DAYS}, the most urgent first. Pure. */
 export function expiryWarnings(
   certificates: readonly NamedCertificate[],
   now: Date,
@@ -50,12 +50,12 @@ export function expiryWarnings(
     .toSorted((a, b) => a.days - b.days);
 }
 
-/** Days until a certificate ends; negative when it has. */
+/** Whole days until a certificate expires; negative if it has expired. */
 export function daysLeft(certificate: string, now: Date): number {
   return Math.floor((expiryOf(certificate).getTime() - now.getTime()) / 86_400_000);
 }
 
-/** Those that are not in force: by them members refuse each other, whatever else is well. Pure. */
+/** Returns the certificates that are outside their validity period, which makes members reject each other. Pure. */
 export function dateFaults(certificates: readonly CertificateFile[], now: Date): DateFault[] {
   return certificates.flatMap(({ name, certificate, file }): DateFault[] => {
     const parsed = new X509Certificate(certificate);
@@ -73,7 +73,7 @@ export function dateFaults(certificates: readonly CertificateFile[], now: Date):
   });
 }
 
-/** Logs one line per certificate that needs attention; one that is not in force locks members out and is an error. */
+/** Logs each certificate that needs attention. An invalid one locks members out, so it is logged as an error. */
 export function logExpiry(
   certificates: readonly CertificateFile[],
   now: Date,
@@ -90,7 +90,7 @@ export function logExpiry(
   }
 }
 
-/** Nothing is replaced by itself: whoever has an expired certificate is believed by nobody who could be told. */
+/** Rotation cannot be automatic here, because no peer trusts a member whose certificate has expired. */
 function wayOutOfExpiry(name: string): string {
   switch (name) {
     case 'server':

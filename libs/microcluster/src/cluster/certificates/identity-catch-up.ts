@@ -1,4 +1,7 @@
-/** Tells members that were away when this one has replaced its own certificate, where nobody leads whose table would tell. */
+/**
+ * Delivers this member's rotated certificate to peers that were offline and cannot read the member table without a
+ * leader.
+ */
 import { performance } from 'node:perf_hooks';
 import type { LoggerService } from '@nestjs/common';
 import { isClientError } from '../../errors/client-error.js';
@@ -12,7 +15,10 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
 import { readPreviousIdentities, removePreviousIdentities } from './previous-identities.js';
 
-/** Longer than a member believes what it was only told, milliseconds: by then it knows it from the table. */
+/**
+ * In milliseconds. It exceeds the time for which a peer trusts an announced certificate, so by then the peer has read
+ * it from the member table.
+ */
 const SETTLED_AFTER = 10 * 60_000;
 
 export interface IdentityCatchUpDeps {
@@ -21,21 +27,21 @@ export interface IdentityCatchUpDeps {
   readonly identity: Pick<MemberIdentity, 'name' | 'server' | 'trustedCluster' | 'hasCluster'>;
   readonly peers: Pick<Peers, 'ask' | 'others'>;
   readonly logger: Pick<LoggerService, 'log'>;
-  /** Milliseconds of a monotonic clock. Default: that of the process. */
+  /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly now?: () => number;
 }
 
 /**
- * Two members need each other to elect a leader, and the one that was away refuses the other with its new certificate. So
- * the earlier key pairs are kept until all others have accepted the present one for a while.
+ * Two members need each other to elect a leader, but a member that missed a rotation rejects its peer's new
+ * certificate. The previous key pairs are therefore kept until all peers have accepted the current one for a while.
  */
 export class IdentityCatchUp {
-  /** Since when nobody had to be told, or was away. */
+  /** Since when all peers have been online and have accepted the current certificate. */
   private settledSince: number | undefined;
 
   constructor(private readonly deps: IdentityCatchUpDeps) {}
 
-  /** One round; members that cannot be reached wait for the next. */
+  /** Runs one round. Unreachable members are retried in the next round. */
   async round(signal: AbortSignal): Promise<void> {
     const { identity, peers, state, now = () => performance.now() } = this.deps;
     if (!identity.hasCluster) return;
@@ -49,7 +55,7 @@ export class IdentityCatchUp {
     for (const reply of replies) {
       if (!('error' in reply)) continue;
       const status = isClientError(reply.error, 'REPLIED') ? reply.error.status : undefined;
-      // One that is not ready says so to members alone.
+      // Only a trusted member is told that a peer is not ready, so any status but 403 means acceptance.
       if (status !== undefined && status !== 403) continue;
       isSettled = false;
       if (status === 403) await this.tell(reply.member, previous, signal);
@@ -60,7 +66,7 @@ export class IdentityCatchUp {
     this.settledSince = undefined;
   }
 
-  /** By whichever of the earlier certificates the member knows this one. */
+  /** Announces the current certificate to a peer, authenticating with each previous key pair in turn. */
   private async tell(
     { name, address }: TrustedMember,
     previous: readonly KeyPair[],
@@ -88,7 +94,7 @@ export class IdentityCatchUp {
         logger.log({ event: 'certificate-caught-up', certificate: 'server', member: name });
         return;
       } catch {
-        // It knows another one, or none any more.
+        // The peer trusts a different previous certificate, or none of them.
       } finally {
         await client.close();
       }

@@ -1,4 +1,4 @@
-/** Replaces this member's own certificate, by which the others believe it, without a moment in which they do not. */
+/** Rotates the certificate that identifies this member to its peers, without a moment in which they distrust it. */
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
@@ -21,7 +21,7 @@ import { writePendingIdentity } from './pending-identity.js';
 import { settleIdentity } from './settle-identity.js';
 import { commonKeysOf, ownKeysOf, sharedKeyFault } from './shared-key.js';
 
-/** Both certificates are believed at least so long after the announcement, milliseconds. */
+/** Both certificates are trusted for at least this many milliseconds after the announcement. */
 const SHORTEST_OVERLAP = 120_000;
 
 export interface IdentityRotationDeps {
@@ -33,14 +33,19 @@ export interface IdentityRotationDeps {
   readonly records: ClusterRecords;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
-  /** Makes the replication dial with the identity's present certificate. */
+  /** Makes the database process dial with the identity's current certificate. */
   readonly refreshTrust: () => Promise<void>;
 }
 
 /**
- * Four steps, each of which can be repeated: all members that can be reached believe both certificates; the
- * new pair is kept beside the present one; the member table gets the new certificate; this member uses it.
- * The others learn from the table, by the next heartbeat, as do those that were away.
+ * A rotation has four idempotent steps:
+ *
+ * 1. All reachable members trust both certificates.
+ * 2. The new key pair is stored next to the current one.
+ * 3. The new certificate is written to the member table.
+ * 4. This member starts to use it.
+ *
+ * Peers, including those that were offline, read it from the table at their next heartbeat.
  */
 export class IdentityRotation {
   private readonly queue = new SerialQueue();
@@ -48,17 +53,21 @@ export class IdentityRotation {
   constructor(private readonly deps: IdentityRotationDeps) {}
 
   /**
-   * @param wire the new pair; without one it is made here
-   * @throws MicroclusterError 400 for a pair that cannot be used, 503 without a database or when most members
-   *   are away; nothing has changed then
+   * Rotates this member's key pair.
+   *
+   * @param wire the new key pair; generated if omitted
+   * @throws MicroclusterError 400 if the key pair is invalid, or 503 if the database is closed or no majority is
+   * online. Nothing has changed in these cases.
    */
   replace(wire?: WireKeyPair): Promise<void> {
     return this.queue.run(() => this.run(wire));
   }
 
-  /** Another member is about to replace its certificate by `certificate`, PEM: both are believed for a while. */
+  /**
+   * Temporarily trusts the PEM `certificate`, to which the member `name` is rotating, in addition to its current one.
+   */
   believe(name: string, certificate: string): void {
-    // A member that misses a heartbeat or two must not lose sight of it.
+    // The overlap must outlast a few missed heartbeats.
     const overlap = Math.max(SHORTEST_OVERLAP, 4 * this.deps.args.heartbeatIntervalMs);
     this.deps.trust.announce(name, certificate, overlap);
   }
@@ -78,7 +87,7 @@ export class IdentityRotation {
         await members.replaceCertificate(row.id, pair.certificate);
       });
     } catch (error) {
-      // It may have been committed all the same; where the table cannot tell now, the next start asks it.
+      // The write may have been committed anyway. If the table cannot be read now, the next start checks it.
       if (!(await this.settle())) throw error;
       return;
     }
@@ -112,7 +121,7 @@ export class IdentityRotation {
     return pair;
   }
 
-  /** Members of the original cannot believe two certificates (404, 501); they follow the next heartbeat. */
+  /** Go members cannot trust two certificates (404 or 501). They get the new one with the next heartbeat. */
   private async announce(certificate: string): Promise<void> {
     const { identity, peers, args } = this.deps;
     this.believe(identity.name, certificate);
@@ -131,7 +140,7 @@ export class IdentityRotation {
     throw new MicroclusterError('FAILED', { reason }, { cause: error });
   }
 
-  /** @returns whether this member uses a new certificate now */
+  /** Completes or discards a pending rotation. @returns whether this member now uses a different certificate */
   private async settle(): Promise<boolean> {
     const { identity, records, trust } = this.deps;
     const row = await records.read(({ members }) => members.byName(identity.name));

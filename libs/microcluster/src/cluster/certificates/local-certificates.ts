@@ -1,4 +1,4 @@
-/** The certificates of this member: checking, announcing, replacing and showing a new one. */
+/** Validates, announces, stores and activates this member's certificates. */
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -24,7 +24,7 @@ import {
 import { ownKeysOf, sharedKeyFault } from './shared-key.js';
 import { successorOf } from './successor.js';
 
-/** How long an announced certificate is accepted without being put into force, milliseconds. */
+/** How long an announced certificate is accepted without being activated, in milliseconds. */
 const ACCEPTANCE_LIMIT = 120_000;
 
 export interface LocalCertificatesDeps {
@@ -38,13 +38,13 @@ export interface LocalCertificatesDeps {
   readonly logger: LoggerService;
   /** Whether this daemon belongs to a cluster. */
   readonly isMember: () => boolean;
-  /** Makes the replication dial and serve with the identity's present certificates. */
+  /** Makes the database process dial and serve with the identity's current certificates. */
   readonly refreshTrust: () => Promise<void>;
-  /** Told when another certificate is in force, with the fingerprints of both. */
+  /** Called after a rotation, with the old and the new fingerprint. */
   readonly onReplaced?: (name: string, from: string | undefined, to: string) => void;
 }
 
-/** One certificate at a time is announced; a second announcement has to wait until the first is settled. */
+/** Only one certificate can be announced at a time. A second announcement is rejected until the first is settled. */
 export class LocalCertificates {
   private readonly queue = new SerialQueue();
   private forgetting: NodeJS.Timeout | undefined;
@@ -52,9 +52,9 @@ export class LocalCertificates {
   constructor(private readonly deps: LocalCertificatesDeps) {}
 
   /**
-   * Checks name and pair.
+   * Validates the name and the key pair. Changes nothing.
    *
-   * @throws MicroclusterError with the texts of protocol.md, "Certificates"; nothing has changed then
+   * @throws MicroclusterError with the messages of protocol.md, "Certificates"
    */
   async check(name: string, wire: WireKeyPair): Promise<KeyPair> {
     if (/[/\\]|\.\./.test(name)) badRequest('Certificate name cannot be a path');
@@ -72,8 +72,8 @@ export class LocalCertificates {
   }
 
   /**
-   * Makes sure that no member is known by the key that all members are about to get. Only before they have it: one that
-   * was away would be cut off from those that have.
+   * Rejects a key that is about to be shared with all members if it also identifies a member. Call this only before the
+   * key is distributed: rejecting it later would isolate a member that was offline from those that have it.
    *
    * @throws MicroclusterError `BAD_REQUEST`
    */
@@ -86,9 +86,9 @@ export class LocalCertificates {
   }
 
   /**
-   * The pair that is to replace the certificate `name` where none was given.
+   * Generates the new key pair for a rotation that supplies none.
    *
-   * @throws MicroclusterError `BAD_REQUEST` for any but that of the cluster, and as {@link successorOf}
+   * @throws MicroclusterError `BAD_REQUEST` unless `name` is `cluster`, and the errors of {@link successorOf}
    */
   async successor(name: string): Promise<WireKeyPair> {
     if (name !== 'cluster') badRequest(`The new certificate of "${name}" and its key are missing`);
@@ -96,10 +96,12 @@ export class LocalCertificates {
   }
 
   /**
-   * First phase: from now on members may show the new cluster certificate. It is noted, in case that the member which
-   * has announced it ends when it shows it, and others replace the certificate by another one before it is back.
+   * Phase one: accepts the new cluster certificate from peers. The announcement is also recorded on disk, because the
+   * announcing member may crash just after it starts presenting the certificate, and the others may rotate to a third
+   * one before it restarts.
    *
-   * @throws MicroclusterError as {@link check} and {@link requireNoOwnKey}, or `CONFLICT` while another one is announced
+   * @throws MicroclusterError the errors of {@link check} and {@link requireNoMemberKey}, or `CONFLICT` while another
+   * certificate is announced
    */
   async announce(name: string, wire: WireKeyPair): Promise<void> {
     const pair = await this.check(name, wire);
@@ -109,9 +111,9 @@ export class LocalCertificates {
   }
 
   /**
-   * Takes an announcement back; without one, does nothing.
+   * Withdraws the announcement, if there is one.
    *
-   * @param certificate PEM; the announcement of another one stays
+   * @param certificate in PEM format. If given, the announcement of a different certificate is kept.
    */
   withdraw(name: string, certificate?: string): Promise<void> {
     return this.queue.run(async () => {
@@ -124,20 +126,20 @@ export class LocalCertificates {
   }
 
   /**
-   * Second phase: the pair is stored and shown from now on. Open connections keep theirs.
+   * Phase two: stores the key pair and presents it from now on. Open connections are not affected.
    *
-   * @param replaces the fingerprint by which the sender has found this member to be behind. Nothing changes where another
-   *   certificate is in force by now, which may be newer than `pair`
+   * @param replaces the fingerprint of the outdated certificate that the sender saw on this member. If a different one
+   * is active by now, it may be newer than `pair`, and nothing changes.
    */
   replace(name: string, pair: KeyPair, replaces?: string): Promise<void> {
     return this.queue.run(() => this.putIntoForce(name, pair, replaces));
   }
 
   /**
-   * No longer accepts the replaced certificates, unless the one that all members were seen with has become one of them
-   * or may be about to.
+   * Stops accepting the previous certificates. Does nothing if the certificate that all members presented has been
+   * rotated since, or if a rotation is in progress.
    *
-   * @param shownByAll its fingerprint
+   * @param presentedByAll the fingerprint of that certificate
    */
   async forgetPrevious(shownByAll: string): Promise<void> {
     const { state, identity, logger } = this.deps;
@@ -188,7 +190,7 @@ export class LocalCertificates {
     if (fingerprint !== before) this.deps.onReplaced?.(name, before, fingerprint);
   }
 
-  /** Of the certificate that `name` stands for until now; `undefined` when there is none of its own. */
+  /** The fingerprint of the active certificate `name`; `undefined` if there is no dedicated one. */
   private async fingerprintInForce(name: string): Promise<string | undefined> {
     const { identity, state } = this.deps;
     if (name === 'server') return fingerprintOf(identity.server.certificate);
@@ -199,7 +201,7 @@ export class LocalCertificates {
     return pair && fingerprintOf(pair.certificate);
   }
 
-  /** Changes what is noted of announcements. The others have notes as well, so a full disk here does not stop them. */
+  /** Updates the recorded announcements. Peers record them too, so a full disk here does not fail the rotation. */
   private async note(change: (noted: readonly string[]) => readonly string[]): Promise<void> {
     const { state, logger } = this.deps;
     try {
@@ -216,21 +218,22 @@ export class LocalCertificates {
     await this.deps.refreshTrust();
   }
 
-  /** A pair that is late may have been overtaken by the announcement of the next one, which stays in force. */
+  /** A late key pair may arrive after the announcement of its successor. That announcement is kept. */
   private async replaceCluster(
     pair: KeyPair,
     { isLate }: { readonly isLate: boolean },
   ): Promise<void> {
     const { state, identity, listeners, servers, failpoints } = this.deps;
     if (!this.deps.isMember()) {
-      // The bootstrap finds it there; a join brings its own.
+      // A bootstrap will use this file. A join overwrites it.
       await writeKeyPair(state.path, 'cluster', pair);
       return;
     }
     const announced = await loadAnnouncedCertificates(state.path);
     const next = identity.nextCertificate;
     const isOvertaken = isLate && next !== undefined && !isSameCertificate(next, pair.certificate);
-    // Whoever shows one that was announced earlier is to be sent this one; one that was announced later will replace it.
+    // Certificates that were announced earlier count as previous, so a member that presents one gets this pair. Later
+    // announcements will replace this pair.
     const { earlier, later } = isOvertaken
       ? { earlier: without(announced, next), later: [next] }
       : splitAt(announced, pair.certificate);
@@ -257,7 +260,7 @@ function without(certificates: readonly string[], one: string): string[] {
   return certificates.filter((certificate) => !isSameCertificate(certificate, one));
 }
 
-/** Those before and after `one`; all are earlier than one that is not among them. */
+/** Splits the list into the certificates before and after `one`. If `one` is not listed, all count as earlier. */
 function splitAt(
   certificates: readonly string[],
   one: string,

@@ -1,4 +1,6 @@
-/** A new key pair of this member that the cluster may or may not know yet: `.server.next`, until the table has decided. */
+/**
+ * This member's new key pair during a rotation. It stays in `.server.next` until the member table decides the outcome.
+ */
 import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { keyPairFault } from '../../state/certificates/inspect.js';
@@ -11,19 +13,18 @@ const file = new StateFile({
   onCorrupt: { action: 'ignore' },
 });
 
-/** Keeps the pair; only the owner may read it. */
+/** Stores the key pair, readable only by its owner. */
 export async function writePendingIdentity(directory: string, pair: KeyPair): Promise<void> {
   const { certificate, privateKey } = pair;
   await file.write(directory, { certificate, privateKey });
 }
 
-/** The pair that was kept; `undefined` when there is none that can be used. */
+/** Returns the stored key pair, or `undefined` if there is no valid one. */
 export async function readPendingIdentity(directory: string): Promise<KeyPair | undefined> {
   const pair = await file.read(directory);
   return pair !== undefined && keyPairFault(pair) === undefined ? pair : undefined;
 }
 
-/** Forgets it. */
 export async function removePendingIdentity(directory: string): Promise<void> {
   await file.remove(directory);
 }

@@ -1,4 +1,4 @@
-/** Cluster certificates beside the present one that some member may show: replaced or announced; kept across restarts. */
+/** Stores the previous and announced cluster certificates, which some member may still present. */
 import { isWithinValidity } from '../../state/certificates/inspect.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile, type FileFormat } from '../../state/state-file.js';
@@ -23,12 +23,12 @@ const announcedFile = new StateFile({
   onCorrupt: { action: 'ignore' },
 });
 
-/** Those that were replaced; without any that have expired or cannot be read. */
+/** Returns the previous certificates, omitting expired and unreadable ones. */
 export function loadPreviousCertificates(directory: string): Promise<string[]> {
   return load(previousFile, directory);
 }
 
-/** Replaces them; without any, the file goes. */
+/** Replaces the previous certificates. An empty list deletes the file. */
 export function storePreviousCertificates(
   directory: string,
   certificates: readonly string[],
@@ -36,12 +36,15 @@ export function storePreviousCertificates(
   return store(previousFile, directory, certificates);
 }
 
-/** Those that were announced and neither withdrawn nor put into force here. Who has announced one may show it all the same. */
+/**
+ * Returns the certificates that were announced, but neither withdrawn nor activated here. The announcing member may
+ * present one of them anyway.
+ */
 export function loadAnnouncedCertificates(directory: string): Promise<string[]> {
   return load(announcedFile, directory);
 }
 
-/** As {@link storePreviousCertificates}. */
+/** Replaces the announced certificates. An empty list deletes the file. */
 export function storeAnnouncedCertificates(
   directory: string,
   certificates: readonly string[],

@@ -1,4 +1,4 @@
-/** The key pairs that this member has replaced, and by which some other may still know it alone: `.server.previous`. */
+/** This member's previous key pairs, in `.server.previous`. A peer that missed a rotation trusts only one of these. */
 import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { isSameCertificate } from '../../state/certificates/inspect.js';
@@ -11,12 +11,12 @@ const file = new StateFile({
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
-/** All of them, the latest last; a file that cannot be read counts as empty, since members learn from the table as well. */
+/** Returns them, the newest last. An unreadable file counts as empty, because peers also read the member table. */
 export async function readPreviousIdentities(directory: string): Promise<readonly KeyPair[]> {
   return (await file.read(directory)) ?? [];
 }
 
-/** Keeps one more; only the owner may read them. */
+/** Appends a key pair. The file is readable only by its owner. */
 export async function keepPreviousIdentity(directory: string, pair: KeyPair): Promise<void> {
   const { certificate, privateKey } = pair;
   const kept = await readPreviousIdentities(directory);
@@ -24,7 +24,6 @@ export async function keepPreviousIdentity(directory: string, pair: KeyPair): Pr
   await file.write(directory, [...others, { certificate, privateKey }]);
 }
 
-/** Forgets all. */
 export async function removePreviousIdentities(directory: string): Promise<void> {
   await file.remove(directory);
 }

@@ -1,4 +1,4 @@
-/** Tries a new key pair by a handshake in memory, before anybody depends on it. */
+/** Tests a new key pair with an in-memory TLS handshake before any member depends on it. */
 import { once } from 'node:events';
 import { duplexPair } from 'node:stream';
 import tls, { TLSSocket } from 'node:tls';
@@ -8,19 +8,19 @@ import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateKeyPair, isSelfMade, type KeyPair } from '../../state/certificates/generate.js';
 
-/** What a pair is for: being shown at an address, or calling other members. */
+/** Whether a key pair is presented by a listener, or by this member as a client of its peers. */
 export type Role = 'server' | 'client';
 
-/** The handshake takes milliseconds, longer on a busy machine. */
+/** The handshake takes milliseconds, but much longer on a busy machine. */
 const LIMIT_MS = 20_000;
 const KIND_OF_KEY =
   'TLS 1.3 cannot use a key of this kind; take one on the curve P-256 or P-384, Ed25519, or RSA';
 
 /**
- * Why members could not use a pair whose certificate and key belong together. OpenSSL loads keys of which TLS 1.3 knows
- * nothing, and certificates that are not made for servers: whoever shows one is reached by nobody any more.
+ * Checks that members can use a matching certificate and key. OpenSSL loads keys that TLS 1.3 does not support, and
+ * certificates that are not issued for servers. A member that presented one would be unreachable.
  *
- * @returns undefined when they can
+ * @returns the problem, or `undefined` if the key pair works
  */
 export async function handshakeFault(pair: KeyPair, role: Role): Promise<string | undefined> {
   const other = await generateKeyPair({ commonName: 'rehearsal' });
@@ -33,7 +33,7 @@ export async function handshakeFault(pair: KeyPair, role: Role): Promise<string 
 }
 
 /**
- * Tries a pair that somebody has put there, before the member is known by it.
+ * Tests a key pair that the operator has put in the state directory, before it identifies the member.
  *
  * @throws MicroclusterError `INVALID_KEY_PAIR`
  */
@@ -50,8 +50,10 @@ export async function requireUsable(
 }
 
 /**
- * @returns whether the server has seen the client's certificate: a client that cannot sign with its key shows none
- * @throws the reason of the client when it ends the handshake
+ * Performs a mutual TLS handshake.
+ *
+ * @returns whether the server received the client's certificate. A client that cannot sign with its key presents none.
+ * @throws the client's error if the handshake fails
  */
 async function shakeHands(server: KeyPair, client: KeyPair): Promise<boolean> {
   const secureContext = tls.createSecureContext({
@@ -66,7 +68,7 @@ async function shakeHands(server: KeyPair, client: KeyPair): Promise<boolean> {
     requestCert: true,
     rejectUnauthorized: false,
   });
-  // What goes wrong here is told to the client.
+  // Server-side errors also reach the client, which reports them.
   answering.on('error', () => undefined).on('_tlsError', () => undefined);
   const calling = tls.connect({ ...memberTls([server.certificate], client), socket: far });
   const signal = timeLimit(LIMIT_MS);

@@ -1,4 +1,4 @@
-/** Which of two key pairs is this member's: the one whose certificate the member table has. */
+/** Decides which of two key pairs identifies this member after a rotation. The member table is authoritative. */
 import type { LoggerService } from '@nestjs/common';
 import { fingerprintOf, isSameCertificate } from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
@@ -16,10 +16,10 @@ export interface SettleIdentityDeps {
 }
 
 /**
- * Before this member calls others: takes the new pair of an interrupted replacement for its own where nobody
- * accepts the present one any more. What the table says, once it can be read, decides for good.
+ * Call this before contacting peers. After an interrupted rotation, it switches to the new key pair if peers accept
+ * only that one. The choice is provisional until the member table can be read.
  *
- * @param isAccepted whether any other member accepts this one as `identity` has it now
+ * @param isAccepted whether any peer accepts the current key pair of `identity`
  */
 export async function guessIdentity(
   { state, identity }: SettleIdentityDeps,
@@ -33,10 +33,10 @@ export async function guessIdentity(
 }
 
 /**
- * Ends an interrupted or running replacement by what the table has.
+ * Completes or discards a pending rotation, according to the member table.
  *
- * @param inTable this member's certificate in the table, PEM
- * @returns whether this member's certificate is another one now than its files had, or than it has used, before
+ * @param inTable this member's PEM certificate in the table
+ * @returns whether the certificate changed, on disk or in memory
  */
 export async function settleIdentity(
   { state, identity, failpoints, logger }: SettleIdentityDeps,
@@ -60,7 +60,7 @@ export async function settleIdentity(
       fingerprint: fingerprintOf(pending.certificate),
     });
   } else if (isSameCertificate(before, pending.certificate)) {
-    // Taken for its own by a guess, where the others were slow to answer to the present one.
+    // guessIdentity() chose the new key pair wrongly, because peers were slow to respond to the current one.
     identity.server = (await loadKeyPair(state.path, 'server')) ?? identity.server;
   }
   await removePendingIdentity(state.path);

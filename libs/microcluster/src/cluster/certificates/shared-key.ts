@@ -1,6 +1,7 @@
 /**
- * A member is known by a key that nobody else has. Those of the cluster's certificate and of its servers go to every member,
- * also to one that is removed one day, and who could pass for the member whose own key it is.
+ * The key that identifies a member must be unique. The keys of the cluster certificate and of additional servers are
+ * sent to every member. If one of them also identified a member, any other member could impersonate it, even after
+ * being removed.
  */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
@@ -10,22 +11,22 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
-/** What a key is for. */
+/** A certificate and the purpose of its key. */
 export interface KeyUse {
-  /** Within a sentence. */
+  /** A noun phrase for error messages. */
   readonly what: string;
-  /** PEM. */
+  /** In PEM format. */
   readonly certificate: string;
 }
 
 type KnownMember = Pick<TrustedMember, 'name' | 'certificate'>;
 
-/** The keys by which members are known. */
+/** The keys that identify members. */
 export function ownKeysOf(members: readonly KnownMember[]): KeyUse[] {
   return members.map(({ name, certificate }) => ({ what: `the member "${name}"`, certificate }));
 }
 
-/** The keys that every member has. */
+/** The keys that are shared with every member. */
 export function commonKeysOf(
   clusterCertificates: readonly string[],
   servers: Iterable<readonly [name: string, pair: Pick<KeyPair, 'certificate'>]>,
@@ -43,10 +44,10 @@ export function commonKeysOf(
 }
 
 /**
- * Why a certificate cannot be used beside others.
+ * Checks whether a certificate has the same key as any of `others`.
  *
- * @param certificate PEM
- * @returns undefined when its key is none of theirs
+ * @param certificate in PEM format
+ * @returns the problem, or `undefined` if its key is unique
  */
 export function sharedKeyFault(certificate: string, others: readonly KeyUse[]): string | undefined {
   const key = publicKeyIdOf(certificate);
@@ -56,7 +57,7 @@ export function sharedKeyFault(certificate: string, others: readonly KeyUse[]): 
 }
 
 /**
- * Makes sure, before this machine is a member, that nobody else has the key by which it will be known.
+ * Checks, before this daemon becomes a member, that the key that will identify it is unique.
  *
  * @throws MicroclusterError `INVALID_KEY_PAIR`
  */

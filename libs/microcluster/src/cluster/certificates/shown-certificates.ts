@@ -1,4 +1,4 @@
-/** The certificates that this member shows to anybody, by the names under which they are replaced. */
+/** The certificates that this member presents, under the names that are used to rotate them. */
 import path from 'node:path';
 import { expiryOf } from '../../state/certificates/inspect.js';
 import { loadAdditionalKeyPairs } from '../../state/certificates/key-pair-files.js';
@@ -7,9 +7,9 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { CertificateFile } from './expiry.js';
 
 /**
- * `server`, `cluster` once there is one, and those of additional servers.
+ * Returns `server`, `cluster` if it exists, and the certificates of additional servers.
  *
- * @throws MicroclusterError `INVALID_KEY_PAIR` when files there do not fit together
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if a certificate and its key file do not match
  */
 export async function shownCertificates(
   identity: Pick<MemberIdentity, 'server' | 'cluster' | 'hasCluster'>,
@@ -31,7 +31,7 @@ export async function shownCertificates(
   }
 }
 
-/** When each of them ends. @throws as {@link shownCertificates} */
+/** Returns their expiry dates. @throws the errors of {@link presentedCertificates} */
 export async function shownExpiries({
   identity,
   state,

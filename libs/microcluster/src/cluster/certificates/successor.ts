@@ -1,14 +1,15 @@
-/** Makes the cluster's next certificate, for whoever has no authority of his own. */
+/** Generates the next cluster certificate for operators who have no CA. */
 import { X509Certificate } from 'node:crypto';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 
 /**
- * A new key with a self-signed certificate of the same names, so that clients go on finding the members by them.
+ * Generates a new key and a self-signed certificate with the same names, so that clients' host name checks still pass.
  *
- * @param certificate PEM of the present one
- * @throws MicroclusterError `BAD_REQUEST` when an authority has signed that: its clients would not believe ours
+ * @param certificate the current certificate, in PEM format
+ * @throws MicroclusterError `BAD_REQUEST` if a CA signed the current certificate. Its clients would not trust a
+ * self-signed one.
  */
 export async function successorOf(certificate: string): Promise<KeyPair> {
   const present = new X509Certificate(certificate);

@@ -1,4 +1,7 @@
-/** What has to be done about certificates all the time: follow renewals, warn before they end, and let nobody fall behind. */
+/**
+ * Periodic certificate tasks: loading renewed files, warning before expiry, and updating members that missed a
+ * rotation.
+ */
 import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/timers';
 import type {
   BeforeApplicationShutdown,
@@ -13,15 +16,15 @@ import type { IdentityCatchUp } from './identity-catch-up.js';
 import { logExpiry } from './expiry.js';
 import { shownCertificates } from './shown-certificates.js';
 
-/** Dates are looked at this often, milliseconds: once a day. */
+/** How often expiry dates are checked, in milliseconds. */
 const EXPIRY_INTERVAL = 24 * 3_600_000;
-/** Files are looked at this often, milliseconds: some authorities sign for a day. */
+/** How often files are checked for renewal, in milliseconds. Some CAs issue certificates for a single day. */
 const RENEWAL_INTERVAL = 3_600_000;
-/** Members that fell behind are looked for at least this often, milliseconds. */
+/** The longest interval between two catch-up rounds, in milliseconds. */
 const LONGEST_ROUND = 5_000;
 
 export interface CertificateUpkeepDeps {
-  /** Time between two heartbeats, milliseconds. */
+  /** The heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -31,7 +34,7 @@ export interface CertificateUpkeepDeps {
   readonly logger: LoggerService;
 }
 
-/** Runs while the application does. */
+/** Runs from application bootstrap until shutdown. */
 export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private readonly timers: NodeJS.Timeout[] = [];
@@ -54,7 +57,7 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
     await this.running;
   }
 
-  /** Looks at the dates of every certificate of this member; never rejects. */
+  /** Checks the validity period of each of this member's certificates. Never rejects. */
   async warn(): Promise<void> {
     const { state, identity, logger } = this.deps;
     try {

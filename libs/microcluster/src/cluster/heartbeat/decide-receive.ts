@@ -1,4 +1,4 @@
-/** Whether a received heartbeat is believed, and what the trust store becomes (protocol.md, "Heartbeats"). */
+/** Decides whether to accept a heartbeat, and the trust store's new content (protocol.md, "Heartbeats"). */
 import { trustedOf, type MemberRow } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -7,23 +7,23 @@ import { canonicalAddress } from '../../protocol/address.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
-/** Who sent a heartbeat: the control socket of this machine, a trusted member, or anybody else. */
+/** The sender of a heartbeat: a client of the control socket, a trusted member, or an untrusted client. */
 export type HeartbeatSender =
   | { readonly kind: 'local' }
   | { readonly kind: 'member'; readonly name: string }
   | { readonly kind: 'stranger' };
 
-/** All that the decision depends on. */
+/** The inputs of the decision. */
 export interface ReceiveInput {
-  /** Name of this member. */
+  /** This member's name. */
   readonly self: string;
   readonly sender: HeartbeatSender;
-  /** Address of the current leader as our own node knows it; `undefined`: there is none right now. */
+  /** The leader's address according to the local node; `undefined` if there is no leader. */
   readonly leader: string | undefined;
   readonly info: HeartbeatInfo;
-  /** Rows of the member table, read from the database itself. */
+  /** The rows of the member table, read from the database. */
   readonly rows: readonly MemberRow[];
-  /** The present content of the trust store. */
+  /** The trust store's current content. */
   readonly trusted: readonly TrustedMember[];
 }
 
@@ -37,7 +37,7 @@ export type ReceiveDecision =
       readonly newer?: SchemaVersions;
     };
 
-/** Why a heartbeat is not believed; in every case nothing is changed. */
+/** Why a heartbeat is rejected. A rejected heartbeat changes nothing. */
 export type ReceiveRefusal =
   | 'not-authorized'
   | 'no-leader'
@@ -48,10 +48,11 @@ export type ReceiveRefusal =
   | 'own-row-missing';
 
 /**
- * Decides what a heartbeat does. Only the leader is believed, and it only says *whom* to trust: addresses
- * and certificates come from the database. A member that is trusted already and still in the table stays
- * trusted even when the list, made a moment ago, does not know it yet; one that left the table is dropped
- * even when the list still has it. Pure.
+ * Decides the effect of a heartbeat. Only the leader's heartbeats are accepted, and they only say *which* members to
+ * trust. Addresses and certificates come from the database.
+ *
+ * A trusted member that is still in the table stays trusted, even if it joined after the list was built. A member that
+ * has left the table is dropped, even if it is still listed. Pure.
  */
 export function decideReceive(input: ReceiveInput): ReceiveDecision {
   const { sender, rows, info } = input;
@@ -80,7 +81,7 @@ function refuse(reason: ReceiveRefusal): ReceiveDecision {
   return { kind: 'refuse', reason };
 }
 
-/** The error for a heartbeat that is not believed. */
+/** The error for a rejected heartbeat. */
 export function refusedHeartbeat(reason: ReceiveRefusal): MicroclusterError {
   switch (reason) {
     case 'not-authorized':

@@ -1,4 +1,4 @@
-/** What a round of heartbeats does on the leader, decided from the member table, the roles and the clock (protocol.md, "Heartbeats"). */
+/** Plans the leader's heartbeat round from the member table, the roles and the clock (protocol.md, "Heartbeats"). */
 import { PENDING, trustedOf, type MemberRow } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -6,30 +6,29 @@ import { canonicalAddress } from '../../protocol/address.js';
 import type { ClusterMember, HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
-/** All that a round depends on. */
+/** The inputs of the decision. */
 export interface RoundInput {
   /** This member. */
   readonly self: { readonly name: string; readonly address: string };
-  /** The address that the trigger takes for the leader's. */
+  /** The leader's address according to the trigger. */
   readonly leaderAddress: string;
-  /** Rows of the member table. */
+  /** The rows of the member table. */
   readonly rows: readonly MemberRow[];
-  /** Roles by address, as the replication knows them. */
+  /** The roles in the Raft configuration, by address. */
   readonly roles: ReadonlyMap<string, string>;
   readonly now: Date;
-  /** Time between two rounds, milliseconds. */
+  /** The heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
 }
 
-/** A member that takes part in a round, with the role that it has now. */
+/** A member that takes part in a round, with its current role. */
 export interface RoundMember {
   readonly row: MemberRow;
   readonly role: string;
 }
 
-/** What to do. */
 export type RoundDecision =
-  /** The trigger is wrong; nothing may be changed. */
+  /** The trigger is invalid. Nothing may be changed. */
   | { readonly kind: 'refuse'; readonly reason: 'not-leader' | 'self-missing' }
   /** Nothing to do now. */
   | { readonly kind: 'skip'; readonly reason: 'nobody' | 'too-early' }
@@ -37,11 +36,11 @@ export type RoundDecision =
       readonly kind: 'round';
       /** The trust store's new content: every row. */
       readonly trust: readonly TrustedMember[];
-      /** Everybody whose role is stored, this member included. */
+      /** The members whose role is stored, including this one. */
       readonly members: readonly RoundMember[];
-      /** Whom to send a heartbeat. */
+      /** The members that get a heartbeat. */
       readonly recipients: readonly RoundMember[];
-      /** `PENDING` members that have not reached the replication yet. */
+      /** `PENDING` members that are not in the Raft configuration yet. */
       readonly absent: readonly MemberRow[];
       readonly maxInternal: number;
       readonly maxExternal: number;
@@ -84,7 +83,7 @@ export function decideRound(input: RoundInput): RoundDecision {
   };
 }
 
-/** The versions that members run, where another one is ahead of `own`. Pure. */
+/** Returns the newest schema versions among the members if they are ahead of `own`. Pure. */
 export function newerSchema(
   own: Pick<MemberRow, 'schemaInternal' | 'schemaExternal'>,
   rows: readonly MemberRow[],
@@ -131,15 +130,15 @@ export function heartbeatInfoOf(
 }
 
 /**
- * Whether a heartbeat is too recent for another. A tenth of the interval is forgiven, since the timer of
- * the next round may fire that early; a time in the future is another leader's wrong clock and counts as old.
+ * Whether a heartbeat is too recent to send another. The tolerance is a tenth of the interval, because the next round's
+ * timer may fire that early. A time in the future comes from another leader's wrong clock, and counts as old.
  */
 function isYoung(heartbeat: Date, now: Date, intervalMs: number): boolean {
   const age = now.getTime() - heartbeat.getTime();
   return age >= 0 && age < intervalMs * 0.9;
 }
 
-/** The error for a trigger that came to the wrong member, or by the wrong way. */
+/** The error for a trigger that reached the wrong member or listener. */
 export function refusedRound(
   reason: 'not-leader' | 'self-missing' | 'not-local',
 ): MicroclusterError {

@@ -1,4 +1,4 @@
-/** Heartbeats of this member: begins rounds while it leads, and follows those of the leader (protocol.md, "Heartbeats"). */
+/** Sends heartbeats while this member is the leader, and otherwise handles the leader's (protocol.md, "Heartbeats"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { performance } from '@microcluster/dqlite/timers';
 import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
@@ -28,65 +28,65 @@ export interface HeartbeatTables {
 /** Roles before and after a round, by member name. */
 type RoleChanges = ReadonlyMap<string, RoleChange>;
 
-/** What the service needs of the daemon. */
 export interface HeartbeatDeps {
-  /** Time between two rounds, milliseconds. */
+  /** The heartbeat interval, in milliseconds. */
   readonly intervalMs: number;
-  /** This member as it is known now. */
+  /** This member's current name and address. */
   readonly self: () => { readonly name: string; readonly address: string };
-  /** The member and token tables; both methods reject while there is no database. */
+  /** The member and token tables. Both methods reject while the database is closed. */
   readonly records: {
     read<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
     write<T>(work: (tables: HeartbeatTables) => Promise<T>): Promise<T>;
   };
-  /** The trust store. */
   readonly trust: {
     list(): readonly TrustedMember[];
     replace(members: readonly TrustedMember[]): Promise<void>;
   };
-  /** Address of the current leader as this member's own node knows it. */
+  /** Returns the leader's address according to the local node. */
   readonly leader: (signal: AbortSignal) => Promise<string | undefined>;
   /** Sends a heartbeat to the member at `address`; rejects unless it was accepted. */
   readonly send: (address: string, info: HeartbeatInfo, signal: AbortSignal) => Promise<unknown>;
-  /** The machine's time, which is what the table stores. */
+  /** The wall clock, whose time the table stores. */
   readonly now: () => Date;
-  /** Milliseconds of a clock that nobody sets, for durations. Default: that of the process. */
+  /** A monotonic clock for durations, in milliseconds. Default: `performance.now()`. */
   readonly monotonicMs?: () => number;
   /**
-   * The hook `heartbeat`: called on the leader after each round with every member's role before and after it, and
-   * waited for until it ends, but no longer than two intervals.
+   * The `heartbeat` hook. The leader calls it after each round with every member's old and new role, and waits for it
+   * for at most two intervals.
    */
   readonly onRound?: (roles: RoleChanges, signal: AbortSignal) => Promise<void>;
-  /** Called when the cluster runs a newer schema than this member; returns at once (protocol.md, "Heartbeats"). */
+  /**
+   * Called when the cluster runs a newer schema than this member. Must return immediately (protocol.md, "Heartbeats").
+   */
   readonly onNewerSchema?: (newest: SchemaVersions) => void;
-  /** Called on the other members after each heartbeat that was believed. */
+  /** Called on followers after each accepted heartbeat. */
   readonly onReceived?: () => void;
-  /** Told about things that an operator would act on. */
+  /** Receives the events that an operator should act on. */
   readonly logger: { warn(event: object): void };
-  /** How long one member may take to answer, milliseconds. Default: the interval, at least 2,000. */
+  /** The timeout for each member's response, in milliseconds. Default: the interval, but at least 2,000. */
   readonly sendTimeoutMs?: number;
 }
 
-/** A trigger of a round: what the replication's background loop has found. */
+/** The trigger of a round, from the engine's periodic role check. */
 export interface RoundTrigger {
-  /** The address that is taken for the leader's. */
+  /** The leader's address according to the role check. */
   readonly leaderAddress: string;
   /** Roles by address. */
   readonly roles: ReadonlyMap<string, string>;
 }
 
-/** So many heartbeats may fail to come before something is wrong. */
+/** After this many missed heartbeats, a follower reads the member table itself. */
 const MISSED_HEARTBEATS = 3;
-/** So many intervals the hook may take. */
+/** The hook's timeout, in heartbeat intervals. */
 const HOOK_INTERVALS = 2;
 
-/** What became of a trigger. */
+/** The outcome of a trigger. */
 export type RoundOutcome = 'done' | 'nobody' | 'too-early' | 'running';
 
 export class HeartbeatService {
   private readonly closing = new AbortController();
   private running: Promise<RoundOutcome> | undefined;
-  /** By the monotonic clock. */
+  /** When the last round or heartbeat succeeded, from the monotonic clock. */
   private last: number | undefined;
   private readonly startedAt: number;
   private readonly monotonicMs: () => number;
@@ -105,12 +105,11 @@ export class HeartbeatService {
   }
 
   /**
-   * Handles `POST /core/internal/heartbeat`.
+   * Handles `POST /core/internal/heartbeat`. A rejected request leaves the trust store unchanged.
    *
-   * @param sender who the access decision found at the other end.
-   * @throws MicroclusterError 403 for anybody but the leader (a begin: but the control socket), 503 without
-   *   a leader, 400 for a list that lacks this member or the sender, 404 when our own row is gone. The trust
-   *   store is unchanged then.
+   * @param sender the client's identity, according to access control
+   * @throws MicroclusterError 403 unless the sender is the leader (or, to begin a round, a client of the control
+   * socket); 503 without a leader; 400 if the list lacks this member or the sender; 404 if this member has no row
    */
   async handle(info: HeartbeatInfo, sender: HeartbeatSender, signal: AbortSignal): Promise<void> {
     if (!info.begin_round) return this.receive(info, sender, signal);
@@ -120,10 +119,10 @@ export class HeartbeatService {
   }
 
   /**
-   * Does one round. While one is running, another trigger does nothing.
+   * Runs one round. A trigger during a running round is ignored.
    *
-   * @throws MicroclusterError when this member is not the leader or not in the member table, and whatever
-   *   the database or the hook rejects with.
+   * @throws MicroclusterError if this member is not the leader or not in the member table; any error of the database or
+   * the hook
    */
   async beginRound(trigger: RoundTrigger, signal: AbortSignal): Promise<RoundOutcome> {
     if (this.running !== undefined) return 'running';
@@ -137,9 +136,9 @@ export class HeartbeatService {
   }
 
   /**
-   * To be called now and then on a member that does not lead. Where no heartbeat was accepted for a while,
-   * trust follows the table itself, see {@link trustFromTable}, and so does the notice of a newer schema: a leader
-   * that waits for an upgrade sends no heartbeats.
+   * Call this periodically on a follower. If no heartbeat has been accepted for a while, it updates the trust store
+   * from the member table ({@link trustFromTable}). It also checks for a newer schema, because a leader that waits for
+   * an upgrade sends no heartbeats.
    */
   async missHeartbeats(): Promise<void> {
     const { deps } = this;
@@ -153,7 +152,7 @@ export class HeartbeatService {
     if (newer !== undefined) deps.onNewerSchema?.(newer);
   }
 
-  /** Ends a running round, whose hook is no longer waited for, and begins no more. */
+  /** Aborts the running round without waiting for its hook, and starts no more rounds. */
   async close(): Promise<void> {
     this.closing.abort(
       new DOMException('Heartbeats stopped because the database is closing', 'AbortError'),
@@ -170,7 +169,7 @@ export class HeartbeatService {
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
     if (decision.kind === 'refuse') throw refusedRound(decision.reason);
     if (decision.kind === 'skip') {
-      // The leader before this one may have admitted somebody, who must not wait for the next round to be let in.
+      // The previous leader may have admitted a member, which must be trusted without waiting for the next round.
       if (decision.reason === 'too-early') {
         await this.trustEverybody(rows.map(trustedOf), self.name);
       }
@@ -178,7 +177,7 @@ export class HeartbeatService {
     }
     signal.throwIfAborted();
     await this.trustEverybody(decision.trust, self.name);
-    // Nobody sends the leader a heartbeat that would tell.
+    // The leader receives no heartbeats, so it must check for a newer schema here.
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
 
     const info = heartbeatInfoOf(decision, self.name, now);
@@ -204,7 +203,7 @@ export class HeartbeatService {
     return 'done';
   }
 
-  /** What the application does in its hook must not keep the cluster from its next round, nor the daemon from its stop. */
+  /** The application's hook must not delay the next round or a shutdown indefinitely. */
   private async runHook(roles: RoleChanges, signal: AbortSignal): Promise<void> {
     const { intervalMs, onRound, logger } = this.deps;
     if (onRound === undefined) return;
@@ -218,8 +217,8 @@ export class HeartbeatService {
   }
 
   /**
-   * The table may change between reading it and replacing the store, as when a joiner is admitted in that
-   * moment; so it is read again until both agree.
+   * A member may be admitted between reading the table and replacing the trust store, so the table is read again until
+   * both agree.
    */
   private async trustEverybody(wanted: readonly TrustedMember[], self: string): Promise<void> {
     for (let list = wanted, attempt = 0; attempt < 5; attempt += 1) {
@@ -255,7 +254,7 @@ export class HeartbeatService {
     deps.onReceived?.();
   }
 
-  /** Returns the member's name when it answered, nothing when it did not. */
+  /** Returns a list with the member's name if it responded, or an empty list. */
   private async sendTo(
     { row }: RoundMember,
     info: HeartbeatInfo,
@@ -281,7 +280,7 @@ function roleChanges(members: readonly RoundMember[]): RoleChanges {
   return new Map(members.map(({ row, role }) => [row.name, { old: row.role, new: role }]));
 }
 
-/** Whether two lists hold the same members, in whatever order. */
+/** Whether two lists hold the same members, in any order. */
 function sameMembers(some: readonly TrustedMember[], others: readonly TrustedMember[]): boolean {
   const [left, right] = [some, others].map((list) => list.map(keyOf).sort());
   return JSON.stringify(left) === JSON.stringify(right);

@@ -1,4 +1,4 @@
-/** What a member does after each round in which its engine has checked the roles of all. */
+/** The work that follows each of the engine's periodic role checks. */
 import type { LoggerService } from '@nestjs/common';
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -6,22 +6,21 @@ import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { HeartbeatService } from './heartbeat-service.js';
 
-/** Who has a part in it. */
 export interface RoundsDeps {
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly daemon: Pick<Daemon, 'databaseStatus' | 'isShuttingDown' | 'signal'>;
   readonly runtime: Pick<MemberRuntime, 'onRound'>;
   readonly heartbeats: Pick<HeartbeatService, 'beginRound' | 'missHeartbeats'>;
-  /** Notes who leads, and what everybody does. */
+  /** Records the leader and the members' roles. */
   readonly watch: { see(round: EngineRound): void };
   /** Reports what has changed in the cluster. */
   readonly observer: { look(): void };
-  /** Removes joiners that never came. */
+  /** Removes members that never finished joining. */
   readonly reaper: { look(round: EngineRound, signal: AbortSignal): Promise<void> };
   readonly logger: Pick<LoggerService, 'warn'>;
 }
 
-/** The leader sends heartbeats; the others see to it that they come. */
+/** The leader sends heartbeats, and followers check that they arrive. */
 export class Rounds {
   constructor(private readonly deps: RoundsDeps) {
     deps.runtime.onRound((round) => this.follow(round));

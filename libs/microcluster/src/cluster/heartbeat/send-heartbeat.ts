@@ -1,4 +1,4 @@
-/** Sends the heartbeat of a round to one member after the other. */
+/** Sends a round's heartbeat to a member. */
 import { stringifyJson } from '../../protocol/json.js';
 import { encodeValue } from '../../protocol/parse-body.js';
 import { heartbeatInfoSchema, type HeartbeatInfo } from '../../protocol/schemas.js';
@@ -7,15 +7,15 @@ import type { Peers } from '../peers/peers.js';
 const HEADERS = { 'content-type': 'application/json' };
 
 /**
- * The bodies of heartbeats. To write one with 50 members takes milliseconds, in which the leader answers nobody: it is
- * done once in a round, not for each member.
+ * Caches the encoded body for a round. Encoding 50 members blocks the leader's event loop for milliseconds, so it is
+ * not repeated for each recipient.
  */
 const written = new WeakMap<HeartbeatInfo, Uint8Array>();
 
 /**
- * Sends a heartbeat over the connection that is kept to its member.
+ * Sends a heartbeat over the keep-alive connection to a member.
  *
- * @param info must not change any more: the same object is the same heartbeat
+ * @param info must not be modified afterwards, because its encoding is cached by object identity
  * @throws MicroclusterClientError unless the member accepts it
  */
 export async function sendHeartbeat(

@@ -1,4 +1,7 @@
-/** Admits joiners: passes the request on to the leader, which decides and tells them what they need (protocol.md, "Admission"). */
+/**
+ * Admits joining members. The request is forwarded to the leader, which decides and returns the cluster's certificates
+ * and members (protocol.md, "Admission").
+ */
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
@@ -27,7 +30,7 @@ import type { MembershipQueue } from '../records/membership-queue.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 
 export interface AdmitDeps {
-  /** Of the additional servers, by name. */
+  /** The key pairs of the additional servers, by name. */
   readonly additionalKeyPairs: () => Promise<ReadonlyMap<string, KeyPair>>;
   readonly identity: MemberIdentity;
   readonly trust: Pick<TrustStore, 'byAddress' | 'list' | 'replace'>;
@@ -42,14 +45,14 @@ export interface AdmissionDeps extends AdmitDeps {
   readonly runtime: { readonly opened: Pick<ReplicationMembers, 'leader'> };
   readonly peers: Pick<Peers, 'with'>;
   readonly propagation: Pick<TrustPropagation, 'add'>;
-  /** Changes of membership exclude each other at the leader. */
+  /** Serializes membership changes on the leader. */
   readonly queue: MembershipQueue;
 }
 
 /**
  * Handles `POST /core/internal/cluster`.
  *
- * @throws MicroclusterError 503 without a leader or with a full queue, and whatever the leader refuses with
+ * @throws MicroclusterError 503 if there is no leader or the queue is full; any rejection from the leader
  */
 export async function admit(
   deps: AdmissionDeps,
@@ -63,7 +66,8 @@ export async function admit(
   if (leader === undefined) throw noLeader();
   if (leader === identity.address) {
     const admission = await queue.run(() => admitMember(deps, joiner, signal), signal);
-    // Whoever leads next lets in the database of those that it trusts, and may send no heartbeat for a while.
+    // The next leader accepts database connections only from members that it trusts, and may not send a heartbeat for a
+    // while.
     const { name, address, certificate } = joiner;
     await propagation.add({ name, address, certificate }, { fanOut: true });
     return admission;
@@ -74,29 +78,30 @@ export async function admit(
 /** Checks that can be made on any member, before the request is forwarded to the leader. */
 export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMember): void {
   parseMemberName(joiner.name);
-  // Nobody would let its database in, and it would wait for that until it gives up.
+  // Every peer would reject its database connections, and the join would hang until it timed out.
   if (!isWithinValidity(joiner.certificate)) {
     const { validFrom, validTo } = new X509Certificate(joiner.certificate);
     const message = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${currentDate().toISOString()}`;
     throw specificError('CLOCKS_DIFFER', message);
   }
   const holder = trust.byAddress(joiner.address);
-  // Of the same name it may be the joiner itself, which was killed and starts over: the table will tell.
+  // A member with the same name may be the joiner itself, retrying after a crash. The member table decides that case.
   if (holder !== undefined && holder.name !== joiner.name) {
     const message = `Remote with address "${joiner.address}" exists`;
     throw specificError('ADDRESS_TAKEN', message);
   }
 }
 
-/** How long the database may take to find a token, milliseconds; about as long as a leader is looked for. */
+/** The timeout for the token lookup, in milliseconds. Leader discovery takes about as long to time out. */
 const CREDENTIALS_LIMIT = 10_000;
 
 /**
- * Refuses strangers where they ask, by one look over a connection that is open already. Nobody looks for the leader and
- * connects to it for them, and there they take no turn among the joiners: a turn looks at the records of all members and
- * writes, and what it may be refused with names members and versions.
+ * Rejects an invalid secret on the member that received the request, with one read over an existing connection. An
+ * unauthenticated client therefore causes no leader discovery, no new connection and no entry in the membership queue.
+ * A queued join reads all membership records and writes to the database, and its errors reveal member names and
+ * versions.
  *
- * @throws MicroclusterError 404 for an unknown secret, 503 while the database cannot tell
+ * @throws MicroclusterError 404 for an unknown secret, or 503 while the database is unavailable
  */
 export async function checkCredentials(
   { schema, records }: Pick<AdmitDeps, 'schema' | 'records'>,
@@ -111,14 +116,14 @@ export async function checkCredentials(
   await records
     .read(({ tokens }) => tokens.requireIssued(joiner.secret), limits)
     .catch((error: unknown) => {
-      // What the database says names its members.
+      // The database's error message would reveal the members.
       throw [503, 504].includes(statusOf(error)) ? noLeader('', error) : error;
     });
 }
 
 /**
- * Reserves the token, stores the joiner as a pending member and trusts it. Runs on the leader, one join at
- * a time, after {@link checkCredentials}; everything is checked before anything is stored.
+ * Reserves the token, stores the joiner as a pending member, and trusts it. Runs on the leader, one join at a time,
+ * after {@link checkCredentials}. Nothing is stored unless all checks pass.
  */
 export async function admitMember(
   {
@@ -162,7 +167,7 @@ export async function admitMember(
       extensions: joiner.extensions,
     });
   };
-  // Repeatable: the token stays reserved for this certificate, whose row is written anew.
+  // Idempotent: the token stays reserved for this certificate, and the row is overwritten.
   await records.write(admission, { idempotent: true });
   await failpoints.reach('admission:row-written');
   const earlier = trust.list().filter((member) => member.name !== joiner.name);
@@ -185,8 +190,8 @@ export async function admitMember(
 }
 
 /**
- * The token, the request and the joiner's certificate must name the same member; with a token for any name,
- * the latter two. The names are compared first, since their text says what to do.
+ * The token, the request and the joiner's certificate must name the same member. A token for any name is exempt. The
+ * token's name is checked first, because that error says how to fix the problem.
  */
 export function requireTokenName(
   token: { readonly name: string; readonly anyName: boolean },
@@ -218,7 +223,9 @@ export function requireDistinctName(name: string, members: readonly { name: stri
   throw new MicroclusterError('CONFLICT', { reason });
 }
 
-/** A joiner of another release would only block or be blocked; it is refused before anything is stored. */
+/**
+ * Rejects a joiner with a different schema version before anything is stored. It would block the cluster or be blocked.
+ */
 function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']): void {
   const { internal, external } = schema.versions;
   if (joiner.schema_internal_version !== internal || joiner.schema_external_version !== external) {
@@ -227,7 +234,9 @@ function requireEqualSchema(joiner: ClusterMember, schema: AdmitDeps['schema']):
   }
 }
 
-/** While the cluster is being upgraded, a joiner of the old release would fail later, and one of the new would wait. */
+/**
+ * During an upgrade, a joiner with the old release would fail later, and one with the new release would have to wait.
+ */
 function requireNoUpgrade(joiner: ClusterMember, rows: readonly MemberRow[]): void {
   const { schema_internal_version: internal, schema_external_version: external } = joiner;
   const release = { versions: { internal, external }, extensions: joiner.extensions };

@@ -1,22 +1,23 @@
-/** A joiner makes sure that the cluster trusts it (protocol.md, "Bootstrap and join"). */
+/** Lets a joining member confirm that the cluster trusts it (protocol.md, "Bootstrap and join"). */
 import { isClientError } from '../../errors/client-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
 
 /**
- * How long one peer may take to say that it trusts us, milliseconds. One that swallows packets must not hold
- * up a join; it learns by heartbeat.
+ * The timeout for each peer, in milliseconds. An unresponsive peer must not delay a join. It is updated by a heartbeat
+ * later.
  */
 export const ANNOUNCE_LIMIT = 10_000;
 
 /**
- * Tells all peers to trust us. One that does is enough: the others learn of us by heartbeat. Members of ours trust a
- * joiner since its admission; where a member of another make leads, it alone does, and is asked to tell the others. No
- * more than one is asked for that, or joins at once in a large cluster would keep it busy with nothing else.
+ * Asks all peers to trust this member. One success is enough, because heartbeats update the others.
  *
- * @returns the peers that can be reached
- * @throws MicroclusterError when nobody trusts us
+ * Our members already trust a joiner after its admission. If the leader is a Go member, only the leader does, so it is
+ * asked to notify the others. Only one peer is asked to do that, or concurrent joins would overload a large cluster.
+ *
+ * @returns the reachable peers
+ * @throws MicroclusterError if no peer trusts this member
  */
 export async function announce(
   peers: Pick<Peers, 'ask' | 'others' | 'tell'>,
@@ -48,7 +49,7 @@ export async function announce(
     .map(({ member }) => member);
 }
 
-/** A peer that refuses us will trust us soon; one that does not answer is away. */
+/** A peer that rejects this member is online and will trust it soon. A peer that does not respond is offline. */
 function isRefused(reply: PeerAnswer<unknown>): boolean {
   return 'error' in reply && isClientError(reply.error, 'REPLIED');
 }

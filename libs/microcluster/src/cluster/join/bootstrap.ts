@@ -13,16 +13,15 @@ import {
   type InitialisationRequest,
 } from './initialise.js';
 
-/** What a bootstrap needs. */
 export interface BootstrapDeps extends InitialisationDeps {
   readonly records: ClusterRecords;
 }
 
 /**
- * Bootstraps the cluster. Resolves when the database is open and the hook `postBootstrap` has run.
+ * Bootstraps the cluster. Resolves when the database is open and the `postBootstrap` hook has run.
  *
- * @param asked aborts when whoever asked for it has gone away
- * @throws the error of the step that failed; everything has been undone
+ * @param callerSignal aborts when the caller disconnects
+ * @throws the error of the failed step, after everything has been rolled back
  */
 export async function bootstrapCluster(
   deps: BootstrapDeps,

@@ -1,4 +1,4 @@
-/** The last step of a join, in the tables: from then on it cannot be undone by others. */
+/** The last step of a join. After it, the leader no longer reaps the member. */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -7,12 +7,11 @@ import { isSameCertificate } from '../../state/certificates/inspect.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 
 /**
- * Spends the joiner's token and gives it its first sign of life. Until then the leader may take it for one that died.
+ * Marks the token as used and writes the member's first heartbeat. Until then, the leader may reap it as a failed join.
  *
- * @param certificate PEM of the joiner's server certificate
- * @param release what the joiner runs. Others did not wait for it so far, and may have been upgraded
- * @throws MicroclusterError when the leader has taken the joiner for dead and removed it, or when the joiner
- *   is behind meanwhile
+ * @param certificate the joiner's server certificate, in PEM format
+ * @param release the joiner's release. Upgrades do not wait for a joiner, so the cluster may have moved on.
+ * @throws MicroclusterError if the leader has reaped the joiner, or if the joiner's release is now outdated
  */
 export function completeJoin(
   records: Pick<ClusterRecords, 'writeEarly'>,
@@ -35,7 +34,7 @@ async function completeIn(
   if (check.kind === 'behind') {
     throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
-  // Not by its text: the leader has stored the first certificate of the file alone, as Node writes it.
+  // Do not compare the strings: the leader stored only the file's first certificate, as Node formats it.
   const row = rows.find((one) => isSameCertificate(one.certificate, certificate));
   if (row === undefined) {
     throw new MicroclusterError('FAILED', {

@@ -1,4 +1,4 @@
-/** A note on disk that a bootstrap or join is under way, so that a crash in the middle of it can be undone. */
+/** The journal of a bootstrap or join in progress, which lets the next start roll back after a crash. */
 import { z } from 'zod';
 import { Journal } from '../../state/journal.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
@@ -7,11 +7,11 @@ import { jsonFormat } from '../../state/state-file.js';
 const noteSchema = z.object({
   operation: z.enum(['bootstrap', 'join']),
   name: z.string(),
-  /** Whom a joiner asked to be admitted: `ip:port`, and the certificate (PEM) that they show. */
+  /** The members that the joiner contacted: their `ip:port` addresses, and the PEM certificate that they present. */
   asked: z.object({ addresses: z.array(z.string()), certificate: z.string() }).optional(),
 });
 
-/** Which operation began, for which member name, and who may know of it. */
+/** The operation, the member's name, and the peers that may know about the join. */
 export type InitialisationNote = z.output<typeof noteSchema>;
 
 const journal = new Journal<InitialisationNote>({
@@ -20,7 +20,7 @@ const journal = new Journal<InitialisationNote>({
   onCorrupt: { action: 'assume', value: { operation: 'join', name: '' } },
 });
 
-/** Writes the note, or a fuller one; nothing of the operation may be on disk before it. */
+/** Writes or updates the journal. Call this before the operation writes anything else. */
 export async function beginInitialisation(
   directory: string,
   note: InitialisationNote,
@@ -29,14 +29,14 @@ export async function beginInitialisation(
 }
 
 /**
- * Removes the note: the operation is complete, or undone. Durably: a note that a power cut brings back would
- * undo a member that has been acknowledged.
+ * Deletes the journal once the operation is complete or rolled back. The deletion is durable: a journal that reappeared
+ * after a power loss would roll back an acknowledged member.
  */
 export async function endInitialisation(directory: string): Promise<void> {
   await journal.end(directory);
 }
 
-/** The operation that a crash interrupted, if there is one. A note that cannot be read still says that there is. */
+/** Returns the operation that a crash interrupted, if any. An unreadable journal still counts as one. */
 export async function interruptedInitialisation(
   directory: string,
 ): Promise<InitialisationNote | undefined> {

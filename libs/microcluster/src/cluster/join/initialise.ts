@@ -1,4 +1,4 @@
-/** What bootstrap and join have in common: their first and last steps, and undoing all of them (protocol.md, "Bootstrap and join"). */
+/** The first steps, last steps and rollback that bootstrap and join share (protocol.md, "Bootstrap and join"). */
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -18,7 +18,6 @@ import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { beginInitialisation, endInitialisation } from './initialisation-note.js';
 import { settleKeys, undoInitialisation } from './undo-initialisation.js';
 
-/** What the initialisation of a member works on. */
 export interface InitialisationDeps extends ForgetDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly daemon: Daemon;
@@ -28,25 +27,23 @@ export interface InitialisationDeps extends ForgetDeps {
   readonly logger: LoggerService;
 }
 
-/** Name, address and free configuration of the member to be. */
+/** The new member's name, address and application-defined configuration. */
 export interface InitialisationRequest {
   readonly name: string;
-  /** `ip:port`, canonical. */
+  /** A canonical `ip:port`. */
   readonly address: string;
   readonly config: InitConfig;
 }
 
-/** Which of the two. */
 export type Initialisation = 'bootstrap' | 'join';
 
 /**
- * Runs the steps of a bootstrap or join. When one fails, everything is undone, in process, and the daemon is not
- * initialised again; where the state cannot be wiped, the process ends, and its next start undoes the rest before
- * anything else.
+ * Runs the steps of a bootstrap or join. If one fails, all are rolled back without a restart, and the daemon is
+ * uninitialized again. If the state cannot be wiped, the process exits, and its next start finishes the rollback first.
  *
- * @param asked aborts when whoever asked for it has gone away, such as an operator by Ctrl-C
- * @param steps all of them, those of {@link firstSteps} and {@link lastSteps} included
- * @throws the error of the step that failed
+ * @param callerSignal aborts when the caller disconnects, for example when the operator presses Ctrl-C
+ * @param steps all steps, including {@link firstSteps} and {@link lastSteps}
+ * @throws the error of the failed step
  */
 export async function initialiseMember(
   deps: InitialisationDeps,
@@ -70,7 +67,7 @@ export async function initialiseMember(
         if (run.isDone(`${operation}:noted`)) await undoInitialisation(deps);
         else await endInitialisation(state.path);
       };
-      // It ends the process where the state cannot be wiped: the note, and a wipe that has begun, stay for the next start.
+      // If the wipe fails, reset() exits the process. The journal and the partial wipe remain for the next start.
       await daemon.reset(undo).catch((failure: unknown) => {
         logger.error({ event: 'rollback-failed', step: 'state', error: failure });
       });
@@ -80,7 +77,7 @@ export async function initialiseMember(
   await settleKeys(deps);
 }
 
-/** The application may object; then this is a member by name, address and certificate. */
+/** Writes the journal, runs the `preInit` hook, which may veto, and sets the member's name, address and certificate. */
 export function firstSteps(
   deps: InitialisationDeps,
   operation: Initialisation,
@@ -118,9 +115,9 @@ export function firstSteps(
 }
 
 /**
- * From here on, a crash leaves a member behind.
+ * Commits the operation. After the first of these steps, a crash no longer rolls it back.
  *
- * @param complete makes it final for others
+ * @param complete records the completion for the other members
  */
 export function lastSteps(
   { state }: InitialisationDeps,
@@ -132,7 +129,7 @@ export function lastSteps(
     {
       done: `${operation}:note-removed`,
       async run() {
-        // A hook may not have looked at its signal; from here on it is too late to go away.
+        // A hook may have ignored its signal. This is the last point at which the caller can cancel.
         signal.throwIfAborted();
         await endInitialisation(state.path);
       },
@@ -142,8 +139,8 @@ export function lastSteps(
 }
 
 /**
- * Lets the application undo what its hooks have done, in the time of one request: the state is wiped in any case. Whoever
- * asked may have gone away, which is no reason not to.
+ * Lets the application undo the work of its hooks, within one request timeout. The state is wiped regardless. The hook
+ * runs even if the caller has disconnected.
  */
 async function runPreRemove({ daemon, hooks, args }: InitialisationDeps): Promise<void> {
   const { signal } = daemon;
@@ -152,7 +149,7 @@ async function runPreRemove({ daemon, hooks, args }: InitialisationDeps): Promis
   );
 }
 
-/** The server certificate must carry the member's name; one that does not is made anew (protocol.md, "Bootstrap and join"). */
+/** Regenerates the server certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */
 async function ensureServerCertificate(
   { state, identity }: InitialisationDeps,
   name: string,

@@ -1,4 +1,4 @@
-/** Makes this daemon a member of an existing cluster, by a join token (protocol.md, "Bootstrap and join"). */
+/** Joins this daemon to an existing cluster with a join token (protocol.md, "Bootstrap and join"). */
 import path from 'node:path';
 import { failedWith } from '../../errors/failed-with.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -25,7 +25,6 @@ import {
 } from './initialise.js';
 import { OwnAdmission } from './own-admission.js';
 
-/** What a join needs. */
 export interface JoinDeps extends InitialisationDeps {
   readonly args: ParsedDaemonArgs;
   readonly peers: Peers;
@@ -33,11 +32,11 @@ export interface JoinDeps extends InitialisationDeps {
 }
 
 /**
- * Joins the cluster that issued `token`. Resolves when the database is open, a member trusts us and the
- * hook `postJoin` has run.
+ * Joins the cluster that issued `token`. Resolves when the database is open, a peer trusts this member, and the
+ * `postJoin` hook has run.
  *
- * @param asked aborts when whoever asked for it has gone away
- * @throws the error of the step that failed; everything has been undone and the token can be used again
+ * @param callerSignal aborts when the caller disconnects
+ * @throws the error of the failed step, after everything has been rolled back. The token can then be reused.
  */
 export async function joinCluster(
   deps: JoinDeps,
@@ -154,7 +153,7 @@ async function storeCertificates(
   );
 }
 
-/** Wakes members that wait for an upgrade, and runs the hook of those that exist; neither can fail the join. */
+/** Wakes members that are waiting for an upgrade, and runs the peers' new-member hook. Neither can fail the join. */
 async function introduce(
   { peers }: JoinDeps,
   reached: readonly TrustedMember[],

@@ -1,4 +1,4 @@
-/** Where bootstrap, join and admission begin on this member. */
+/** The entry point for bootstrap, join and admission on this member. */
 import { requireReplication } from '../../database/engine/open-engine.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
@@ -10,22 +10,21 @@ import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
 import { joinCluster, type JoinDeps } from './join.js';
 
-/** Everything that bootstrap, join and admission need. */
 export type MembershipDeps = JoinDeps &
   AdmissionDeps & {
-    /** Nest's own, of the application. */
+    /** The application's Nest lifecycle hooks. */
     readonly startHooks: Pick<StartHooks, 'haveUsedDatabase' | 'outside'>;
   };
 
-/** What the endpoints call; a removal begins at `Removal`. */
+/** The endpoints call this service. Removals go through `Removal` instead. */
 export class Membership {
   constructor(private readonly deps: MembershipDeps) {}
 
   /**
-   * Handles `POST /core/control` (protocol.md, "Bootstrap and join"). Resolves when the start hooks of the application that have
-   * waited for the database are over, too; one that fails ends the process, and leaves a member behind.
+   * Handles `POST /core/control` (protocol.md, "Bootstrap and join"). Also waits for the Nest lifecycle hooks that were
+   * waiting for the database. If one of them fails, the process exits, but the daemon remains a member.
    *
-   * @param signal aborts when whoever asked has gone away: what has been done by then is undone
+   * @param signal aborts when the caller disconnects, which rolls back the operation
    */
   async initialise(control: Control, signal: AbortSignal): Promise<void> {
     const { daemon, startHooks } = this.deps;
@@ -54,7 +53,8 @@ export class Membership {
       address: parseMemberAddress(control.address, ownIps()).toString(),
       config: control.config,
     };
-    // A start hook may ask for it, and those of the cluster, which run in it, must not wait for the end of it.
+    // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
+    // hook.
     await startHooks.outside(async () => {
       if (control.bootstrap) {
         await bootstrapCluster(this.deps, request, signal);
@@ -66,7 +66,7 @@ export class Membership {
     await daemon.startApplication();
   }
 
-  /** Handles `POST /core/internal/cluster`: decides as the leader, or passes the request on to it. */
+  /** Handles `POST /core/internal/cluster`. The leader decides, and any other member forwards the request to it. */
   admit(joiner: ClusterMember, signal: AbortSignal): Promise<TokenResponse> {
     return admit(this.deps, joiner, signal);
   }

@@ -1,4 +1,7 @@
-/** A joiner's admission: asked for at the addresses of its token, and taken back when the join fails (protocol.md, "Bootstrap and join"). */
+/**
+ * A joining member's request for admission. It is sent to the token's addresses, and withdrawn if the join fails
+ * (protocol.md, "Bootstrap and join").
+ */
 import { performance } from 'node:perf_hooks';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/timers';
@@ -23,14 +26,13 @@ import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { beginInitialisation } from './initialisation-note.js';
 import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
 
-/** How long reading the certificate of a token's address may take, milliseconds. */
+/** The timeout for fetching the certificate at one of the token's addresses, in milliseconds. */
 const FETCH_LIMIT = 5_000;
-/** Pause before asking again where the cluster was busy or had no leader, milliseconds. */
+/** The delay before a retry if the cluster was busy or had no leader, in milliseconds. */
 const RETRY_PAUSE = 1_000;
-/** How long undoing a failed join may wait for the cluster, milliseconds. */
+/** The timeout for withdrawing a failed join, in milliseconds. */
 const WITHDRAWAL_LIMIT = 60_000;
 
-/** What a joiner asks with. */
 export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'dialling' | 'server'>;
   readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
@@ -38,7 +40,7 @@ export interface JoinerDeps {
   readonly logger: LoggerService;
 }
 
-/** From the first answer that may mean yes, a failure has to be told to the cluster, also after a crash. */
+/** Once the cluster may have admitted this member, a failed join must be withdrawn, even after a crash. */
 export class OwnAdmission {
   private readonly addressees = new Map<string, WithdrawalAddressee>();
   private response: TokenResponse | undefined;
@@ -50,13 +52,13 @@ export class OwnAdmission {
     private readonly request: { readonly name: string; readonly address: string },
   ) {}
 
-  /** What the cluster has told, once {@link ask} is over. */
+  /** The cluster's response. Available once {@link send} has resolved. */
   get told(): TokenResponse {
     if (this.response === undefined) throw new Error('nobody has admitted this member yet');
     return this.response;
   }
 
-  /** Resolves when a member has admitted us. @throws MicroclusterError with the reason of the last that was asked */
+  /** Resolves when the cluster has admitted this member. @throws MicroclusterError with the last attempt's error */
   async ask(signal: AbortSignal): Promise<void> {
     const admission = await askForAdmission(this.deps, this.token, this.request, signal, {
       asking: (certificate) => this.note(certificate),
@@ -68,7 +70,7 @@ export class OwnAdmission {
     this.response = admission;
   }
 
-  /** Tells whoever may know us that we are not coming. */
+  /** Withdraws the request if any member may have processed it. */
   async takeBack(): Promise<void> {
     const addressees = [...this.addressees.values()];
     if (addressees.length === 0) return;
@@ -89,31 +91,31 @@ export class OwnAdmission {
   }
 }
 
-/** Who keeps in mind that the cluster may know us. */
+/** Callbacks that record which members may have processed the request. */
 export interface AdmissionWatch {
-  /** Before the first member of the cluster is asked. @param certificate PEM that its members show */
+  /** Called before a request is sent. @param certificate the cluster's certificate, in PEM format */
   asking(certificate: string): Promise<void>;
-  /** The answer of an address was lost, so that we may be a member without knowing it. */
+  /** Called when the response from `address` was lost, so the request may have succeeded. */
   maybeAdmitted(address: string, certificate: string): void;
 }
 
-/** What came of one address. */
+/** The outcome of the request to one address. */
 type Outcome =
   | { readonly kind: 'admitted'; readonly response: TokenResponse }
-  /** The cluster is there but cannot decide now: no leader, a full queue, a leader that just died. */
+  /** The cluster is reachable but cannot decide now, because its queue is full or it has no leader. */
   | { readonly kind: 'busy'; readonly error: Error }
-  /** The answer is no, which the leader has decided, whoever was asked. */
+  /** The request was rejected. Any other member would reject it too. */
   | { readonly kind: 'refused'; readonly error: Error }
-  /** Nobody is there. */
+  /** The address is unreachable. */
   | { readonly kind: 'failed'; readonly error: Error };
 
 /**
- * Asks the token's addresses in turn until one admits us. While the cluster changes its leader or is busy
- * with other joins, asks again. One that refuses, or nobody at all, ends it after one round, also where another one has
- * lost the cluster and knows no leader.
+ * Tries the token's addresses in turn until one admits this member, and retries while the cluster is electing a leader
+ * or is busy with other joins. It stops after one round if no address is reachable, or if any member rejects the
+ * request. A rejection takes precedence over a partitioned member that reports no leader.
  *
- * @param watch is told when the cluster may begin to know us
- * @throws MicroclusterError with the status and text of the last failure
+ * @param watch is notified when the cluster may have processed the request
+ * @throws MicroclusterError with the status and message of the last failure
  */
 export async function askForAdmission(
   deps: JoinerDeps,
@@ -196,7 +198,9 @@ async function askAt(
   }
 }
 
-/** Another certificate means another cluster, or somebody in between: asking on would not help. */
+/**
+ * A different certificate means a different cluster or a man in the middle, so trying other addresses would not help.
+ */
 function requireFingerprint(token: JoinToken, certificate: string): void {
   const actual = fingerprintOf(certificate);
   if (actual === token.fingerprint) return;
@@ -210,7 +214,7 @@ function isWorthRetrying(error: unknown): boolean {
   return error.status === 503 || error.status === 504 || error.reason === 'OUTCOME_UNKNOWN';
 }
 
-/** Also where the member that we asked did not hear the leader's answer. */
+/** This includes the case that the contacted member lost the leader's response. */
 function mayHaveTakenEffect(error: unknown): boolean {
   return isClientError(error, 'TIMEOUT', 'DISCONNECTED', 'ABORTED') || isWorthRetrying(error);
 }

@@ -1,4 +1,7 @@
-/** The ends of a bootstrap or join on this machine's disk: as if it had never been, or without what was kept in case. */
+/**
+ * Cleans up the state directory after a bootstrap or join: rolls it back, or settles the backups of the operator's
+ * keys.
+ */
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import {
@@ -10,7 +13,9 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import { endInitialisation } from './initialisation-note.js';
 
-/** Makes it an uninitialised daemon again, with the key pairs and other files that somebody had put there. */
+/**
+ * Returns the daemon to the uninitialized state, and restores the key pairs and other files that the operator provided.
+ */
 export async function undoInitialisation(deps: ForgetDeps): Promise<void> {
   const { state } = deps;
   await keepFoundFiles(state.path);
@@ -20,7 +25,7 @@ export async function undoInitialisation(deps: ForgetDeps): Promise<void> {
   await settleFoundKeys(state.path, currentDate());
 }
 
-/** Gives an uninitialised daemon the key pairs back that somebody had put there; does nothing where there were none. */
+/** Restores the key pairs that the operator provided, if any, to an uninitialized daemon. */
 export async function putBackKeys({
   state,
   identity,
@@ -28,7 +33,7 @@ export async function putBackKeys({
   identity.server = (await putBackFoundKeys(state.path)) ?? identity.server;
 }
 
-/** Says where the key pairs are that were found and replaced; what goes wrong with them is no reason to undo a member. */
+/** Logs where the operator's replaced key pairs are kept. A failure here is no reason to roll back a member. */
 export async function settleKeys({
   state,
   logger,

@@ -1,4 +1,4 @@
-/** Tells the cluster that a joiner is not coming, so that nothing of it stays behind there (protocol.md, "Bootstrap and join"). */
+/** Withdraws a join, so that the cluster keeps no record of the joiner (protocol.md, "Bootstrap and join"). */
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -12,14 +12,14 @@ export interface WithdrawalDeps {
   readonly logger: LoggerService;
 }
 
-/** A member that may take the message. */
+/** A member that can receive the withdrawal. */
 export interface WithdrawalAddressee {
   readonly address: string;
-  /** PEM of the certificate that it shows. */
+  /** The PEM certificate that it presents. */
   readonly certificate: string;
 }
 
-/** A client of a member of whom nothing but this is known. The caller closes it. */
+/** Creates a client for a member that is known only by address and certificate. The caller must close it. */
 export function clientOf(
   { address, certificate }: WithdrawalAddressee,
   { identity, args }: Pick<WithdrawalDeps, 'identity' | 'args'>,
@@ -34,10 +34,10 @@ export function clientOf(
 }
 
 /**
- * Asks the addressees in turn to remove the member called `name`, until one has done it. Those that cannot
- * are logged: where all fail, the leader reaps a joiner that stays silent.
+ * Asks each addressee in turn to remove the member `name`, until one succeeds. Failures are logged. If all fail, the
+ * leader eventually reaps the silent joiner.
  *
- * @returns whether one has done it
+ * @returns whether the member was removed
  */
 export async function withdraw(
   { identity, args, logger }: WithdrawalDeps,
@@ -51,7 +51,7 @@ export async function withdraw(
       await client.removeMember(name, { force: true, signal });
       return true;
     } catch (error) {
-      // Nobody of that name: the cluster has forgotten us, or never knew us.
+      // The cluster has already removed this member, or never admitted it.
       if (isClientError(error, 'REPLIED') && error.status === 404) return true;
       logger.warn({ event: 'withdrawal-failed', address, error });
     } finally {

@@ -1,4 +1,4 @@
-/** The configuration of this member: read, checked, changed as a whole, and made known (protocol.md, "Configuration"). */
+/** Reads, validates, atomically changes and announces this member's configuration (protocol.md, "Configuration"). */
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { checkServerConfigs } from '../../http/servers/check-server-configs.js';
@@ -14,7 +14,6 @@ import type { Peers } from '../peers/peers.js';
 import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
 
-/** What the configuration is made of. */
 export interface DaemonConfigurationDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
@@ -26,19 +25,18 @@ export interface DaemonConfigurationDeps {
   readonly failpoints: Failpoints;
 }
 
-/** How a configuration is changed. */
 export interface ChangeOptions {
-  /** The failure domain is in force afterwards too, for which the database may have to restart. Default `false` */
+  /** Whether to apply the failure domain immediately, which may restart the database. Default `false`. */
   readonly restart?: boolean;
 }
 
-/** Changes are made one after the other; each either happens completely or not at all. */
+/** Changes are serialized, and each is atomic. */
 export class DaemonConfiguration {
   private readonly queue = new SerialQueue();
 
   constructor(private readonly deps: DaemonConfigurationDeps) {}
 
-  /** The configuration as it is stored, or with the failure domain that is in force until the next start. */
+  /** Returns the stored configuration. With `active`, it has the failure domain that the database is running with. */
   async read({ inForce = false } = {}): Promise<Required<DaemonConfig>> {
     const { args, identity, runtime } = this.deps;
     const stored = await this.stored();
@@ -51,25 +49,26 @@ export class DaemonConfiguration {
     };
   }
 
-  /** The servers that listen now. {@link read} has only those whose address was changed at run time. */
+  /** The servers that are listening now. {@link read} lists only those whose address was changed at run time. */
   listening(): ServerConfigs {
     return this.deps.servers.listening;
   }
 
   /**
-   * Replaces what `change` names. Listeners that do not change are left alone, and so are name and address, which are no
-   * part of what can change: the original ignores them too.
+   * Updates the fields in `change`. Unchanged listeners stay open. The name and address are immutable, and are ignored
+   * here as in Go.
    *
-   * @throws MicroclusterError 400 when something cannot be as asked, and what opening a listener or restarting the
-   *   database throws: nothing has changed then. `FAILED` when another member's hook failed: the change stays.
+   * @throws MicroclusterError 400 for an invalid change, or any error from opening a listener or restarting the
+   * database. Nothing has changed in these cases. `FAILED` if another member's hook failed, in which case the change is
+   * kept.
    */
   change(change: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
     return this.make(async () => this.apply(change, await this.stored(), options));
   }
 
   /**
-   * As {@link change}, and closes the servers and takes back the failure domain that `config` does not name. Another name or
-   * address is refused, since `config` is to be all that there is.
+   * Like {@link change}, but `config` is the whole configuration. Servers that it omits are closed, an omitted failure
+   * domain is reset, and a different name or address is rejected.
    */
   replace(config: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
     return this.make(async () => {
@@ -117,7 +116,7 @@ export class DaemonConfiguration {
     });
   }
 
-  /** Name and address are those by which the others know this member. */
+  /** The other members identify this one by its name and address. */
   private requireSameMember(change: DaemonConfigPatch): void {
     const { identity } = this.deps;
     for (const [key, label] of [

@@ -1,4 +1,6 @@
-/** Where this daemon is in its life now. A part of its own, so that those can ask who are made before the daemon. */
+/**
+ * The daemon's current lifecycle state. It is a separate provider, so that the daemon's own dependencies can read it.
+ */
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
@@ -29,7 +31,7 @@ export class DaemonState {
     return nextState(this.current, event) !== undefined;
   }
 
-  /** Applies an event of the life cycle. @throws MicroclusterError 503 when it is not possible now */
+  /** Applies a lifecycle event. @throws MicroclusterError 503 if the current state does not accept it */
   transition(event: LifeCycleEvent): void {
     const next = nextState(this.current, event);
     if (next === undefined) {
@@ -42,7 +44,7 @@ export class DaemonState {
     for (const listener of this.listeners) listener(next);
   }
 
-  /** Calls `listener` with the present state, and with each that follows. */
+  /** Calls `listener` with the current state, and after each transition. */
   onTransition(listener: (state: LifeCycleState) => void): void {
     this.listeners.add(listener);
     listener(this.current);

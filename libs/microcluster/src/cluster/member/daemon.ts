@@ -1,4 +1,4 @@
-/** The daemon: owns the life of this member, from the start of the process to its end. */
+/** The daemon owns this member's lifecycle, from process start to exit. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
@@ -20,13 +20,12 @@ import type { DaemonState } from './daemon-state.js';
 import type { DatabaseStatus, LifeCycleEvent, LifeCycleState } from './life-cycle.js';
 import type { MemberRuntime } from './member-runtime.js';
 
-/** Brings an initialised member up again, or forgets it where the cluster has removed it; see `restartMember`. */
+/** Starts an initialized member, or resets it if the cluster has removed it. See `restartMember`. */
 export type BringUp = (signal: AbortSignal, waiting: Waiting) => Promise<'member' | 'removed'>;
 
 /** How long the control socket stays open for the response to a shutdown request, in milliseconds. */
 const SHUTDOWN_RESPONSE_MS = 5_000;
 
-/** What a daemon is made of. */
 export interface DaemonDeps {
   readonly life: DaemonState;
   readonly args: Pick<ParsedDaemonArgs, 'socketGroup' | 'drainConnectionsTimeout'>;
@@ -34,11 +33,11 @@ export interface DaemonDeps {
   readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
   readonly trust: Pick<TrustStore, 'byFingerprint' | 'close'>;
   readonly listeners: Pick<ListenerSet, 'openUnix' | 'settle' | 'closeAll'>;
-  /** The listeners beside the control socket and the Core API's. */
+  /** All listeners other than the control socket and the Core API's. */
   readonly servers: Pick<ServerListeners, 'checkCoreAddress' | 'openBeforeInit' | 'retirePreInit'>;
   readonly runtime: Pick<MemberRuntime, 'handOver' | 'closeListeners' | 'closeDatabase'>;
   readonly hooks: Pick<HookRunner, 'run'>;
-  /** Nest's own, of the application. */
+  /** The application's Nest lifecycle hooks. */
   readonly startHooks: Pick<
     StartHooks,
     'failed' | 'areRunning' | 'letIn' | 'stop' | 'closeDatabase' | 'dispose'
@@ -50,7 +49,7 @@ export interface DaemonDeps {
   readonly restart: BringUp;
 }
 
-/** One state machine decides what may happen; everything else asks this object. */
+/** One state machine decides which operations are allowed. Other services consult it through this object. */
 export class Daemon implements DaemonView {
   private startFinished = false;
   private draining: Promise<void> | undefined;
@@ -59,7 +58,7 @@ export class Daemon implements DaemonView {
   private shutdownResponse: Promise<void> | undefined;
   private readonly context = new AbortController();
   private readonly drainOver = new AbortController();
-  /** Ends a start that is under way when the member is forgotten meanwhile. */
+  /** Aborts a start in progress when the member is reset. */
   private readonly forgotten = new AbortController();
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
 
@@ -70,34 +69,34 @@ export class Daemon implements DaemonView {
     });
   }
 
-  /** Aborts when the daemon stops; hooks and background work live at most this long. */
+  /** Aborts when the daemon stops. Hooks and background work must not outlive it. */
   get signal(): AbortSignal {
     return this.context.signal;
   }
 
   /**
-   * Aborts when requests in flight have had their time to finish, with a drain limit of 0 as {@link signal} does:
-   * the limit of work that a client waits for.
+   * Aborts when the drain timeout for requests in flight has passed. With a timeout of 0, it aborts together with
+   * {@link signal}. Use it for work that a client is waiting for.
    */
   get drained(): AbortSignal {
     return this.drainOver.signal;
   }
 
   /**
-   * Whether the start sequence has finished, hook `start` and those of Nest included; true for an uninitialised daemon
-   * too, whose start hooks wait for the database.
+   * Whether startup has finished, including the `start` hook and Nest's lifecycle hooks. It is also true for an
+   * uninitialized daemon, whose lifecycle hooks may be waiting for the database.
    */
   get isReady(): boolean {
     return this.startFinished && !this.isApplicationStarting;
   }
 
-  /** Whether the database is open, but a start hook or a `databaseOpen` hook has not succeeded yet. */
+  /** Whether the database is open, but a Nest lifecycle hook or a `databaseOpen` hook has not succeeded yet. */
   get isApplicationStarting(): boolean {
     const { life, startHooks, databaseHooks } = this.deps;
     return life.name === 'ready' && (startHooks.areRunning || !databaseHooks.isOpen);
   }
 
-  /** Whether this daemon belongs to a cluster, or is about to: a bootstrap or a join has begun. */
+  /** Whether this daemon belongs to a cluster, or a bootstrap or join has begun. */
   get isMember(): boolean {
     return this.deps.life.name !== 'not-initialised';
   }
@@ -119,16 +118,16 @@ export class Daemon implements DaemonView {
   }
 
   preInitTrustsEverybody(): boolean {
-    // A bootstrap or join has begun, but the pre-init listener still shows the server's own certificate.
+    // Even after a bootstrap or join has begun, the pre-init listener presents the server certificate for a while.
     return !this.isMember || !this.deps.identity.hasCluster;
   }
 
-  /** Applies an event of the life cycle. @throws MicroclusterError 503 when it is not possible now */
+  /** Applies a lifecycle event. @throws MicroclusterError 503 if the current state does not accept it */
   transition(event: LifeCycleEvent): void {
     this.deps.life.transition(event);
   }
 
-  /** Calls `listener` with the present state, and with each that follows. */
+  /** Calls `listener` with the current state, and after each transition. */
   onTransition(listener: (state: LifeCycleState) => void): void {
     this.deps.life.onTransition(listener);
   }
@@ -139,8 +138,8 @@ export class Daemon implements DaemonView {
   }
 
   /**
-   * Opens the control socket, brings an initialised member up, and runs the hook `start`. Whoever has waited for the
-   * socket may bootstrap or join at once, so it opens when that is possible, or known not to be.
+   * Opens the control socket, starts an initialized member, and runs the `start` hook. A client that waits for the
+   * socket may bootstrap or join immediately, so the socket opens only once the daemon knows whether it is a member.
    */
   async start(): Promise<void> {
     const { hooks, startHooks } = this.deps;
@@ -165,8 +164,8 @@ export class Daemon implements DaemonView {
   }
 
   /**
-   * Gives the open database to the application: resumes its start hooks and background work, then runs `databaseOpen`.
-   * A hook that fails ends the process.
+   * Gives the open database to the application: resumes its Nest lifecycle hooks and background work, then runs
+   * `databaseOpen`. If a hook fails, the process exits.
    */
   async startApplication(): Promise<void> {
     const { life, startHooks, databaseHooks } = this.deps;
@@ -184,7 +183,9 @@ export class Daemon implements DaemonView {
     await listeners.openUnix({ path: state.controlSocketPath, group: args.socketGroup });
   }
 
-  /** Brings a member up; one that the cluster removes meanwhile, as it may while it waits for an upgrade, is reset. */
+  /**
+   * Starts a member. It is reset if the cluster removes it in the meantime, for example while it waits for an upgrade.
+   */
   private async bringUp(): Promise<void> {
     const { signal: forgotten } = this.forgotten;
     const { failed } = this.deps.startHooks;
@@ -205,9 +206,9 @@ export class Daemon implements DaemonView {
     }
   }
 
-  /** The application has not started, and Nest calls no hook a second time: the next start of the process does. */
+  /** Exits after the application failed to start. Nest never calls a hook twice, so only a restart can retry it. */
   private failStart(failure: Error): void {
-    // Until then it is the start that fails.
+    // Before that, start() itself rejects.
     if (!this.startFinished) return;
     const { cause } = failure;
     const stack = cause instanceof Error ? cause.stack : failure.stack;
@@ -215,24 +216,24 @@ export class Daemon implements DaemonView {
     this.requestExit(failure);
   }
 
-  /** Checks an address that the Core API is to have against those of the servers. @throws MicroclusterError */
+  /** Checks that the Core API's address does not conflict with a server's. @throws MicroclusterError */
   checkCoreAddress(address: string): void {
     this.deps.servers.checkCoreAddress(address);
   }
 
-  /** Opens what listens before initialisation: the pre-init listener and servers that are `preInit`. */
+  /** Opens the listeners of an uninitialized daemon: the pre-init listener and the servers with `preInit`. */
   async openPreInitListener(): Promise<void> {
     await this.deps.servers.openBeforeInit();
   }
 
-  /** Stops accepting on the pre-init listener for good; requests in flight on it finish. */
+  /** Stops accepting connections on the pre-init listener. Its requests in flight finish. */
   retirePreInitListener(): void {
     this.deps.servers.retirePreInit();
   }
 
   /**
-   * The first half of {@link stop}: hands over, drains requests and runs `databaseClose`. The database stays open.
-   * Idempotent: later callers wait for the first.
+   * The first half of {@link stop}: transfers this member's roles, drains requests and runs `databaseClose`. The
+   * database stays open. Idempotent: later callers wait for the first.
    */
   drain(options: { readonly handover: boolean } = { handover: true }): Promise<void> {
     this.draining ??= this.runDrain(options);
@@ -240,8 +241,8 @@ export class Daemon implements DaemonView {
   }
 
   /**
-   * Hands over, drains and stops everything but the control socket, which still has to carry the answer.
-   * Idempotent: later callers wait for the first.
+   * Transfers this member's roles, drains requests, and stops everything except the control socket, which must still
+   * send the response. Idempotent: later callers wait for the first.
    */
   stop(options: { readonly handover: boolean } = { handover: true }): Promise<void> {
     this.stopped ??= this.runStop(options);
@@ -267,7 +268,7 @@ export class Daemon implements DaemonView {
     await this.stop();
   }
 
-  /** Closes the control socket and lets go of the state directory; after {@link stop}. */
+  /** Closes the control socket and unlocks the state directory. Call this after {@link stop}. */
   async release(): Promise<void> {
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
@@ -279,11 +280,11 @@ export class Daemon implements DaemonView {
   }
 
   /**
-   * Forgets this member in process: closes its database and network listeners, undoes its state by `forget`,
-   * and is then as before its bootstrap or join (protocol.md, "Reset"). The application goes on.
+   * Resets this member without a restart: closes its database and network listeners, and calls `forget`. The daemon is
+   * then uninitialized, and the application keeps running (protocol.md, "Reset").
    *
-   * @param forget removes the member's state; it must leave nothing of the member open
-   * @throws MicroclusterError 503 when there is no member to forget
+   * @param forget removes the member's state, and must close all its resources
+   * @throws MicroclusterError 503 if there is no member to reset
    */
   async reset(forget: () => Promise<void>): Promise<void> {
     this.transition({ type: 'reset' });
@@ -302,18 +303,18 @@ export class Daemon implements DaemonView {
         },
         { cause },
       );
-      // Half a member is of no use; the next start completes the wipe.
+      // A partly reset member is unusable. The next start completes the wipe.
       this.requestExit(failure);
       throw failure;
     }
   }
 
-  /** Calls `listener` when the daemon wants the process to end. The listener must close the application. */
+  /** Calls `listener` when the daemon wants the process to exit. The listener must close the application. */
   onExitRequest(listener: (failure: Error | undefined) => void): void {
     this.exitListeners.add(listener);
   }
 
-  /** Tells whoever owns the process that it should end now. */
+  /** Asks the owner of the process to exit. */
   requestExit(failure?: Error): void {
     for (const listener of this.exitListeners) {
       listener(failure);
@@ -352,7 +353,7 @@ export class Daemon implements DaemonView {
     }
   }
 
-  /** Requests on the control socket need the database as much as those on the network do. */
+  /** Drains the control socket, whose requests need the database just as network requests do. */
   private async settleControlSocket(drainMs: number): Promise<void> {
     const { listeners, logger } = this.deps;
     const connections = await listeners.settle(UNIX_LISTENER, drainMs);

@@ -1,6 +1,6 @@
-/** Lets a test stop an operation between two of its steps; outside of tests nothing ever stops there. */
+/** Lets a test interrupt an operation between two steps. Failpoints have no effect outside of tests. */
 
-/** The points of each operation, in the order in which it passes them. */
+/** Each operation's failpoints, in the order in which it reaches them. */
 export const FAILPOINTS_BY_OPERATION = {
   /** On the new member. */
   bootstrap: [
@@ -35,7 +35,7 @@ export const FAILPOINTS_BY_OPERATION = {
     'join:note-removed',
     'join:completed',
   ],
-  /** On a member whose process starts again. */
+  /** On a member that is restarting. */
   restart: [
     'restart:identified',
     'restart:listening',
@@ -56,9 +56,9 @@ export const FAILPOINTS_BY_OPERATION = {
     'removal:post-remove-hook',
     'removal:record',
   ],
-  /** On a member that forgets its cluster: removed, or undoing its bootstrap or join. */
+  /** On a member that was removed, or is rolling back its bootstrap or join. */
   reset: ['reset:begun', 'reset:closed', 'reset:wiped', 'reset:trust-emptied', 'reset:completed'],
-  /** On the member that was asked to replace a certificate on all. */
+  /** On the member that coordinates a cluster-wide certificate rotation. */
   rotation: [
     'rotation:announced-here',
     'rotation:announced',
@@ -67,7 +67,10 @@ export const FAILPOINTS_BY_OPERATION = {
     'rotation:replaced-here',
     'rotation:completed',
   ],
-  /** Of a member's own certificate, on that member; the pair is also stored and forgotten at a start that completes it. */
+  /**
+   * On a member that rotates its own certificate. A start that completes the rotation also reaches `pair-stored` and
+   * `pair-forgotten`.
+   */
   identity: [
     'identity:announced',
     'identity:pair-kept',
@@ -76,7 +79,7 @@ export const FAILPOINTS_BY_OPERATION = {
     'identity:pair-forgotten',
     'identity:completed',
   ],
-  /** Of additional servers, on the member that was asked. */
+  /** On a member whose additional servers are being reconfigured. */
   configuration: [
     'configuration:listening',
     'configuration:stored',
@@ -85,29 +88,30 @@ export const FAILPOINTS_BY_OPERATION = {
   ],
 } as const;
 
-/** Name of a point: the operation, and what has just been done. */
+/** The name of a failpoint: the operation, and the step that has just finished. */
 export type Failpoint =
   (typeof FAILPOINTS_BY_OPERATION)[keyof typeof FAILPOINTS_BY_OPERATION][number];
 
-/** All of them. */
+/** All failpoints. */
 export const FAILPOINTS: readonly Failpoint[] = Object.values(FAILPOINTS_BY_OPERATION).flat();
 
-/** What a test does at each point: nothing, reject, wait, or end the process. */
+/** What a test does at each failpoint: nothing, reject, wait, or kill the process. */
 export type FailpointAction = (point: Failpoint) => Promise<void> | void;
 
 /**
- * Token of the action. The framework has no provider for it; `@microcluster/nest/testing-seam`, which
- * applications do not use, is the only place that exports it.
+ * The injection token of the action. The framework has no provider for it. Only `@microcluster/nest/testing-seam`
+ * exports it, which applications do not use.
  */
 export const FAILPOINT_ACTION = Symbol('@microcluster/nest: failpoint action');
 
-/** The points of one daemon. */
+/** The failpoints of one daemon. */
 export class Failpoints {
   constructor(private readonly action?: FailpointAction) {}
 
   /**
-   * Called after each step of an operation.
-   * @throws what a test wants to fail there
+   * Call this after each step of an operation.
+   *
+   * @throws the error that a test injects
    */
   async reach(point: Failpoint): Promise<void> {
     await this.action?.(point);

@@ -1,4 +1,4 @@
-/** Turns a member into an uninitialised daemon. */
+/** Turns a member into an uninitialized daemon. */
 import { hostname } from 'node:os';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
@@ -8,7 +8,6 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from './failpoints.js';
 import type { MemberRuntime } from './member-runtime.js';
 
-/** What forgetting a member works on. */
 export interface ForgetDeps {
   readonly state: StateDirectory;
   readonly identity: MemberIdentity;
@@ -18,9 +17,9 @@ export interface ForgetDeps {
 }
 
 /**
- * Closes the member, wipes its state and makes a new server key pair.
+ * Closes the member, wipes its state and generates a new server key pair.
  *
- * @param keepAs directory below the state directory where the state is kept instead of being deleted
+ * @param keepAs a subdirectory of the state directory. If given, the state is moved there instead of being deleted.
  */
 export async function forgetMember(
   { state, identity, trust, runtime, failpoints }: ForgetDeps,

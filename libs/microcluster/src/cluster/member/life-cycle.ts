@@ -1,20 +1,21 @@
 /**
- * The one state machine of a daemon's life: pure, without I/O or clock.
+ * The daemon's lifecycle as a pure state machine, without I/O or a clock.
  *
- * `not-initialised` --bootstrap/join--> `starting` --> (`waiting` -->) `ready` --> `stopping` --> `offline`;
- * a reset leads back to `not-initialised`. A process begins in `starting`: until it has looked at its state directory,
- * it may be a member, of which a bootstrap or a join would leave nothing.
+ * `not-initialised` --bootstrap/join--> `starting` --> (`waiting` -->) `ready` --> `stopping` --> `offline`
+ *
+ * A reset leads back to `not-initialised`. A process begins in `starting`, because until it has inspected its state
+ * directory it may be a member, which a bootstrap or join would destroy.
  */
 import type { ErrorReason } from '../../errors/reasons.js';
 
-/** Where a daemon is in its life. */
+/** The lifecycle state of a daemon. */
 export type LifeCycleState =
   | { readonly name: 'not-initialised' }
   | { readonly name: 'starting' }
   | {
       readonly name: 'waiting';
       readonly blockedBy: readonly string[];
-      /** Why the schema updates cannot be applied, where it is that and not a member that is waited for. */
+      /** Why the migrations cannot be applied. Set if the member is waiting for that reason rather than for a peer. */
       readonly failure?: string;
     }
   | { readonly name: 'ready' }
@@ -22,16 +23,16 @@ export type LifeCycleState =
   | { readonly name: 'stopping' }
   | { readonly name: 'offline' };
 
-/** What may happen to it. */
+/** The events that change the state. */
 export type LifeCycleEvent =
   /** A bootstrap or a join. */
   | { readonly type: 'start' }
   /** The start found no member in the state directory. */
   | { readonly type: 'uninitialised' }
-  /** The database waits until the named members have been upgraded, or until updates that have failed are possible. */
+  /** The database waits until the named members are upgraded, or until failed migrations can be applied. */
   | { readonly type: 'wait'; readonly blockedBy: readonly string[]; readonly failure?: string }
   | { readonly type: 'opened' }
-  /** The member's state is being wiped: after a removal, or to undo a failed bootstrap or join. */
+  /** The member's state is being wiped, after a removal or to roll back a failed bootstrap or join. */
   | { readonly type: 'reset' }
   | { readonly type: 'wiped' }
   | { readonly type: 'stop' }
@@ -41,7 +42,7 @@ type Transitions = {
   readonly [Event in LifeCycleEvent['type']]: readonly LifeCycleState['name'][];
 };
 
-/** From which states each event is accepted. */
+/** The states in which each event is accepted. */
 const accepted: Transitions = {
   start: ['not-initialised'],
   uninitialised: ['starting'],
@@ -54,8 +55,8 @@ const accepted: Transitions = {
 };
 
 /**
- * The state that follows `event`, or `undefined` when the event is not accepted in `state`: two operations
- * at once, or one that comes too late.
+ * Returns the state that follows `event`, or `undefined` if `state` does not accept it. That happens if two operations
+ * overlap, or if one comes too late.
  */
 export function nextState(
   state: LifeCycleState,
@@ -92,16 +93,16 @@ export function nextState(
 export interface DatabaseStatus {
   /** Whether requests may use the database. */
   readonly open: boolean;
-  /** Transactions of the daemon itself also run while waiting for an upgrade. */
+  /** Whether the framework's transactions may run. They also run while the member waits for an upgrade. */
   readonly transactions: boolean;
-  /** The text of a 503. */
+  /** The message of a 503 response. */
   readonly text: string;
   readonly reason?: ErrorReason;
-  /** Set while the member waits because its own schema updates cannot be applied. */
+  /** Set while the member waits because its migrations cannot be applied. */
   readonly hasFailedUpdate?: true;
 }
 
-/** Translates a state into what callers of the API are told. */
+/** Translates a state into the status that the API reports. */
 export function databaseStatus(state: LifeCycleState): DatabaseStatus {
   switch (state.name) {
     case 'not-initialised':

@@ -1,4 +1,4 @@
-/** The running side of an initialised member: its network listener, its engine and its open data source. */
+/** The runtime resources of an initialized member: its network listener, its engine and its data source. */
 import type { Socket } from 'node:net';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
@@ -18,7 +18,6 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { isLost } from '../../state/trust/lost-member.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 
-/** What it works on. */
 export interface RuntimeDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
@@ -48,7 +47,8 @@ export class MemberRuntime {
 
   /**
    * The open engine.
-   * @throws MicroclusterError `NOT_INITIALISED` when there is none
+   *
+   * @throws MicroclusterError `NOT_INITIALISED` if there is none
    */
   get opened(): OpenEngine {
     if (this.engine === undefined) {
@@ -57,12 +57,12 @@ export class MemberRuntime {
     return this.engine;
   }
 
-  /** Calls `listener` when the cluster has taken this member out of the replication. */
+  /** Calls `listener` when the cluster has removed this member from the Raft configuration. */
   onRemoved(listener: () => void): void {
     this.removalListeners.add(listener);
   }
 
-  /** Calls `listener` after each round of role checks while the database is open; the next round waits for it. */
+  /** Calls `listener` after each role check while the database is open. The next check waits for it. */
   onRound(listener: (round: EngineRound) => Promise<void>): void {
     this.roundListeners.add(listener);
   }
@@ -71,7 +71,7 @@ export class MemberRuntime {
     return this.engine !== undefined;
   }
 
-  /** Hands an inbound socket of a member to the engine; without one the socket is closed. */
+  /** Passes a peer's inbound socket to the engine, or closes it if there is no engine. */
   private acceptRaw(socket: Socket, head: Buffer): void {
     if (this.engine === undefined) {
       socket.destroy();
@@ -80,7 +80,7 @@ export class MemberRuntime {
     }
   }
 
-  /** The listeners open before the engine: peers must be able to reach the node while it looks for a leader. */
+  /** The listeners open before the engine, because peers must be able to reach the node while it looks for a leader. */
   async openListener(): Promise<void> {
     const { cluster } = this.deps.identity;
     await this.deps.listeners.openTls({
@@ -92,7 +92,7 @@ export class MemberRuntime {
     await this.deps.servers.openAsMember();
   }
 
-  /** Starts the engine by `plan` and connects the data source to it. */
+  /** Starts the engine according to `plan`, and connects the data source to it. */
   async openDatabase(plan: OpenPlan, signal: AbortSignal): Promise<void> {
     const config = await this.deps.state.readDaemonConfig();
     const failureDomain = config?.['failure-domain'] ?? this.deps.args.failureDomain;
@@ -123,20 +123,20 @@ export class MemberRuntime {
     await engine.updateTrust(this.tunnelTrust());
     await engine.ready(signal);
     this.deps.slot.set(engine.sql);
-    // Whoever has led until now may be gone: the first statement gets as long as the database got to be ready.
+    // The previous leader may be down, so the first statement gets the whole ready timeout.
     const limits = { signal, deadlineMs: this.deps.args.timeouts.ready };
     await this.deps.dataSource.withOptions(limits, () => this.deps.dataSource.initialize());
   }
 
-  /** The failure domain by which the open database has started. */
+  /** The failure domain that the database is running with. */
   get failureDomain(): bigint {
     return this.domainInForce;
   }
 
   /**
-   * Brings a failure domain in force now, for which the database restarts where it has another one.
+   * Applies a failure domain immediately. Restarts the database if the domain differs.
    *
-   * @throws MicroclusterError `FAILED` when it does not; the old one stays in force
+   * @throws MicroclusterError `FAILED` if the restart fails. The previous domain then stays active.
    */
   async useFailureDomain(domain: bigint): Promise<void> {
     if (domain === this.domainInForce) return;
@@ -151,7 +151,7 @@ export class MemberRuntime {
     this.deps.logger.log({ event: 'database-restarted', failureDomain: String(domain) });
   }
 
-  /** Lets other members take over, as far as there are any. A failure is logged and nothing more. */
+  /** Transfers leadership and the voter role to other members, if there are any. A failure is only logged. */
   async handOver(): Promise<void> {
     const limit = timeLimit(this.deps.args.timeouts.handover);
     await this.engine?.handover(limit).catch((error: unknown) => {
@@ -160,10 +160,10 @@ export class MemberRuntime {
   }
 
   /**
-   * Closes the network listeners; the database is still there for requests in flight. Idempotent.
+   * Closes the network listeners. The database stays open for requests in flight. Idempotent.
    *
-   * @param options.drainMs how long requests on the Core API's listener may take, milliseconds
-   * @param options.awaitServers whether to wait for those on the listeners of servers, too
+   * @param options.drainMs how long requests on the Core API's listener may take, in milliseconds
+   * @param options.awaitServers whether to wait for requests on additional servers too
    */
   async closeListeners(options: {
     readonly drainMs: number;
@@ -189,18 +189,18 @@ export class MemberRuntime {
     await engine?.close();
   }
 
-  /** Closes everything at once, for a reset, which a request in flight may have caused. Idempotent. */
+  /** Closes everything without draining, because a request in flight may have caused the reset. Idempotent. */
   async close(): Promise<void> {
     await this.closeListeners({ drainMs: 0, awaitServers: false });
     await this.closeDatabase();
   }
 
-  /** Gives the engine the current keys and trusted members; a peer that is no longer among them is cut off. */
+  /** Gives the engine the current keys and trusted members. It disconnects peers that are no longer trusted. */
   async refreshTrust(): Promise<void> {
     await this.engine?.updateTrust(this.tunnelTrust());
   }
 
-  /** As {@link refreshTrust}, in the background. */
+  /** Runs {@link refreshTrust} in the background. */
   pushTrust(): void {
     this.refreshTrust().catch((error: unknown) => {
       this.deps.logger.error({ event: 'trust-update-failed', error });

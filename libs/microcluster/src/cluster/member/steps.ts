@@ -1,31 +1,30 @@
-/** Runs an operation as a list of steps: each can be seen in the log, be where a test stops it, and be undone. */
+/** Runs an operation as a list of steps. Each step is logged, ends at a failpoint, and can be undone. */
 import { performance } from 'node:perf_hooks';
 import type { LoggerService } from '@nestjs/common';
 import type { Failpoint, Failpoints } from './failpoints.js';
 
 /** One step of an operation. */
 export interface Step {
-  /** Its name: what has been done when it is over. */
+  /** The step's name, which is also the failpoint that follows it. */
   readonly done: Failpoint;
   readonly run: () => Promise<void>;
-  /** Takes back what the step has done, also if that was only half of it. */
+  /** Reverts the step, even if it only partly succeeded. */
   readonly undo?: () => Promise<void>;
 }
 
-/** What the steps of any operation pass. */
 export interface StepRunDeps {
   readonly failpoints: Pick<Failpoints, 'reach'>;
   readonly logger: Pick<LoggerService, 'debug' | 'error'>;
 }
 
-/** One operation under way. */
+/** One run of an operation. */
 export class StepRun {
   private readonly begun: Step[] = [];
   private readonly over = new Set<Failpoint>();
 
   constructor(private readonly deps: StepRunDeps) {}
 
-  /** Runs the steps in order. @throws the error of the first that fails, after which none is begun */
+  /** Runs the steps in order, and stops at the first failure. @throws the error of that step */
   async run(steps: readonly Step[]): Promise<void> {
     const { failpoints, logger } = this.deps;
     for (const step of steps) {
@@ -39,12 +38,12 @@ export class StepRun {
     }
   }
 
-  /** Whether the step of this name is over. */
+  /** Whether the named step has completed. */
   isDone(step: Failpoint): boolean {
     return this.over.has(step);
   }
 
-  /** Undoes what has begun, the last step first. One that cannot be undone is logged, and does not hold up the others. */
+  /** Undoes the started steps in reverse order. A failed undo is logged, and the others still run. */
   async undo(): Promise<void> {
     for (const step of this.begun.splice(0).toReversed()) {
       try {

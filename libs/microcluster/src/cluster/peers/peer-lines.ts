@@ -1,4 +1,7 @@
-/** The connections to other members that stay open between calls, as long as both sides are who they were. */
+/**
+ * Keep-alive connections to other members. A connection is reused as long as the credentials of both sides are
+ * unchanged.
+ */
 import { KeptLine } from '../../client/line.js';
 
 interface Entry {
@@ -11,11 +14,12 @@ export class PeerLines {
   private isClosed = false;
 
   /**
-   * The connection that is kept to the member at `address`.
+   * Returns the keep-alive connection to the member at `address`.
    *
-   * @param credentials everything that its handshake depended on: another one is opened when any of it has changed
-   * @param members addresses of all members; connections to others are closed
-   * @returns `undefined` when there is no such member, or after {@link close}: each call then has its own
+   * @param credentials the inputs of its TLS handshake. If any has changed, the connection is replaced.
+   * @param members the addresses of all members. Connections to other addresses are closed.
+   * @returns `undefined` if there is no such member, or after {@link close}. Each call then opens a separate
+   * connection.
    */
   to(
     address: string,
@@ -32,7 +36,7 @@ export class PeerLines {
     return line;
   }
 
-  /** Closes idle connections now and the others when their calls are over. Idempotent. */
+  /** Closes idle connections now, and the others when their calls finish. Idempotent. */
   close(): void {
     this.isClosed = true;
     for (const address of this.entries.keys()) this.drop(address);

@@ -11,12 +11,12 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { PeerLines } from './peer-lines.js';
 
-/** The outcome of asking one member. */
+/** The result of a call to one member. */
 export type PeerAnswer<T> =
   | { readonly member: TrustedMember; readonly answer: T }
   | { readonly member: TrustedMember; readonly error: unknown };
 
-/** Makes clients that present this member's identity and trust the cluster certificate. */
+/** Creates clients that present this member's certificate and trust the cluster certificate. */
 export class Peers implements OnApplicationShutdown {
   private readonly lines = new PeerLines();
 
@@ -27,7 +27,7 @@ export class Peers implements OnApplicationShutdown {
     private readonly logger: LoggerService,
   ) {}
 
-  /** A client of the member at `address`; the caller closes it. */
+  /** Creates a client for the member at `address`. The caller must close it. */
   client(address: string): MicroclusterClient {
     const target = this.target(address);
     const credentials = [target.identity.certificate, ...target.trusted];
@@ -39,13 +39,13 @@ export class Peers implements OnApplicationShutdown {
     return client;
   }
 
-  /** A connection to the Core API of the member at `address`, on which nothing has been said; the caller ends it. */
+  /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
     const limit = timeLimit(this.args.timeouts.request);
     return endpointOf(this.target(address)).connect(AbortSignal.any([signal, limit]));
   }
 
-  /** Closes the connections that stay open between calls; later calls open and close their own. */
+  /** Closes the keep-alive connections. Later calls each use a separate connection. */
   onApplicationShutdown(): void {
     this.lines.close();
   }
@@ -59,7 +59,7 @@ export class Peers implements OnApplicationShutdown {
     } satisfies MemberTarget;
   }
 
-  /** Makes a client of the member at `address` for one question, and closes it afterwards. */
+  /** Runs `call` with a client for the member at `address`, and closes the client afterwards. */
   async with<T>(address: string, question: (client: MicroclusterClient) => Promise<T>): Promise<T> {
     const client = this.client(address);
     try {
@@ -75,8 +75,9 @@ export class Peers implements OnApplicationShutdown {
   }
 
   /**
-   * Asks the given members at once and waits for every answer.
-   * @returns one entry per member, in the order given; an error is an answer too
+   * Calls `members` concurrently and waits for all of them.
+   *
+   * @returns one result or error for each member, in the given order
    */
   async ask<T>(
     members: readonly TrustedMember[],
@@ -94,7 +95,7 @@ export class Peers implements OnApplicationShutdown {
     );
   }
 
-  /** Tells all other members, or `members`, something; failures are logged as one line each and do not fail the call. */
+  /** Notifies `members`, by default all other members. Each failure is logged, and none fails the call. */
   async tell(
     what: string,
     message: (client: MicroclusterClient, member: TrustedMember) => Promise<unknown>,

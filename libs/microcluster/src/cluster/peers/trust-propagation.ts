@@ -1,4 +1,4 @@
-/** Adds and removes trusted members here and on all peers that can be reached; the others learn by heartbeat. */
+/** Adds and removes trusted members locally and on all reachable peers. Heartbeats update the other peers. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
@@ -7,25 +7,22 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from './peers.js';
 
-/**
- * How long one peer may take, milliseconds. One that swallows packets must not hold up a join or a removal;
- * it learns by heartbeat.
- */
+/** The timeout for each peer, in milliseconds. An unresponsive peer must not delay a join or a removal. */
 const PEER_LIMIT = 5_000;
 
-/** Whether the change is passed on to the other members. */
+/** Whether the change is propagated to the other members. */
 export interface PropagationOptions {
   readonly fanOut: boolean;
 }
 
-/** Changes the trust store and passes the change on. */
+/** Changes the trust store and propagates the change. */
 export class TrustPropagation {
   constructor(
     private readonly trust: Pick<TrustStore, 'add' | 'byName' | 'remove'>,
     private readonly peers: Pick<Peers, 'others' | 'tell'>,
   ) {}
 
-  /** Trusts `member`. One that is trusted already is no error. */
+  /** Trusts `member`. Idempotent. */
   async add(member: TrustedMember, { fanOut }: PropagationOptions): Promise<void> {
     if (fanOut) {
       const others = this.peers.others().filter((peer) => peer.address !== member.address);
@@ -39,13 +36,13 @@ export class TrustPropagation {
     const isTrusted = (): boolean => this.trust.byName(member.name) !== undefined;
     if (isTrusted()) return;
     await this.trust.add(member).catch((error: unknown) => {
-      // A heartbeat was faster.
+      // A heartbeat added it first.
       if (isTrusted()) return;
       failedWith(`Failed adding local record of newly joined node "${member.name}"`)(error);
     });
   }
 
-  /** Stops trusting the member called `name`. @throws MicroclusterError when nobody of that name is trusted */
+  /** Stops trusting the member `name`. @throws MicroclusterError if no such member is trusted */
   async remove(name: string, { fanOut }: PropagationOptions): Promise<void> {
     if (this.trust.byName(name) === undefined) {
       throw new MicroclusterError('FAILED', { reason: unknownText(name) });
@@ -56,7 +53,7 @@ export class TrustPropagation {
       .catch(failedWith(`Failed to remove truststore entry for node with name "${name}"`));
   }
 
-  /** As {@link remove} with all peers, for one that may be forgotten already, here or there: heartbeats do so, too. */
+  /** Like {@link remove} with `fanOut`, but idempotent, because a heartbeat may already have removed the member. */
   async forget(name: string): Promise<void> {
     await this.passRemovalOn(name);
     await this.trust.remove(name);
@@ -78,7 +75,7 @@ export class TrustPropagation {
   }
 }
 
-/** What members of every make answer when they do not trust `name`. */
+/** The error message, here and in Go, for a name that is not in the trust store. */
 function unknownText(name: string): string {
   return `No truststore entry found for node with name "${name}"`;
 }

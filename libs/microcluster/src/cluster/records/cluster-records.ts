@@ -18,7 +18,7 @@ export interface Tables {
   readonly exposedKeys: ExposedKeysTable;
 }
 
-/** Whether a transaction may run a second time where the first may have taken effect. */
+/** Whether a transaction may be retried if its outcome is unknown. */
 type Repetition = Pick<RetryCallOptions, 'idempotent'>;
 
 /** Access to the framework's tables while the database is open or waits for an upgrade (protocol.md, "Database states"). */
@@ -28,28 +28,32 @@ export class ClusterRecords {
   constructor(
     private readonly dataSource: DqliteDataSource,
     private readonly status: () => DatabaseStatus,
-    /** How long the first write of a member may take, milliseconds: as long as its database may take to be ready. */
+    /**
+     * The timeout of a member's first write, in milliseconds. It equals the time that the database may take to be
+     * ready.
+     */
     private readonly readyMs: number,
   ) {}
 
   /**
-   * Runs `work` in one immediate transaction; again, when it had no effect.
+   * Runs `work` in an immediate transaction, and retries it if it had no effect.
    *
-   * @param options `idempotent` also when its effect is unknown, since the leader was lost at the commit
-   * @throws MicroclusterError 503 while there is no database
+   * @param options with `idempotent`, it is also retried if the leader failed during the commit and the outcome is
+   * unknown
+   * @throws MicroclusterError 503 while the database is closed
    */
   async write<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
     this.requireDatabase();
     return this.transact(work, options);
   }
 
-  /** As {@link write}, while a member is made or starts: the daemon has not declared its database open yet. */
+  /** Like {@link write}, but for a bootstrap, join or restart, before the daemon reports the database as open. */
   writeEarly<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
     const limits = { deadlineMs: this.readyMs };
     return this.dataSource.withOptions(limits, () => this.transact(work, options));
   }
 
-  /** Runs `work` on one connection, without a transaction: for a single read. @throws as {@link write} */
+  /** Runs `work` on one connection without a transaction, for a single read. @throws the errors of {@link write} */
   async read<T>(work: (tables: Tables) => Promise<T>, limits: SqlCallOptions = {}): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
@@ -60,7 +64,7 @@ export class ClusterRecords {
     );
   }
 
-  /** The members as {@link read} found them last in the database that is open now. @throws as {@link write} */
+  /** The member list that {@link read} last returned from the open database. @throws the errors of {@link write} */
   lastSeenMembers(): SeenMembers | undefined {
     this.requireDatabase();
     return this.lastSeen.of(this.dataSource.driver.engine);

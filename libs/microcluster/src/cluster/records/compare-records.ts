@@ -1,8 +1,11 @@
-/** Whether the three records of who is a member agree: table, trust store and dqlite (protocol.md, "Agreement of records"). */
+/**
+ * Compares the three membership records: the member table, the trust store and the Raft configuration (protocol.md,
+ * "Agreement of records").
+ */
 import { PENDING } from '../../database/tables/members-table.js';
 import { canonicalAddress } from '../../protocol/address.js';
 
-/** A member as any of the records knows it. */
+/** A member in any of the records. */
 interface Known {
   readonly address: string;
 }
@@ -17,15 +20,15 @@ export interface MembershipRecords {
 /** The outcome of the comparison. */
 export type RecordsComparison =
   | { readonly kind: 'consistent' }
-  /** Table and dqlite agree; the trust store has not followed yet. */
+  /** The table and the Raft configuration agree, but the trust store is out of date. */
   | { readonly kind: 'trust-lags'; readonly text: string }
   | { readonly kind: 'inconsistent'; readonly text: string };
 
 /**
- * Compares by address. A member that is still joining (role `PENDING`) may be in any of the records or not:
- * with it, two joins at once would refuse each other. Pure.
+ * Compares the records by address. Members that are still joining (role `PENDING`) are ignored, or two concurrent joins
+ * would reject each other. Pure.
  *
- * @param leaving address of a member that is to be removed: a trust store that lacks it does not merely lag
+ * @param leaving the address of a member that is to be removed. A trust store that lacks it counts as inconsistent.
  */
 export function compareRecords(
   { rows, trusted, nodes }: MembershipRecords,

@@ -1,4 +1,4 @@
-/** Refuses changes of membership while the three records of it disagree (protocol.md, "Agreement of records"). */
+/** Rejects membership changes while the three membership records disagree (protocol.md, "Agreement of records"). */
 import { performance } from 'node:perf_hooks';
 import { sleep as pause } from '@microcluster/dqlite/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
@@ -9,7 +9,7 @@ import type { MemberRuntime } from '../member/member-runtime.js';
 import type { ClusterRecords } from './cluster-records.js';
 import { compareRecords } from './compare-records.js';
 
-/** How long the records may take to agree, and the pause between two looks, milliseconds. */
+/** How long the records may take to agree, and the polling interval, in milliseconds. */
 const LIMIT = 5_000;
 const PAUSE = 200;
 
@@ -20,16 +20,15 @@ export interface ConsistencyDeps {
   readonly records: Pick<ClusterRecords, 'read'>;
 }
 
-/** Looks at the three records until they agree. */
+/** Polls the three records until they agree. */
 export class ConsistencyCheck {
   constructor(private readonly deps: ConsistencyDeps) {}
 
   /**
-   * Resolves when the records agree. A trust store that has not heard of the latest change is brought up
-   * from the table, as the next heartbeat would do.
+   * Resolves when the records agree. An outdated trust store is updated from the table, as the next heartbeat would do.
    *
-   * @param leaving address of a member that is to be removed, which has to be trusted already
-   * @throws MicroclusterError naming the three lists when they do not agree within 5 s
+   * @param leaving the address of a member that is to be removed, which must already be trusted
+   * @throws MicroclusterError with the three lists if they do not agree within 5 s
    */
   async require(signal: AbortSignal, leaving?: string): Promise<void> {
     const deadline = performance.now() + LIMIT;

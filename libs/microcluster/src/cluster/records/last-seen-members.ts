@@ -1,25 +1,25 @@
-/** The members as this member read them last: what it can still tell while nobody leads the database. */
+/** Caches the member list, so that it can be served while the database has no leader. */
 import { performance } from '@microcluster/dqlite/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-/** Rows of the table, and when they were true. */
+/** The rows of the table, and when they were read. */
 export interface SeenMembers {
   readonly rows: readonly MemberRow[];
-  /** By the monotonic clock, milliseconds. */
+  /** From the monotonic clock, in milliseconds. */
   readonly at: number;
 }
 
-/** Keeps the last list; a list of one database is not shown for another, as after a reset and a new join. */
+/** The cache is tied to one database, so that a reset and a new join do not expose the previous cluster's members. */
 export class LastSeenMembers {
   private seen: (SeenMembers & { readonly database: object }) | undefined;
 
-  /** @param database whatever is another object when another database is open */
+  /** @param database any object whose identity changes when a different database is opened */
   of(database: object): SeenMembers | undefined {
     return this.seen?.database === database ? this.seen : undefined;
   }
 
-  /** The table, whose lists are kept from now on; outside of a transaction that could be rolled back. */
+  /** Returns a table whose `list()` results are cached. Do not use it in a transaction, which could be rolled back. */
   watch(executor: SqlExecutor, database: object): MembersTable {
     return new WatchedTable(executor, (rows) => {
       this.seen = { rows, at: performance.now(), database };

@@ -1,4 +1,4 @@
-/** The member list with the status of each member, found by asking all of them at once (protocol.md, "Data types"). */
+/** Lists the members with their status, probing all of them concurrently (protocol.md, "Data types"). */
 import { performance } from '@microcluster/dqlite/timers';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
@@ -13,14 +13,14 @@ import type { SchemaGate } from '../upgrade/schema-gate.js';
 import type { ClusterRecords } from './cluster-records.js';
 import type { SeenMembers } from './last-seen-members.js';
 
-/** The members, and how old the knowledge of them is. */
+/** The members, and the age of the list. */
 export interface ListedMembers {
   readonly members: ClusterMember[];
-  /** Milliseconds since the rows were read, when nobody leads the database now; else `undefined`. */
+  /** If the database has no leader, the milliseconds since the rows were read. Otherwise `undefined`. */
   readonly ageMs: number | undefined;
 }
 
-/** Reads the member table and asks who is there. */
+/** Reads the member table and probes each member. */
 export class MemberList {
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -32,12 +32,11 @@ export class MemberList {
   ) {}
 
   /**
-   * All members ordered by name. The table is read and every member is asked at once, so that the answer takes
-   * hardly longer than the probe limit, however many cannot be reached. While nobody leads the database, the
-   * rows are those that this member read last.
+   * Returns all members, ordered by name. The table read and the probes run concurrently, so the call takes little more
+   * than the probe timeout, however many members are offline. Without a leader, it returns the rows that it read last.
    *
-   * @throws MicroclusterError 503 with the status text while there is no database; the database's own error
-   *   when it has no leader, and nothing was read before
+   * @throws MicroclusterError 503 with the status message while the database is closed; the database's error if it has
+   * no leader and no rows are cached
    */
   async read(): Promise<ListedMembers> {
     const status = this.status();
@@ -57,7 +56,7 @@ export class MemberList {
     const statusOfRow = (row: MemberRow) => {
       if (status.open) return probe(row);
       if (status.hasFailedUpdate !== true) return this.upgradeStatus(row);
-      // The other members must not follow this one to its release.
+      // Do not report the other members as needing an upgrade to a release that has failed.
       return row.name === this.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
     if (status.open) this.records.lastSeenMembers()?.rows.forEach(probe);
@@ -79,7 +78,7 @@ export class MemberList {
     return { members, ageMs };
   }
 
-  /** The rows of the table, or those that were read before when it has no leader that would answer in time. */
+  /** Returns the table's rows, or the cached rows if no leader responds in time. */
   private async rows(): Promise<Pick<ListedMembers, 'ageMs'> & Pick<SeenMembers, 'rows'>> {
     const limits = { deadlineMs: this.args.timeouts.probe };
     try {

@@ -1,33 +1,33 @@
-/** Lets one operation through at a time, in the order of arrival. */
+/** Runs one operation at a time, in arrival order. */
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
 /** A place in the queue. */
 interface Place {
-  /** Resolves when all who came earlier have left. */
+  /** Resolves when all earlier operations have left the queue. */
   readonly turn: Promise<void>;
-  /** Gives the place up, whether its turn had come or not. */
+  /** Leaves the queue, before or after the turn has come. */
   readonly leave: () => void;
 }
 
-/** Changes of membership at the leader, which exclude each other. */
+/** Serializes membership changes on the leader. */
 export class MembershipQueue {
   private tail: Promise<void> = Promise.resolve();
-  /** How many wait or run. */
+  /** The number of waiting and running operations. */
   private present = 0;
 
   /**
-   * @param limit how many operations may wait besides the one that runs; more are turned away with
-   *   `BUSY_MEMBERSHIP` (503), so that a client retries instead of piling up
+   * @param limit how many operations may wait in addition to the running one. Further ones are rejected with
+   * `BUSY_MEMBERSHIP` (503), so that clients retry instead of piling up.
    */
   constructor(private readonly limit: number) {}
 
   /**
-   * Runs `operation` once all earlier ones have ended, however they ended.
+   * Runs `operation` once all earlier ones have settled.
    *
-   * @param signal gives up waiting, at once; an operation that has begun is its own affair
-   * @throws MicroclusterError `BUSY_MEMBERSHIP` when the queue is full; the reason of `signal`, of which that of a
-   *   time limit becomes a 503, too; whatever `operation` rejects with
+   * @param signal aborts the wait immediately, but does not abort an operation that has started
+   * @throws MicroclusterError `BUSY_MEMBERSHIP` if the queue is full; the reason of `signal`, which also becomes a 503
+   * if it is a timeout; any error of `operation`
    */
   async run<T>(operation: () => Promise<T>, signal: AbortSignal): Promise<T> {
     const { turn, leave } = this.enter();
@@ -48,7 +48,7 @@ export class MembershipQueue {
     const left = new Promise<void>((resolve) => {
       resolveLeft = resolve;
     });
-    // Who leaves before its turn must not let the next one overtake those who are still before both.
+    // An operation that leaves early must not let its successor overtake the operations ahead of both.
     this.tail = turn.then(() => left);
     const leave = (): void => {
       this.present -= 1;

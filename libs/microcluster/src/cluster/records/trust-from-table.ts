@@ -1,12 +1,15 @@
-/** Takes trust from the member table where no heartbeat brings it: after a start, and when the leader is not believed. */
+/**
+ * Updates the trust store from the member table when heartbeats cannot: after a start, and when the leader is not
+ * trusted.
+ */
 import { trustedOf, type MemberRow } from '../../database/tables/members-table.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
 /**
- * Makes the trust store what the table says. A leader that has replaced its certificate while this member was
- * away is refused with all that it says; but this member still reads the table, by its own certificate.
+ * Replaces the trust store with the table's content. If the leader rotated its certificate while this member was
+ * offline, its heartbeats are rejected. This member can still read the table, because its own certificate is trusted.
  *
- * @param self name of this member; a table that lacks it is not believed
+ * @param self this member's name. A table that lacks it is ignored.
  * @param rows the whole table
  */
 export async function trustFromTable(

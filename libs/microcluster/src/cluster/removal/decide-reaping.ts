@@ -1,50 +1,52 @@
-/** Which half-joined members and ghosts the leader takes out, decided from the records and how long they have been so. */
+/**
+ * Decides which half-joined members and orphaned nodes the leader removes, from the records and from how long they have
+ * been suspect.
+ */
 import type { NodeInfo } from '@microcluster/dqlite';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import { isZeroTime } from '../../protocol/time.js';
 
-/** How long a suspect is left alone, milliseconds each. */
+/** The grace periods of a suspect, in milliseconds. */
 export interface ReapingLimits {
-  /** In one of member table and dqlite only. */
+  /** For a suspect that is only in the member table, or only in the Raft configuration. */
   readonly absentMs: number;
-  /** In both, but its join was never completed. */
+  /** For a suspect that is in both, but never completed its join. */
   readonly unfinishedMs: number;
 }
 
 export interface ReapingInput {
-  /** Address of the leader, which decides. */
+  /** The address of the leader, which makes the decision. */
   readonly self: string;
   readonly rows: readonly Pick<MemberRow, 'id' | 'name' | 'address' | 'heartbeat'>[];
   readonly nodes: readonly Pick<NodeInfo, 'id' | 'address'>[];
-  /** Since when each suspect has been one, by key, milliseconds of a monotonic clock. */
+  /** When each suspect was first seen, by key, in milliseconds of a monotonic clock. */
   readonly since: ReadonlyMap<string, number>;
   readonly now: number;
   readonly limits: ReapingLimits;
 }
 
-/** One that does not belong, or that never finished to join. */
+/** An orphaned node, or a member that never finished joining. */
 export interface Suspect {
   readonly key: string;
   readonly address: string;
-  /** `undefined` for a node that is in no row. */
+  /** `undefined` for a node without a row. */
   readonly name: string | undefined;
   readonly nodeId: bigint | undefined;
 }
 
 export interface ReapingDecision {
-  /** To be handed in at the next look. */
+  /** Pass this to the next call. */
   readonly since: ReadonlyMap<string, number>;
-  /** Whose time is over; a row among them is spared when its member is alive. */
+  /** Suspects whose grace period has expired. One that has a row is spared if it is alive. */
   readonly due: readonly Suspect[];
-  /** Whose time begins anew when they are alive. */
+  /** Suspects within their grace period, which restarts if they are alive. */
   readonly early: readonly Suspect[];
 }
 
 /**
- * A row without any heartbeat belongs to a joiner that is under way, or that died; a member writes its first
- * heartbeat itself when its join is complete. A node without a row is what a failed join or an interrupted
- * removal left in dqlite. Pure.
+ * A member writes its first heartbeat when its join completes, so a row without one belongs to a join that is in
+ * progress or has died. A node without a row was left by a failed join or an interrupted removal. Pure.
  */
 export function decideReaping(input: ReapingInput): ReapingDecision {
   const since = new Map<string, number>();
@@ -59,8 +61,8 @@ export function decideReaping(input: ReapingInput): ReapingDecision {
 }
 
 /**
- * Whether a suspect is one still, by records that were read later: its join may have been completed meanwhile,
- * or its name and address belong to another joiner. Pure.
+ * Checks a suspect against newer records. It may have completed its join, or another joiner may have taken its name and
+ * address. Pure.
  */
 export function isStillSuspect(
   { key }: Pick<Suspect, 'key'>,
@@ -76,7 +78,7 @@ function* suspectsOf({
 }: Pick<ReapingInput, 'self' | 'rows' | 'nodes'>): Generator<Suspect> {
   const own = canonicalAddress(self);
   const members = rows.map((row) => ({ ...row, address: canonicalAddress(row.address) }));
-  // A table without the leader is not believed: somebody has deleted its rows, and all members would go.
+  // Ignore a table that lacks the leader. Its rows were deleted by hand, and all members would be reaped.
   if (!members.some(({ address }) => address === own)) return;
   const replicas = nodes.map((node) => ({ ...node, address: canonicalAddress(node.address) }));
   for (const { id, name, address, heartbeat } of members) {
@@ -90,7 +92,7 @@ function* suspectsOf({
   }
 }
 
-/** One that is in both records gets the longer time: it is on its way. */
+/** A suspect that is in both records has made progress, and gets the longer period. */
 function limitOf({ name, nodeId }: Suspect, limits: ReapingLimits): number {
   return name !== undefined && nodeId !== undefined ? limits.unfinishedMs : limits.absentMs;
 }

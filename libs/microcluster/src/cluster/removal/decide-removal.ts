@@ -1,4 +1,7 @@
-/** Which member a removal means and whether it may go: decided from the three records, without I/O (protocol.md, "Removal"). */
+/**
+ * Resolves the target of a removal from the three membership records, and decides whether it may be removed. No I/O
+ * (protocol.md, "Removal").
+ */
 import type { NodeInfo } from '@microcluster/dqlite';
 import { PENDING, type MemberRow } from '../../database/tables/members-table.js';
 import type { RemovalRecord } from '../../database/tables/removals-table.js';
@@ -6,32 +9,31 @@ import type { ErrorReason } from '../../errors/reasons.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
-/** What the decision depends on, read on the leader. */
+/** The inputs of the decision, read on the leader. */
 export interface RemovalInput {
   readonly name: string;
-  /** The address given with the request, for a member that only the replication knows. */
+  /** The address in the request, for a member that exists only in the Raft configuration. */
   readonly address: string | undefined;
-  /** Address of the leader, which decides. */
+  /** The address of the leader, which makes the decision. */
   readonly self: string;
   readonly rows: readonly Pick<MemberRow, 'name' | 'address' | 'role'>[];
   readonly trusted: readonly Pick<TrustedMember, 'name' | 'address'>[];
   readonly nodes: readonly Pick<NodeInfo, 'id' | 'address'>[];
-  /** An earlier removal of this name. */
+  /** The record of an earlier removal of this name. */
   readonly record: RemovalRecord | undefined;
 }
 
-/** Who is to be removed, and what is known of it. */
+/** The member to remove. */
 export interface RemovalTarget {
   readonly name: string;
   readonly address: string;
   readonly nodeId: bigint | undefined;
-  /** An earlier attempt has taken irreversible steps: what is gone already is no error. */
+  /** Whether an earlier attempt has taken irreversible steps. If so, work that is already done is not an error. */
   readonly isRepeated: boolean;
-  /** It takes back its join by itself. Default `false` */
+  /** Whether the member is withdrawing its own join. Default `false`. */
   readonly isWithdrawal?: boolean;
 }
 
-/** What to do. */
 export type RemovalDecision =
   | {
       readonly kind: 'refuse';
@@ -39,9 +41,9 @@ export type RemovalDecision =
       readonly reason: string;
       readonly errorReason?: ErrorReason;
     }
-  /** An earlier request has done all of it. */
+  /** An earlier request has completed the removal. */
   | { readonly kind: 'done' }
-  /** The leader is meant: another one has to lead first, and is then asked. */
+  /** The target is the leader. It must transfer leadership and forward the request. */
   | { readonly kind: 'step-down' }
   | { readonly kind: 'remove'; readonly target: RemovalTarget };
 
@@ -90,7 +92,7 @@ export function decideRemoval(input: RemovalInput): RemovalDecision {
   return { kind: 'remove', target };
 }
 
-/** The table is the authority; the trust store and an open removal serve where it has forgotten the member. */
+/** The table is authoritative. If the member has no row, use an unfinished removal or the trust store. */
 function addressOf(
   { name, rows, trusted }: RemovalInput,
   open: RemovalRecord | undefined,
@@ -100,7 +102,7 @@ function addressOf(
   return found === undefined ? undefined : canonicalAddress(found.address);
 }
 
-/** Right after its bootstrap a member is still called pending, although it carries the cluster. */
+/** Right after a bootstrap, the first member is still `PENDING` although it runs the cluster. */
 function isSettled(
   row: Pick<MemberRow, 'address' | 'role'>,
   nodes: readonly Pick<NodeInfo, 'address'>[],

@@ -1,27 +1,30 @@
-/** Whether a member may be removed while the database waits for an upgrade, decided without I/O. */
+/** Decides whether a member may be removed while the database waits for an upgrade. No I/O. */
 
-/** What the decision depends on, read on the leader, whose database waits. */
+/** The inputs of the decision, read on the waiting leader. */
 export interface WaitingRemovalInput {
   readonly name: string;
   readonly force: boolean;
-  /** Whether the member has a row; one without it is a removal that was interrupted. */
+  /** Whether the member has a row. If it has none, an earlier removal was interrupted. */
   readonly hasRow: boolean;
-  /** Whether it has not finished to join, and takes that back. */
+  /** Whether the member is withdrawing an unfinished join. */
   readonly hasGivenUp: boolean;
   /** The members that the upgrade waits for. */
   readonly blockedBy: readonly string[];
-  /** Whether its daemon answers at all. */
+  /** Whether its daemon responds at all. */
   readonly isReachable: boolean;
 }
 
 /**
- * The upgrade must not wait for ever for a machine that is lost, and nobody may be left whose database is
- * open and who could remove it. But only such a machine goes: the application's hooks cannot run on an old
- * schema, so that a removal is never complete now, and whoever still serves the old release is to be upgraded
- * and not taken out by mistake. A joiner that gives up was no member yet, and often does so because of the
- * upgrade: its token would stay in use. Pure.
+ * An upgrade must not wait forever for a lost machine, and there may be no member left with an open database that could
+ * remove it. Such a machine may therefore be removed by force.
  *
- * @returns why not; `undefined`: it may
+ * No other member may be. The application's hooks cannot run on the old schema, so the removal would be incomplete. A
+ * member that still runs the old release should be upgraded, not removed by mistake.
+ *
+ * The exception is a joiner that withdraws, often because of the upgrade. It was never a member, and its token would
+ * otherwise stay reserved. Pure.
+ *
+ * @returns the reason to reject the removal, or `undefined` if it is allowed
  */
 export function refuseWaitingRemoval(input: WaitingRemovalInput): string | undefined {
   const { name, force, hasRow, hasGivenUp, blockedBy, isReachable } = input;

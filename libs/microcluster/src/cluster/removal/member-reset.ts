@@ -1,4 +1,4 @@
-/** Makes this daemon forget that it is a member, after the cluster has removed it (protocol.md, "Reset"). */
+/** Resets this daemon after the cluster has removed it (protocol.md, "Reset"). */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
@@ -14,10 +14,10 @@ export interface ResetDeps extends ForgetDeps {
   readonly logger: LoggerService;
 }
 
-/** Resets this member in process: afterwards it can be bootstrapped or join again. */
+/** Resets this member without a restart. It can then bootstrap or join again. */
 export class MemberReset {
   private running: Promise<void> | undefined;
-  /** The cluster has asked for the reset that is running, or is about to run. */
+  /** Whether the cluster requested the reset that is running or about to run. */
   private isTold = false;
 
   constructor(private readonly deps: ResetDeps) {
@@ -26,19 +26,20 @@ export class MemberReset {
     });
   }
 
-  /** Waits for the answers that a reset would cut off, then forgets everything. One at a time; idempotent. */
+  /** Waits for responses that the reset would interrupt, then wipes the member. Concurrent calls share one reset. */
   run(): Promise<void> {
     this.isTold = true;
     return this.once();
   }
 
   /**
-   * The replication has dropped this member, and nobody told it: its state is moved aside, in case that
-   * somebody wants to look at it. One that has asked for its own removal waits for the answer, and is told until then.
+   * Handles a removal from the Raft configuration that came without a reset request. The state is moved aside for
+   * inspection. A member that requested its own removal first waits for the response, and gets the reset request in
+   * that time.
    */
   private async abandon(): Promise<void> {
     const { daemon, logger } = this.deps;
-    // A member that is only starting finds out by itself, and a joiner undoes its join.
+    // A starting member detects the removal itself, and a joining member rolls back.
     if (!daemon.databaseStatus().transactions) return;
     try {
       await this.once();
@@ -66,7 +67,7 @@ export class MemberReset {
   }
 }
 
-/** Name of the directory for the state of a member that was removed; one per second is enough. */
+/** The name of the directory that keeps a removed member's state. A resolution of one second is enough. */
 export function asideName(now: Date): string {
   return `removed.${now.toISOString().replace(/[-:]|\..*/g, '')}`;
 }

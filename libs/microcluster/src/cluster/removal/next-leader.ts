@@ -1,29 +1,29 @@
-/** Finding the member that leads after another one, and asking it what the former could not do. */
+/** Finds the next leader, and retries a request that the former leader could not complete. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { sleep as pause } from '@microcluster/dqlite/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';
 
-/** Pause between two looks at who leads, milliseconds. */
+/** The polling interval, in milliseconds. */
 const LEADER_POLL = 100;
-/** Many times what a transfer or an election takes, milliseconds. */
+/** In milliseconds. Many times longer than a leadership transfer or an election. */
 const SUCCESSION_LIMIT = 10_000;
 
-/** Address of the member that leads right now; `undefined` when none does. */
+/** Returns the current leader's address, or `undefined` if there is no leader. */
 export type FindLeader = (signal: AbortSignal) => Promise<string | undefined>;
 
-/** Whether both are the address of one member. */
+/** Whether two addresses belong to the same member. */
 export function isSameMember(one: string, other: string): boolean {
   return canonicalAddress(one) === canonicalAddress(other);
 }
 
 /**
- * Waits until another member than `former` leads: it may take a moment to show.
+ * Waits until a member other than `former` is the leader.
  *
- * @param limitMs how long, milliseconds
- * @returns its address
- * @throws MicroclusterError `UNAVAILABLE` when none shows; rejects with the reason of `signal` when that aborts
+ * @param timeoutMs how long to wait, in milliseconds
+ * @returns the new leader's address
+ * @throws MicroclusterError `UNAVAILABLE` on timeout; the reason of `signal` if it aborts
  */
 export async function leaderAfter(
   former: string,
@@ -48,12 +48,13 @@ export async function leaderAfter(
 }
 
 /**
- * Asks the leader and, when that answers that it is unavailable, once the member that leads in its place by then. So
- * answers a leader that is to be removed and whose row an interrupted removal has deleted: it gives its leadership up,
- * but is trusted no more by its successor.
+ * Calls the leader. If it responds with 503 and leadership has changed, retries once on the new leader.
  *
- * @returns what it answered
- * @throws whatever `ask` rejects with
+ * This happens if the leader is being removed and an interrupted removal has already deleted its row. It transfers
+ * leadership, but cannot forward the request, because its successor no longer trusts it.
+ *
+ * @returns the result of `call`
+ * @throws any error of `call`
  */
 export async function askWhoLeads<T>(
   leader: string,

@@ -1,15 +1,15 @@
-/** Keeps a reset waiting for the answers to requests that removed this very member (protocol.md, "Reset"). */
+/** Delays a reset until the requests that removed this member have been responded to (protocol.md, "Reset"). */
 import { sleep as pause } from '@microcluster/dqlite/timers';
 
-/** A reset waits at most this long for such an answer, milliseconds. */
+/** The longest delay, in milliseconds. */
 const WAIT_LIMIT = 30_000;
 
-/** Counts requests under way whose answer a reset would cut off. */
+/** Counts the requests in flight whose response a reset would interrupt. */
 export class PendingAnswers {
   private held = 0;
   private released: (() => void)[] = [];
 
-  /** Begins such a request. @returns what ends it, to be called once the answer has been sent; idempotent */
+  /** Registers a request. @returns an idempotent function to call once the response has been sent */
   expect(): () => void {
     this.held += 1;
     let isHeld = true;
@@ -21,7 +21,7 @@ export class PendingAnswers {
     };
   }
 
-  /** Resolves when no such request is under way, or after 30 s. */
+  /** Resolves when no such request is in flight, or after the timeout, by default 30 s. */
   async wait(limitMs: number = WAIT_LIMIT): Promise<void> {
     if (this.held === 0) return;
     const timer = new AbortController();

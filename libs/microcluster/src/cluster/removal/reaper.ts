@@ -1,4 +1,4 @@
-/** Takes out, while this member leads, what failed joins and interrupted removals have left behind. */
+/** While this member is the leader, removes the leftovers of failed joins and interrupted removals. */
 import { performance } from 'node:perf_hooks';
 import type { LoggerService } from '@nestjs/common';
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
@@ -15,12 +15,12 @@ import {
 import type { NetworkEffectsDeps } from './removal-effects.js';
 import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
-/** Rounds that a suspect gets; at least so long, milliseconds. */
+/** A suspect's grace periods in heartbeat rounds, and their minimums in milliseconds. */
 const ABSENT_ROUNDS = 6;
 const ABSENT_LEAST = 15_000;
 const UNFINISHED_ROUNDS = 30;
 const UNFINISHED_LEAST = 60_000;
-/** Looks in a row at which a suspect must be silent: a machine that has too much to do answers late. */
+/** A suspect must time out in this many consecutive checks, because an overloaded machine responds late. */
 const SILENT_LOOKS = 3;
 
 export interface ReaperDeps extends Pick<
@@ -33,14 +33,14 @@ export interface ReaperDeps extends Pick<
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
   readonly logger: LoggerService;
   readonly queue: MembershipQueue;
-  /** Milliseconds of a monotonic clock. Default: that of the process. */
+  /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly now?: () => number;
 }
 
-/** Looks once per round of heartbeats. */
+/** Checks once per heartbeat round. */
 export class Reaper {
   private since: ReadonlyMap<string, number> = new Map();
-  /** At how many looks in a row each suspect has not answered in time. */
+  /** The number of consecutive checks in which each suspect has timed out. */
   private readonly silences = new Map<string, number>();
   private running: Promise<void> | undefined;
   private readonly limits: ReapingLimits;
@@ -56,10 +56,10 @@ export class Reaper {
   }
 
   /**
-   * Begins a look after a round that this member led; failures are logged, and tried again in the next.
+   * Starts a check after a round that this member led. Failures are logged, and retried after the next round.
    *
-   * @returns when it has ended; never rejects. The loop that calls must not wait for it, since a removal
-   *   pauses that loop.
+   * @returns a promise that resolves when the check is finished, and never rejects. The calling loop must not await it,
+   * because a removal pauses that loop.
    */
   look(round: EngineRound, signal: AbortSignal): Promise<void> {
     this.running ??= this.reap(round, signal)
@@ -85,7 +85,8 @@ export class Reaper {
       limits: this.limits,
     });
     this.since = since;
-    // Slow joins are none that died, and a machine that restarts soon after one is to be back in time.
+    // A slow join has not failed. Restarting the period also gives a machine that reboots right after joining time to
+    // return.
     for (const suspect of early) {
       if (suspect.name !== undefined && (await this.isAlive(suspect, signal))) this.spare(suspect);
     }
@@ -117,7 +118,10 @@ export class Reaper {
     return 'silent';
   }
 
-  /** Why a joiner does not answer, which serves its listener with the cluster's certificate while it is under way. */
+  /**
+   * Probes a joiner, which listens with the cluster certificate during its join. Returns the error if it does not
+   * respond.
+   */
   private async failureOf(address: string, signal: AbortSignal): Promise<unknown> {
     const { peers, args } = this.deps;
     try {
@@ -134,7 +138,7 @@ export class Reaper {
     const { queue, runtime, logger } = this.deps;
     const { name, address, nodeId } = suspect;
     await queue.run(async () => {
-      // Asking it and queueing took time, in which it may have begun a new join under the same name.
+      // The probe and the queue took time, in which it may have started a new join under the same name.
       if (!isStillSuspect(suspect, await this.currentRecords(signal))) return;
       logger.warn({ event: 'member-reaped', member: name, address, node: nodeId });
       if (name !== undefined) {

@@ -1,4 +1,4 @@
-/** What a removal does to other members and to dqlite, over the network. */
+/** The network calls of a removal, to other members and to dqlite. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -11,18 +11,18 @@ import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
 import type { RemovalTarget } from './decide-removal.js';
 
-/** The effects of a removal besides those on the tables. All reject when they fail. */
+/** The effects of a removal other than table writes. Each method rejects on failure. */
 export interface RemovalEffects {
-  /** Resolves when the member answers at all. */
+  /** Resolves if the member sends any response. */
   reach(target: RemovalTarget, signal: AbortSignal): Promise<void>;
   runPreRemove(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<void>;
-  /** One that is no node any more is no error. */
+  /** Idempotent. */
   removeNode(id: bigint, signal: AbortSignal): Promise<void>;
-  /** Here and on all peers. One that is trusted no more is no error. */
+  /** Removes the member from the trust store, locally and on all peers. Idempotent. */
   distrust(name: string): Promise<void>;
-  /** @returns why there was nobody to reset, if so */
+  /** @returns the reason if the member could not be reached */
   reset(target: RemovalTarget, force: boolean, signal: AbortSignal): Promise<string | undefined>;
-  /** Here, then on all that remain. @returns the members that could not be reached */
+  /** Runs the hook locally, then on all remaining members. @returns the members that could not be reached */
   runPostRemove(name: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>;
 }
 
@@ -33,7 +33,7 @@ export interface NetworkEffectsDeps {
   readonly peers: Pick<Peers, 'ask' | 'others' | 'with'>;
   readonly propagation: Pick<TrustPropagation, 'forget'>;
   readonly hooks: Pick<HookRunner, 'run'>;
-  /** Whether this member's database is open; it is not while it waits for an upgrade. */
+  /** Whether this member's database is open. It is not open while the member waits for an upgrade. */
   readonly isOpen: () => boolean;
 }
 
@@ -75,7 +75,7 @@ export class NetworkEffects implements RemovalEffects {
     return resetMember(this.deps.peers, target, force, signal);
   }
 
-  /** Who cannot be reached, or is not ready, does not hold up a removal; each hook has the time of one request. */
+  /** A member that is unreachable or not ready does not block a removal. Each hook gets one request timeout. */
   async runPostRemove(
     name: string,
     force: boolean,
@@ -90,7 +90,7 @@ export class NetworkEffects implements RemovalEffects {
         failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
       );
     } else {
-      // The hooks of a release must not meet the schema of an earlier one.
+      // A release's hooks must not run against the schema of an earlier release.
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);
@@ -111,10 +111,11 @@ export class NetworkEffects implements RemovalEffects {
 }
 
 /**
- * Tells a member to forget the cluster. One that is no node any more notices by itself as well: on a busy machine it has
- * closed its listener before it is told. One that died instead notices at its next start.
+ * Asks a member to reset itself. It may be unreachable: a member also notices by itself that it has left the Raft
+ * configuration, and on a busy machine closes its listener before this request arrives. A member that has crashed
+ * notices at its next start.
  *
- * @returns why there was nobody to tell, if so
+ * @returns the reason if the member could not be reached
  */
 export async function resetMember(
   peers: Pick<Peers, 'with'>,

@@ -1,4 +1,4 @@
-/** The steps of a removal on the leader, each of which tolerates that its work is done already (protocol.md, "Removal"). */
+/** The steps of a removal on the leader. Each is idempotent (protocol.md, "Removal"). */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -12,32 +12,30 @@ import type { Tables } from '../records/cluster-records.js';
 import type { RemovalTarget } from './decide-removal.js';
 import type { RemovalEffects } from './removal-effects.js';
 
-/** What the removal of another member works on. */
 export interface RemovalDeps extends StepRunDeps {
   readonly effects: RemovalEffects;
   /** Transactions on the framework's tables. */
   readonly records: { write<T>(work: (tables: Tables) => Promise<T>): Promise<T> };
-  /** Of the leader: all members know the key of the cluster. */
+  /** The leader's identity. It has the cluster key, which the removed member also knew. */
   readonly identity: Pick<MemberIdentity, 'cluster' | 'hasCluster'>;
 }
 
-/** One that there may be no need for, or that `force` may pass over. */
+/** A step that may be unnecessary, or whose failure `force` may ignore. */
 interface RemovalStep {
   readonly done: Failpoint;
-  /** What an operator reads when it was skipped. */
+  /** The name that the operator sees if the step is skipped. */
   readonly name: string;
-  /** Resolves with the reason when there was nothing to do, or nobody to do it with. */
+  /** Resolves with a reason if the step was skipped, because there was nothing to do or the member was unreachable. */
   readonly run: () => Promise<string | undefined>;
 }
 
 /**
- * Removes `target`, which is not this member. Repeated after any interruption, by whoever leads then, it
- * completes: the record of the removal is written in the transaction that deletes the member's row, and
- * closed after the last step.
+ * Removes `target`, which is not this member. After any interruption, a retry on any leader completes the removal. Its
+ * record is written in the transaction that deletes the member's row, and is closed after the last step.
  *
- * @param force goes on when a step fails
+ * @param force continues after a failed step
  * @returns the steps that were skipped or, with `force`, failed
- * @throws MicroclusterError naming the step that failed; the steps before it stay done
+ * @throws MicroclusterError that names the failed step. Earlier steps are not rolled back.
  */
 export async function removeOtherMember(
   deps: RemovalDeps,
@@ -53,7 +51,7 @@ export async function removeOtherMember(
         const reason = await run();
         if (reason !== undefined) skipped.push({ step: name, reason });
       } catch (error) {
-        // The row decides who is a member: without that step, the removal would only look done.
+        // The row defines membership. Without this step, the removal would only appear to succeed.
         if (!force || name === 'row') throw error;
         skipped.push({ step: name, reason: errorMessage(error) });
       }
@@ -78,7 +76,7 @@ function removalSteps(
       done: 'removal:reach',
       name: 'reach',
       async run() {
-        // Otherwise the first step that needs the member says that it cannot be reached.
+        // Otherwise the first step that needs the member reports that it is unreachable.
         if (!force && !isRepeated) return undefined;
         try {
           await effects.reach(target, signal);
@@ -127,7 +125,8 @@ function removalSteps(
       done: 'removal:truststore',
       name: 'truststore',
       async run() {
-        // Whether it was still trusted tells nothing: since its row is gone, any heartbeat ends that as well.
+        // Never reported as skipped: once the row is deleted, any heartbeat may remove the member from the trust store
+        // first.
         await effects.distrust(name);
         return undefined;
       },
@@ -172,8 +171,9 @@ function removalSteps(
 }
 
 /**
- * The token of one that is removed by others stays spent: whoever holds it was sent the cluster's key, and would be
- * let in again. Only a joiner that takes back its join gets it back; that is also the one which will have the key again.
+ * If another member removes the target, its token stays spent. The token's holder has received the cluster key and must
+ * not be admitted again. Only a joiner that withdraws gets its token back. Its knowledge of the key is not recorded as
+ * an exposure, because it will receive the key again.
  */
 async function deleteRow(
   { members, tokens, removals, exposedKeys }: Tables,
@@ -183,7 +183,7 @@ async function deleteRow(
   const row = await members.byName(name);
   await members.remove(name);
   await removals.begin({ name, address, nodeId });
-  // A member that leaves asks for its removal itself, too, but its join was complete.
+  // A member that leaves also requests its own removal, but its join was complete.
   const isUndone =
     isWithdrawal && row !== undefined && (await tokens.release(row.certificate, currentDate()));
   if (row !== undefined) await tokens.confirm(row.certificate);

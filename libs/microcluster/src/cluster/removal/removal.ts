@@ -1,4 +1,4 @@
-/** Removes members: here when this member leads, else by passing the request on (protocol.md, "Removal"). */
+/** Removes members. The leader does the work, and any other member forwards the request (protocol.md, "Removal"). */
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { noLeader } from '../../errors/no-leader.js';
@@ -23,17 +23,16 @@ import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 /** A request to remove a member. */
 export interface RemovalRequest {
   readonly name: string;
-  /** Names a member that only the replication knows. */
+  /** Identifies a member that exists only in the Raft configuration. */
   readonly address: string | undefined;
   readonly force: boolean;
-  /** The member itself takes back its join. Default `false` */
+  /** Whether the member is withdrawing its own join. Default `false`. */
   readonly isWithdrawal?: boolean;
   /**
-   * Aborts when the request is given up: one that waits for its turn leaves; a removal that has begun goes on to its
-   * end all the same.
+   * Aborts when the request is canceled. A queued removal is then dropped, but one that has started runs to completion.
    */
   readonly signal: AbortSignal;
-  /** Registers what is done once the request has its answer. */
+  /** Registers an action to run once the response has been sent. */
   readonly afterReply: (action: () => void) => void;
 }
 
@@ -52,20 +51,20 @@ export interface RemovalServiceDeps extends Pick<
   readonly notices: UpgradeNotices;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
   readonly answers: PendingAnswers;
-  /** Changes of membership exclude each other at the leader. */
+  /** Serializes membership changes on the leader. */
   readonly queue: MembershipQueue;
 }
 
-/** The one entrance to removals on this member. */
+/** The entry point for all removals on this member. */
 export class Removal {
   constructor(private readonly deps: RemovalServiceDeps) {}
 
   /**
-   * Removes a member. Resolves when all remaining members know.
+   * Removes a member. Resolves when all remaining members have been notified.
    *
-   * @returns the steps that were skipped or, with `force`, failed; a leader in Go does not say
-   * @throws MicroclusterError by the rules of protocol.md, "Removal", or naming the step that failed; the reason of
-   *   the request's signal when that aborts before the removal has begun
+   * @returns the steps that were skipped or, with `force`, failed. A Go leader reports none.
+   * @throws MicroclusterError by the rules of protocol.md, "Removal", or naming the failed step; the reason of the
+   * request's signal if it aborts before the removal starts
    */
   async remove(request: RemovalRequest): Promise<readonly SkippedStep[]> {
     const { identity, runtime } = this.deps;
@@ -74,7 +73,7 @@ export class Removal {
     if (isSameMember(leader, identity.address)) {
       const outcome = await this.deps.queue.run(() => this.lead(request), request.signal);
       if (outcome !== 'stepped-down') return outcome;
-      // Outside of the queue: a successor that gives the leadership back sends the request back, too.
+      // Wait outside the queue: a successor that transfers leadership back also forwards the request back.
       leader = await leaderAfter(leader, (limit) => opened.leader(limit), request.signal);
     }
     return askWhoLeads(
@@ -84,11 +83,12 @@ export class Removal {
     );
   }
 
-  /** @returns the skipped steps, or `stepped-down` when another member leads now, which has to do it */
+  /** @returns the skipped steps, or `stepped-down` if another member is now the leader and must do the removal */
   private async lead(request: RemovalRequest): Promise<readonly SkippedStep[] | 'stepped-down'> {
     const { logger, daemon, consistency, runtime, identity } = this.deps;
     const { name, force, isWithdrawal = false } = request;
-    // Whoever had the turn before may have had another member lead, which would remove this one at the same time.
+    // The previous operation in the queue may have transferred leadership. The new leader could be removing this member
+    // now.
     if (!isSameMember(await this.leader(request.signal), identity.address)) return 'stepped-down';
     const isWaiting = !daemon.databaseStatus().open;
     const decision = await this.decide(request);
@@ -123,7 +123,7 @@ export class Removal {
     }
   }
 
-  /** @throws MicroclusterError unless the upgrade waits for the target, which is lost, or the target takes back its join */
+  /** @throws MicroclusterError unless the target is lost and blocks the upgrade, or is withdrawing its join */
   private async requireRemovable(
     target: RemovalTarget,
     { name, force, isWithdrawal, signal }: RemovalRequest,
@@ -147,7 +147,7 @@ export class Removal {
     }
   }
 
-  /** The one that was removed may have been the last that everybody waited for. */
+  /** The removed member may have been the last one that blocked the upgrade. */
   private async wakeWaiting(signal: AbortSignal): Promise<void> {
     const { notices, peers, args } = this.deps;
     notices.give();
@@ -175,7 +175,7 @@ export class Removal {
     });
   }
 
-  /** The leader will reset us when we are the one to go; our own answer must be out before. */
+  /** If this member is the target, the leader will reset it. The reset must wait until our response has been sent. */
   private async forward(leader: string, request: RemovalRequest): Promise<readonly SkippedStep[]> {
     const { peers, answers, identity } = this.deps;
     const { name, address, force, isWithdrawal, signal } = request;

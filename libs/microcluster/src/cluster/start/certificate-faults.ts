@@ -1,4 +1,4 @@
-/** What is wrong with the certificates by which members recognise each other, for a member that finds no cluster. */
+/** Diagnoses the certificates that members authenticate each other with, for a member that cannot reach its cluster. */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { isClientError } from '../../errors/client-error.js';
@@ -16,11 +16,11 @@ export interface CertificateFaultsDeps {
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: MemberIdentity;
   readonly peers: Pick<Peers, 'others' | 'ask'>;
-  /** Limit of the question to each member, milliseconds. */
+  /** The timeout of each probe, in milliseconds. */
   readonly probeMs: number;
 }
 
-/** The first kind of fault that there is, each with the way out. Never rejects. */
+/** Returns the faults of the first check that finds any, each with a remedy. Never rejects. */
 export async function certificateFaults(
   deps: CertificateFaultsDeps,
   signal: AbortSignal,
@@ -39,7 +39,7 @@ async function datesOutOfForce({ identity, state }: CertificateFaultsDeps): Prom
     .map(({ problem, todo }) => `${problem}; ${todo}`);
 }
 
-/** Somebody may have put them there by hand, which no check of ours has seen. */
+/** The operator may have replaced the files directly, which bypasses validation. */
 async function unusablePairs({ identity, state }: CertificateFaultsDeps): Promise<string[]> {
   const faults: string[] = [];
   for (const name of ['server', 'cluster'] as const) {

@@ -1,19 +1,19 @@
-/** Concludes from what the other members say whether the cluster has removed this one (protocol.md, "Restart"). */
+/** Infers from the peers' responses whether the cluster has removed this member (protocol.md, "Restart"). */
 
-/** What one member of our trust store said to our certificate. */
+/** How a member of the trust store responded to this member's certificate. */
 export type PeerVerdict =
-  /** It knows us. */
+  /** It trusts this member. */
   | 'accepts'
-  /** It is the member that we know, and does not trust us. */
+  /** It is the expected member, and does not trust this one. */
   | 'refuses'
-  /** No answer, or one that says nothing about us. */
+  /** It did not respond, or its response is inconclusive. */
   | 'unclear';
 
 /**
- * Whether this member was removed: nobody accepts it, and as many refuse it as it takes to remove a member:
- * a majority of all that it knew, itself included, or everybody else where that is fewer.
+ * Whether this member was removed. That requires that no peer accepts it, and that as many reject it as a removal
+ * needs: a majority of all known members including this one, or all other members if those are fewer. Pure.
  *
- * @param verdicts one per other member that this one knew. Pure.
+ * @param verdicts one for each other known member
  */
 export function isRemovedBy(verdicts: readonly PeerVerdict[]): boolean {
   if (verdicts.length === 0 || verdicts.includes('accepts')) return false;

@@ -1,13 +1,13 @@
-/** Brings the members back that somebody has deleted from their table, all at once: no removal leaves it empty. */
+/** Repairs a member table whose rows were all deleted by hand. A removal never leaves it empty. */
 import type { Release } from '../../database/schema/check-versions.js';
 import type { MembersTable } from '../../database/tables/members-table.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 
 /**
- * Writes those that this member trusts into the table. Else each would take itself for removed at its next start, until
- * none is left.
+ * Inserts the trusted members into the table. Otherwise each would conclude at its next start that it was removed,
+ * until none was left.
  *
- * @param release what this member runs; one that runs another says so when it starts
+ * @param release this member's release. A member with a different one updates its row when it starts.
  */
 export async function refillTable(
   members: MembersTable,
@@ -26,7 +26,7 @@ export async function refillTable(
       extensions,
     });
   }
-  // Nobody is still joining. The next round of heartbeats writes who votes.
+  // None of them is still joining. The next heartbeat round writes the real roles.
   const rows = await members.list();
   await members.recordRound(rows.map(({ id }) => ({ id, role: 'spare', heartbeat: now })));
 }

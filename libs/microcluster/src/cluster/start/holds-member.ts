@@ -1,4 +1,7 @@
-/** Whether a state directory belongs to a member, told by its database; what is damaged is refused, never started over. */
+/**
+ * Determines from the database files whether a state directory belongs to a member. A damaged one is rejected, never
+ * reinitialized.
+ */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { isRaftFile } from '@microcluster/dqlite/internal';
@@ -14,10 +17,10 @@ const OTHERWISE =
   ', or, if the other members are well, remove this one there, empty its state directory and join again';
 
 /**
- * Looks at the database directory (protocol.md, "State directory").
+ * Inspects the database directory (protocol.md, "State directory").
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` when data is there without the file that says whose: taken
- *   for a new daemon, the next bootstrap or join would be made on top of it
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` if there is data but the file that identifies it is missing.
+ * Otherwise the daemon would count as new, and the next bootstrap or join would overwrite the data.
  */
 export async function holdsMember(databasePath: string): Promise<boolean> {
   if ((await recordedEngine(databasePath)) === 'sqlite') return true;
@@ -30,10 +33,10 @@ export async function holdsMember(databasePath: string): Promise<boolean> {
 }
 
 /**
- * Whether the daemon is a member's, for a start that makes it a new one otherwise.
+ * Whether the daemon is a member. If it is not, it starts uninitialized.
  *
- * @throws MicroclusterError as {@link holdsMember}, and when a member's database directory is empty, as one is whose disk
- *   is not mounted
+ * @throws MicroclusterError the errors of {@link holdsMember}, and if a member's database directory is empty, for
+ * example because its disk is not mounted
  */
 export async function isInitialised(
   state: Pick<StateDirectory, 'databasePath' | 'truststorePath'>,
@@ -50,26 +53,26 @@ export async function isInitialised(
 }
 
 /**
- * Makes sure that a member has the key pair by which the others know it, before a new one would be made.
+ * Checks that a member has the key pair that identifies it. Call this before a missing pair would be generated.
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming what is missing
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the missing file
  */
 export async function requireOwnIdentity(
   state: Pick<StateDirectory, 'path' | 'databasePath'>,
 ): Promise<void> {
-  // What an interrupted bootstrap or join has left is undone at the start, key pair included.
+  // An interrupted bootstrap or join is rolled back at startup, including its key pair.
   if ((await interruptedInitialisation(state.path)) !== undefined) return;
   if (!(await holdsMember(state.databasePath))) return;
-  // A replacement that a crash interrupted is completed by this.
+  // Loading the pair also completes a write that a crash interrupted.
   if ((await loadKeyPair(state.path, 'server')) === undefined) {
     await requireKeyPair(state.path, 'server');
   }
 }
 
 /**
- * Makes sure that a member has its key pair: with a new one it would be a stranger to its own cluster.
+ * Checks that a member has its key pair. With a new one, its cluster would not trust it.
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the first file of the pair that is missing
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the first missing file of the pair
  */
 export async function requireKeyPair(stateDir: string, name: string): Promise<void> {
   for (const suffix of ['key', 'crt']) {

@@ -1,4 +1,4 @@
-/** Tells a member that the cluster has removed from one whose files somebody has changed. */
+/** Distinguishes a member that the cluster has removed from one whose identity files were edited. */
 import path from 'node:path';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonConfig } from '../../protocol/schemas.js';
@@ -28,10 +28,10 @@ export function requireCompleteConfig(
 }
 
 /**
- * Refuses to take this member for removed where its own trust store knows it by another name or certificate: the
- * cluster does not miss it then, but cannot recognise it.
+ * Prevents this member from being treated as removed if its own trust store lists it under a different name or
+ * certificate. In that case it is still a member, but the cluster cannot recognize it.
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the file that was changed
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the changed file
  */
 export function requireSameIdentity(
   stateDir: string,

@@ -6,11 +6,11 @@ import { canonicalAddress } from '../../protocol/address.js';
 type Placed = Pick<MemberRow, 'name' | 'address'>;
 
 /**
- * A recovery gives new addresses to the replication and to the trust stores. The table follows when the member that made
- * it starts, which may be the last one. So the trust store is right where the replication agrees with it and not with
- * the table. Pure.
+ * A recovery writes new addresses to the Raft configuration and the trust stores. The table is updated only when the
+ * member that ran the recovery starts, which may be the last to start. The trust store is therefore correct if the Raft
+ * configuration agrees with it and not with the table. Pure.
  *
- * @returns names with new addresses
+ * @returns the names of the moved members, with their new addresses
  */
 export function movedMembers(
   rows: readonly Placed[],

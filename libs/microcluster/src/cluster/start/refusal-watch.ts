@@ -1,4 +1,4 @@
-/** Watches, while this member looks for its cluster, whether the others refuse it because they removed it. */
+/** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
 import { currentDate, sleep as pause } from '@microcluster/dqlite/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
@@ -9,18 +9,20 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
 import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
 
-/** So many looks in a row must agree, with this pause between them in milliseconds: trust may just be changing. */
+/**
+ * This many consecutive checks must agree, because trust may be changing. The pause between them is in milliseconds.
+ */
 const LOOKS = 3;
 const PAUSE = 2_000;
 
 export interface RefusalWatchDeps {
   readonly identity: Pick<MemberIdentity, 'server'>;
   readonly peers: Pick<Peers, 'others' | 'ask'>;
-  /** Limit of each question, milliseconds. */
+  /** The timeout of each probe, in milliseconds. */
   readonly probeMs: number;
 }
 
-/** Resolves once the others have removed this member beyond doubt; rejects when `signal` aborts. */
+/** Resolves once it is certain that this member was removed. Rejects if `signal` aborts. */
 export async function untilRefused(deps: RefusalWatchDeps, signal: AbortSignal): Promise<void> {
   for (let agreed = 0; agreed < LOOKS;) {
     await pause(PAUSE, undefined, { signal });
@@ -28,7 +30,7 @@ export async function untilRefused(deps: RefusalWatchDeps, signal: AbortSignal):
   }
 }
 
-/** Asks every member that we know once. An expired certificate of our own is refused by everybody, and says nothing. */
+/** Probes every known member once. If this member's certificate has expired, all reject it, which proves nothing. */
 export async function isRefused(
   { identity, peers, probeMs }: RefusalWatchDeps,
   signal: AbortSignal,
@@ -40,7 +42,7 @@ export async function isRefused(
   return isRemovedBy(replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear')));
 }
 
-/** Whether any member that we know accepts us at this moment. */
+/** Whether any known member accepts this one now. */
 export async function isAccepted(
   { peers, probeMs }: Pick<RefusalWatchDeps, 'peers' | 'probeMs'>,
   signal: AbortSignal,
@@ -62,7 +64,7 @@ async function verdictOf(
   } catch (error) {
     if (!isClientError(error, 'REPLIED') || error.status !== 403) return 'unclear';
   }
-  // A member that moved to another address refuses everybody who calls it by the old one.
+  // A member that has moved rejects every client that uses its old address.
   const info = await client.serverInfo(options);
   const isKnown =
     info.name === member.name &&

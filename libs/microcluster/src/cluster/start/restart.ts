@@ -1,4 +1,4 @@
-/** Brings an initialised member up again from its state directory (protocol.md, "Restart"). */
+/** Restarts an initialized member from its state directory (protocol.md, "Restart"). */
 import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/timers';
@@ -33,7 +33,6 @@ import { requireCompleteConfig, requireSameIdentity } from './identity-by-hand.j
 import { movedMembers } from './moved-members.js';
 import { isAccepted, untilRefused } from './refusal-watch.js';
 
-/** What a restart needs. */
 export interface RestartDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
@@ -48,12 +47,12 @@ export interface RestartDeps {
 }
 
 /**
- * Brings the member up, or, when the cluster has removed it meanwhile, moves its state aside and leaves an
- * uninitialised daemon behind instead of one that fails at every start.
+ * Starts the member. If the cluster has removed it in the meantime, moves its state aside and leaves an uninitialized
+ * daemon, rather than one that fails at every start.
  *
- * @returns which of the two
- * @throws MicroclusterError when the database cannot be reached, or somebody has changed who this member is; the process
- *   should exit and be restarted
+ * @returns whether the daemon is still a member
+ * @throws MicroclusterError if the database is unreachable or the member's identity was edited. The process should exit
+ * and be restarted.
  */
 export async function restartMember(
   deps: RestartDeps,
@@ -75,7 +74,7 @@ export async function restartMember(
   }
 }
 
-/** None has an undo: a start that fails closes what is open, and the next one finds on disk what this one has found. */
+/** No step needs an undo. A failed start closes everything, and leaves the disk as the next start expects it. */
 function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting): readonly Step[] {
   return [
     { done: 'restart:identified', run: () => identify(deps, signal) },
@@ -94,7 +93,7 @@ function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting):
   ];
 }
 
-/** Reads from the state directory who this member is. */
+/** Reads this member's identity from the state directory. */
 async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { args, state, identity } = deps;
   const config = await state.readDaemonConfig();
@@ -113,7 +112,7 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   await guessIdentity(deps, () => isAccepted({ ...deps, probeMs: args.timeouts.probe }, signal));
 }
 
-/** Opens the database; the others may say meanwhile that they have removed this member. */
+/** Opens the database, and aborts if the peers show in the meantime that this member was removed. */
 async function openUnlessRefused(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { identity, runtime } = deps;
   const watching = new AbortController();
@@ -136,8 +135,8 @@ async function openUnlessRefused(deps: RestartDeps, signal: AbortSignal): Promis
 }
 
 /**
- * Resolves once the others refuse this member, by both of its key pairs where a replacement was interrupted: while nobody
- * was there, it could not find out which one they believe.
+ * Resolves once the peers reject this member. After an interrupted rotation they must reject both key pairs, because
+ * this member could not find out which one they trust while they were offline.
  */
 async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { args, identity, peers, runtime, state } = deps;
@@ -152,7 +151,7 @@ async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<voi
   identity.server = present;
 }
 
-/** The same failure, and what is wrong with the certificates by which members recognise each other. */
+/** Adds any certificate faults to the error's message. */
 async function withCertificateFaults(
   { args, identity, peers, state }: RestartDeps,
   error: unknown,
@@ -169,7 +168,7 @@ async function withCertificateFaults(
   );
 }
 
-/** A member that still reaches the database may have left the table, or its name may belong to another one now. */
+/** A member that can still reach the database may have no row, or its name may now belong to another member. */
 async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { identity, records, trust } = deps;
   const rows = await records
@@ -177,7 +176,7 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
       const found = await members.list();
       if (found.length === 0) await refillTable(members, trust.list(), deps.schema, currentDate());
       const all = found.length === 0 ? await members.list() : found;
-      // Earlier releases stored a file as it was, with its private key.
+      // Earlier releases stored the certificate file verbatim, including any private key in it.
       for (const row of all.filter(({ certificate }) => holdsPrivateKey(certificate))) {
         const key = publicKeyIdOf(row.certificate);
         if (key !== undefined) await exposedKeys.add({ key, how: 'table', member: row.name });
@@ -186,19 +185,21 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
       return all;
     })
     .catch(() => undefined);
-  // A database that is older than the table has its say in the version check.
+  // If the database predates the table, the version check handles it.
   if (rows === undefined) return;
   const own = rows.find((row) => row.name === identity.name);
   if (await settleIdentity(deps, own?.certificate)) await deps.runtime.refreshTrust();
   if (!own || !isSameCertificate(own.certificate, identity.server.certificate)) {
     throw new MicroclusterError('MEMBER_REMOVED', { name: identity.name });
   }
-  // A recovery says there whom nobody trusts any more; its trust store says so already, and the table will.
+  // A recovery's patch revokes members. The trust store already reflects that, and the table does not yet.
   if (await deps.schema.hasPatch()) return;
   await trustFromTable(identity.name, await withNewAddresses(deps, rows, signal), trust);
 }
 
-/** Brings the table up where a recovery has moved members; its rows would take the new addresses out of the trust store. */
+/**
+ * Updates the table if a recovery has moved members. The old rows would overwrite the new addresses in the trust store.
+ */
 async function withNewAddresses(
   { records, runtime, trust }: RestartDeps,
   rows: readonly MemberRow[],
@@ -207,7 +208,7 @@ async function withNewAddresses(
   const trusted = trust.list();
   const isAtOdds = rows.some((row) => (trust.byName(row.name) ?? row).address !== row.address);
   if (!isAtOdds) return rows;
-  // Where no leader can tell them now, the maker of the recovery changes the table later.
+  // If there is no leader now, the member that ran the recovery updates the table later.
   const nodes = await runtime.opened.members(signal).catch(() => []);
   return records.writeEarly(async ({ members }) => {
     for (const { name, address } of movedMembers(await members.list(), trusted, nodes)) {
@@ -217,13 +218,13 @@ async function withNewAddresses(
   });
 }
 
-/** Members that wait already look again when this one has the new release, and when it has updated the schema. */
+/** Wakes the waiting members twice: when this member has recorded its release, and when it has migrated the schema. */
 async function passGate(
   { args, identity, schema, peers }: RestartDeps,
   signal: AbortSignal,
   waiting: Waiting,
 ): Promise<void> {
-  // One that is away looks by itself; it must not keep this member from being ready.
+  // An offline member checks again by itself, and must not delay this member's startup.
   const timeoutMs = args.timeouts.probe;
   const notify = () =>
     peers.tell('upgrade-notice', (client) =>

@@ -1,4 +1,4 @@
-/** Undoes, when the process starts again, a bootstrap or join that a crash cut short (protocol.md, "State directory"). */
+/** At startup, rolls back a bootstrap or join that a crash interrupted (protocol.md, "State directory"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -8,7 +8,7 @@ import { withdraw } from '../join/withdraw.js';
 import type { ForgetDeps } from '../member/forget-member.js';
 import { isInitialised } from './holds-member.js';
 
-/** How long a start may wait for the cluster to forget an interrupted join, milliseconds. */
+/** The timeout for withdrawing an interrupted join, in milliseconds. */
 const WITHDRAWAL_LIMIT = 15_000;
 
 interface UndoDeps extends ForgetDeps {
@@ -16,12 +16,12 @@ interface UndoDeps extends ForgetDeps {
   readonly logger: LoggerService;
 }
 
-/** It was never acknowledged; afterwards it can simply be repeated. Does nothing where none was cut short. */
+/** The operation was never acknowledged, so it can be rolled back and retried. Does nothing if none was interrupted. */
 export async function undoInterrupted(deps: UndoDeps): Promise<void> {
   const { state, logger } = deps;
   const interrupted = await interruptedInitialisation(state.path);
   if (interrupted === undefined) {
-    // The wipe takes the note with it, and the keys that were found come back after that.
+    // The wipe deletes the journal before the operator's keys are restored, so a crash may have left that step undone.
     if (!(await isInitialised(state))) await putBackKeys(deps);
     return settleKeys(deps);
   }
@@ -31,7 +31,7 @@ export async function undoInterrupted(deps: UndoDeps): Promise<void> {
   await undoInitialisation(deps);
 }
 
-/** A joiner that the cluster may have admitted says that it is not coming; else the leader reaps it after a while. */
+/** Withdraws a join that the cluster may have admitted. If that fails, the leader eventually reaps the joiner. */
 async function withdrawInterrupted(
   deps: UndoDeps,
   { name, asked }: InitialisationNote,

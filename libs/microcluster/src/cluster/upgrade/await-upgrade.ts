@@ -1,32 +1,35 @@
-/** The waiting protocol of a start: compare, wait while others are behind, update, compare again (protocol.md, "Schema versions"). */
+/**
+ * The upgrade protocol at startup: compare releases, wait for members that are behind, migrate, and compare again
+ * (protocol.md, "Schema versions").
+ */
 import type { UpgradePhase } from '../../database/schema/check-versions.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
-/** A member that is waiting looks again after this long even without a notice, milliseconds. */
+/** A waiting member checks again after this many milliseconds, even without a notice. */
 export const WAIT_LIMIT = 30_000;
 
-/** What the protocol does to the database. */
+/** The protocol's database operations. */
 export interface UpgradeSteps {
   /**
-   * Stores our release and compares it with everybody's, in one transaction.
+   * Stores this member's release and compares it with all others, in one transaction.
    *
-   * @returns the names of the members that are behind; empty: go on
-   * @throws when we are the one that is behind. Nothing may have been stored then: others would wait for it
+   * @returns the names of the members that are behind; empty if this member may proceed
+   * @throws if this member is behind. It must not store its release then, or the others would wait for it.
    */
   compare(phase: UpgradePhase): Promise<readonly string[]>;
   /**
-   * Applies what is missing.
+   * Applies the pending migrations.
    *
-   * @returns whether it was possible: not when a member has gone back to an older release since the comparison
+   * @returns `false` if a member has returned to an older release since the comparison
    */
   update(): Promise<boolean>;
 }
 
 /**
- * Resolves when every member has our release and the database has its schema.
+ * Resolves when every member has this release and the database has its schema.
  *
- * @param waiting told the names of those that are waited for, each time that they were looked for
- * @throws whatever the steps reject with, or the reason of `signal`
+ * @param waiting called after each check with the names of the members that are behind
+ * @throws any error of `steps`, or the reason of `signal`
  */
 export async function awaitUpgrade(
   steps: UpgradeSteps,
@@ -42,7 +45,7 @@ export async function awaitUpgrade(
   async function everybodyHas(phase: UpgradePhase): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
-      // A notice that comes while we look tells of what we may not have seen any more.
+      // Read the count first: a notice during the comparison may report a change that the comparison missed.
       const { count } = notices;
       const blockedBy = await steps.compare(phase);
       if (blockedBy.length === 0) return;

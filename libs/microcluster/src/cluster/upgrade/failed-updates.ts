@@ -1,4 +1,4 @@
-/** Remembers over restarts which release has updates that failed on this member's cluster. */
+/** Records which release's migrations have failed on this cluster. The record survives restarts. */
 import path from 'node:path';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { isPresent } from '../../state/file-presence.js';
@@ -22,13 +22,13 @@ export class FailedUpdates {
     this.directory = path.join(stateDir, STATE_LAYOUT.database.name);
   }
 
-  /** Whether the updates of the release with these versions are known to have failed. */
+  /** Whether the migrations of the release with these versions are known to have failed. */
   async areOf(release: SchemaVersions): Promise<boolean> {
     const failed = await this.release();
     return failed?.internal === release.internal && failed.external === release.external;
   }
 
-  /** The versions of the release whose updates have failed, if there is one. */
+  /** The versions of the release whose migrations have failed, if any. */
   async release(): Promise<SchemaVersions | undefined> {
     return file.read(this.directory);
   }
@@ -37,7 +37,7 @@ export class FailedUpdates {
     await file.write(this.directory, release);
   }
 
-  /** After a start that was possible. */
+  /** Call this after a successful start. */
   async forget(): Promise<void> {
     if (await isPresent(file.pathIn(this.directory))) await file.remove(this.directory);
   }

@@ -4,19 +4,18 @@ import { inRootContext } from '@microcluster/dqlite/root-context';
 import { sleep as delay } from '@microcluster/dqlite/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 
-/** Longest pause before an update, milliseconds. */
+/** The longest delay before an update, in milliseconds. */
 const LONGEST_DELAY = 30_000;
-/** All members learn of an update within one of these, and one after the other it is carried out. */
+/** All members learn of an update within one heartbeat interval. Their updates are spread over this many. */
 const DELAY_INTERVALS = 3;
 
-/** A random pause before an update, milliseconds, given the time between two heartbeats: below half a minute. */
+/** Returns a random delay of less than 30 s for a given heartbeat interval. Both are in milliseconds. */
 export function randomDelay(intervalMs: number): number {
   return Math.random() * Math.min(LONGEST_DELAY, DELAY_INTERVALS * intervalMs);
 }
 
-/** What the updater works with. */
 export interface SchemaAutoUpdateOptions {
-  /** Path of the program, from the environment variable `SCHEMA_UPDATE`; `undefined`: only warn. */
+  /** The program's path, from the environment variable `SCHEMA_UPDATE`. If `undefined`, only a warning is logged. */
   readonly program: string | undefined;
   readonly logger: { log(event: object): void; warn(event: object): void };
   /** Milliseconds to wait first, so that members do not update all at once. */
@@ -24,8 +23,8 @@ export interface SchemaAutoUpdateOptions {
 }
 
 /**
- * At most one run at a time. It happens beside the heartbeat that caused it, not inside: the leader would
- * otherwise take this member for silent.
+ * At most one update runs at a time. It runs in the background, so that the heartbeat that triggered it does not time
+ * out.
  */
 export class SchemaAutoUpdate {
   private readonly closing = new AbortController();
@@ -34,11 +33,11 @@ export class SchemaAutoUpdate {
 
   constructor(private readonly options: SchemaAutoUpdateOptions) {}
 
-  /** Called with each heartbeat that names newer versions than ours; returns at once. */
+  /** Call this for each heartbeat that reports newer versions. Returns immediately. */
   notice(newest: SchemaVersions): void {
     const { program, logger } = this.options;
     if (program === undefined) {
-      // Every heartbeat tells it again.
+      // Warn only once, although every heartbeat reports it.
       const versions = JSON.stringify(newest);
       if (versions !== this.warnedOf) logger.warn({ event: 'schema-behind', newest });
       this.warnedOf = versions;
@@ -56,8 +55,8 @@ export class SchemaAutoUpdate {
   }
 
   /**
-   * Stops waiting, and starts no program any more. One that runs goes on: it may be what stops this daemon, to
-   * start the next release.
+   * Stops waiting, and starts no more programs. A running program is not killed, because it may be the one that is
+   * stopping this daemon to start the next release.
    */
   async close(): Promise<void> {
     this.closing.abort();

@@ -1,4 +1,7 @@
-/** Brings an opened database to this release's schema, waiting for members that have not been upgraded (protocol.md, "Schema versions"). */
+/**
+ * Migrates an open database to this release's schema, after waiting for all members to be upgraded (protocol.md,
+ * "Schema versions").
+ */
 import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/timers';
@@ -28,22 +31,24 @@ import { FailedUpdates } from './failed-updates.js';
 import { untilPossible } from './until-possible.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
-/** Schema updates and patches may rebuild large tables; one statement may take this long, milliseconds. */
+/** The statement timeout, in milliseconds. Migrations and patches may rebuild large tables. */
 const UPDATE_LIMIT = 60 * 60_000;
 /**
- * Another member may be updating, and keeps the database locked until it has finished. Members that start together
- * also lose leaders: what is compared or updated a second time finds what the first has stored.
+ * Another member may be migrating, which locks the database until it finishes. Members that start together also cause
+ * elections. Retries are safe, because a second comparison or migration finds what the first has stored.
  */
 const AS_OFTEN_AS_NEEDED = { deadlineMs: UPDATE_LIMIT, idempotent: true };
-/** File of statements that are run once at the next start (protocol.md, "State directory"). */
+/** A file of statements that run once at the next start (protocol.md, "State directory"). */
 const PATCH_FILE = 'patch.global.sql';
 
-/** Told when a member has come up with newer versions than it had stored. */
+/** Called when a member has started with newer versions than it had stored. */
 export type OnUpgraded = (member: string, from: SchemaVersions, to: SchemaVersions) => void;
-/** Told the names of the members that are waited for, or why the updates cannot be applied. */
+/**
+ * Called with the names of the members that block the upgrade, or with the reason why the migrations cannot be applied.
+ */
 export type Waiting = (blockedBy: readonly string[], failure?: string) => void;
 
-/** Checks versions and applies schema updates; behind it, the application may use the database. */
+/** Checks versions and applies migrations. The application may use the database only after passing this gate. */
 export class SchemaGate implements Release {
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -57,13 +62,13 @@ export class SchemaGate implements Release {
     private readonly onUpgraded: OnUpgraded = () => undefined,
   ) {}
 
-  /** Makes the schema of a fresh database, without asking anybody. */
+  /** Creates the schema of a new database, without comparing releases. */
   async create(): Promise<void> {
     await this.apply();
     await this.application.open();
   }
 
-  /** Applies the updates that are missing. */
+  /** Applies the pending migrations. */
   async apply(): Promise<void> {
     const update = () => this.updateThrough(this.dataSource);
     const applied = await this.dataSource.retrying(update, AS_OFTEN_AS_NEEDED);
@@ -73,10 +78,10 @@ export class SchemaGate implements Release {
   }
 
   /**
-   * Applies the updates that are missing to another database than the member's, or as a part of somebody's transaction.
+   * Applies the pending migrations to a different database, or within the caller's transaction.
    *
    * @param engine is closed afterwards
-   * @throws SchemaUpdateError when one fails
+   * @throws SchemaUpdateError if a migration fails
    */
   async applyOn(engine: SqlEngine, signal: AbortSignal): Promise<AppliedUpdates> {
     const source = this.dataSource.onEngine(engine);
@@ -90,13 +95,13 @@ export class SchemaGate implements Release {
   }
 
   /**
-   * Writes this member's release into its row, and applies missing updates once every member has them. Before the others
-   * have to wait for it, the updates are tried on a copy of the data.
+   * Writes this member's release to its row, and applies the pending migrations once every member has them. Before the
+   * others have to wait for this release, the migrations get a dry run on a copy of the data.
    *
-   * @param name this member's name; its row must exist
-   * @param waiting told the names of those that are still waited for, each time that they were looked for
-   * @throws MicroclusterError when this member is the one that is behind; SchemaUpdateError when an update fails for the
-   *   first time, see {@link untilPossible}
+   * @param name this member's name. Its row must exist.
+   * @param waiting called after each check with the names of the members that are behind
+   * @throws MicroclusterError if this member is behind; SchemaUpdateError if a migration fails for the first time (see
+   * {@link retryFailedMigration})
    */
   async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
     await this.applyPatch();
@@ -139,7 +144,7 @@ export class SchemaGate implements Release {
     );
   }
 
-  /** Somebody may have emptied all tables, the one with the versions included. */
+  /** The operator may have emptied all tables, including the one with the schema versions. */
   private async refillVersions(): Promise<void> {
     const look = () =>
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
@@ -151,7 +156,7 @@ export class SchemaGate implements Release {
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });
   }
 
-  /** What this member stored about itself when it ran last. */
+  /** The versions that this member stored during its last run. */
   private storedVersions(name: string): Promise<SchemaVersions | undefined> {
     const read = () =>
       this.dataSource.readTransaction((manager) => storedVersions(executorOf(manager), name));
@@ -161,7 +166,7 @@ export class SchemaGate implements Release {
     });
   }
 
-  /** The members that hold up this release, by their rows. @param members all rows */
+  /** Returns the members that block this release. @param members all rows of the member table */
   blockers(members: readonly MemberRelease[]): readonly string[] {
     const checks = [
       checkRelease('schema', this, members),
@@ -183,9 +188,10 @@ export class SchemaGate implements Release {
   }
 
   /**
-   * Not for the last member that gets the release: nobody works meanwhile, and an update that fails on the real data
-   * changes as little. But the framework's own updates are in a transaction of their own, which would stay; and one that
-   * has failed before had better not lock the database again.
+   * The last member to be upgraded skips the dry run: the cluster is out of service in the meantime, and a migration
+   * that fails on the real data is rolled back anyway. There are two exceptions. The framework's migrations run in a
+   * separate transaction, which would stay committed. A migration that has failed before should not lock the database
+   * again.
    */
   private isWorthATrial(name: string, hasFailed: boolean): Promise<boolean> {
     const look = async (manager: EntityManager) => {
@@ -231,7 +237,7 @@ export class SchemaGate implements Release {
       const check = checkRelease(phase, own, membersThatCount(own, schema, members));
       if (check.kind === 'behind') {
         this.args.logger.warn({ event: 'release-behind', newer: check.newer });
-        // Rolls back, so that nobody waits for the version that this release would have stored.
+        // Throwing rolls back, so that no member waits for the version that this release would have stored.
         throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
       }
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);

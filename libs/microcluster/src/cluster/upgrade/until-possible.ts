@@ -1,4 +1,4 @@
-/** What a member does when its release has an update that the data does not allow. */
+/** Handles a release whose migration fails on the cluster's data. */
 import type { LoggerService } from '@nestjs/common';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { blamesUpdate } from '../../database/update-trial/blames-update.js';
@@ -6,11 +6,11 @@ import { WAIT_LIMIT } from './await-upgrade.js';
 import type { FailedUpdates } from './failed-updates.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
-/** An update that has failed is tried again after a pause that doubles, up to this, milliseconds. */
+/** The retry delay doubles up to this many milliseconds. */
 const LONGEST_PAUSE = 10 * 60_000;
 
 export interface UntilPossibleDeps {
-  /** The versions of our release. */
+  /** The versions of this member's release. */
   readonly release: SchemaVersions;
   readonly failed: Pick<FailedUpdates, 'areOf' | 'remember' | 'forget'>;
   readonly notices: UpgradeNotices;
@@ -18,13 +18,13 @@ export interface UntilPossibleDeps {
 }
 
 /**
- * Calls `upgrade` until it succeeds. The first failure of a release ends the start, so that whoever installs it sees that
- * and goes back, or stops there. If it is started again all the same, it stays: the cluster needs it as a node of the
- * database, and would lose its majority if two members ended again and again.
+ * Calls `upgrade` until it succeeds. A release's first failure fails the start, so that the operator notices and rolls
+ * back or halts the rollout. If the release is started again anyway, it keeps running. The cluster needs its database
+ * node, and would lose quorum if two members were in a crash loop.
  *
- * @param upgrade is told whether the updates of this release have failed before
- * @param waiting told why it waits, without the words of the database: clients are told it, too
- * @throws SchemaUpdateError the first failure; whatever else `upgrade` rejects with; the reason of `signal`
+ * @param upgrade receives whether this release's migrations have failed before
+ * @param waiting receives the reason for waiting. It omits the database's error message, because clients see it too.
+ * @throws SchemaUpdateError for the first failure; any other error of `upgrade`; the reason of `signal`
  */
 export async function untilPossible(
   { release, failed, notices, logger }: UntilPossibleDeps,

@@ -1,17 +1,19 @@
 /** Wakes a member that waits for others to be upgraded (protocol.md, "Schema versions"). */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 
-/** Given by `PATCH /core/internal/database`, and by this member itself when it has removed one that was waited for. */
+/**
+ * Notices come from `PATCH /core/internal/database`, and from this member when it removes one that blocked the upgrade.
+ */
 export class UpgradeNotices {
   private given = 0;
   private readonly waiting = new Set<() => void>();
 
-  /** How many there were; to be read before looking, and handed to {@link wait}. */
+  /** The number of notices so far. Read it before a check, and pass it to {@link wait}. */
   get count(): number {
     return this.given;
   }
 
-  /** Wakes everybody who waits now, or who has looked before now and is about to wait. */
+  /** Wakes all current waiters, and those that read {@link count} earlier and are about to wait. */
   give(): void {
     this.given += 1;
     for (const wake of this.waiting) {
@@ -20,9 +22,9 @@ export class UpgradeNotices {
   }
 
   /**
-   * Resolves at the next notice after the first `since`, or after `limitMs`.
+   * Resolves when there have been more than `since` notices, or after `timeoutMs`.
    *
-   * @throws the reason of `signal` when that aborts
+   * @throws the reason of `signal` if it aborts
    */
   async wait(since: number, limitMs: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
