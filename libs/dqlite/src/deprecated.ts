@@ -61,7 +61,7 @@ export {
   /** @deprecated Internal to the Microcluster packages. */
   DirectoryLock,
   /** @deprecated Internal to the Microcluster packages. */
-  WAY_OUT_OF_DAMAGE,
+  CORRUPTION_ADVICE as WAY_OUT_OF_DAMAGE,
   /** @deprecated Internal to the Microcluster packages. */
   sendUnixDatagram,
   /** @deprecated Internal to the Microcluster packages. */
@@ -69,7 +69,7 @@ export {
   /** @deprecated Internal to the Microcluster packages. */
   inspectListener,
   /** @deprecated Internal to the Microcluster packages. */
-  keepFromChildren,
+  setCloseOnExec as keepFromChildren,
   /** @deprecated Internal to the Microcluster packages. */
   DqliteNode,
   /** @deprecated Internal to the Microcluster packages. */

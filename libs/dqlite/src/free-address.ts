@@ -8,13 +8,13 @@ import { isSystemError } from './errors/system-error.js';
 const FIRST_PORT = 10_000;
 /** Each worker of a test runner has ports of its own, so that none takes one that another has found. */
 const WORKERS = 20;
-const PORTS_OF_A_WORKER = 1_000;
+const PORTS_PER_WORKER = 1_000;
 
 /** Runs that go on at the same time number their workers alike, and begin at different blocks, most of them. */
 const block = (workerNumber() + process.ppid) % WORKERS;
-const firstPort = FIRST_PORT + PORTS_OF_A_WORKER * block;
+const firstPort = FIRST_PORT + PORTS_PER_WORKER * block;
 /** A worker runs one file after another, and ports of the file before may still be closing. */
-let turn = randomInt(PORTS_OF_A_WORKER);
+let offset = randomInt(PORTS_PER_WORKER);
 
 /**
  * An address `127.0.0.1:port` on which nobody listens, and that nobody else is given: no other worker of Vitest or
@@ -23,12 +23,12 @@ let turn = randomInt(PORTS_OF_A_WORKER);
  * @throws Error when all of this worker's ports are taken
  */
 export async function freeAddress(): Promise<string> {
-  for (let tried = 0; tried < PORTS_OF_A_WORKER; tried += 1) {
-    turn = (turn + 1) % PORTS_OF_A_WORKER;
-    const port = firstPort + turn;
+  for (let tried = 0; tried < PORTS_PER_WORKER; tried += 1) {
+    offset = (offset + 1) % PORTS_PER_WORKER;
+    const port = firstPort + offset;
     if (await isFree(port)) return `127.0.0.1:${port}`;
   }
-  const last = firstPort + PORTS_OF_A_WORKER - 1;
+  const last = firstPort + PORTS_PER_WORKER - 1;
   throw new Error(
     `All ports from ${firstPort} to ${last} are taken on 127.0.0.1; end what listens there`,
   );

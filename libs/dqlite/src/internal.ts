@@ -35,11 +35,11 @@ export {
 } from './client/index.js';
 export {
   DirectoryLock,
-  WAY_OUT_OF_DAMAGE,
+  CORRUPTION_ADVICE,
   sendUnixDatagram,
   duplicateDescriptor,
   inspectListener,
-  keepFromChildren,
+  setCloseOnExec,
   DqliteNode,
   type DqliteNodeOptions,
   type DqliteNodeState,

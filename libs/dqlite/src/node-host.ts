@@ -33,9 +33,11 @@ export interface TunnelTrust {
   /** The certificates (PEM) of members whose connections are accepted. */
   readonly trustedPeers: readonly string[];
   /**
-   * Addresses that are not dialled: what answers there belongs to another cluster, though it shows the same certificate
-   * and may say that it leads.
+   * Addresses that must not be dialed. The node there belongs to another cluster, although it presents the same
+   * certificate and may claim to be the leader.
    */
+  readonly blockedAddresses?: readonly string[];
+  /** @deprecated Use {@link blockedAddresses}. */
   readonly strangers?: readonly string[];
   /** Where peers are dialled, by address, instead of at their address: what stands between members in a test. */
   readonly routes?: Readonly<Record<string, string>>;

@@ -2,11 +2,11 @@
 import { setTimeout } from './timers.js';
 
 /** The longest wait of a timer of Node, milliseconds, 24 days: one that is to wait longer fires at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** A limit in milliseconds as a timer takes it; 24 days stand for whatever is longer, `Infinity` too. */
 export function timerMs(ms: number): number {
-  return Math.min(ms, LONGEST_TIMER_MS);
+  return Math.min(ms, MAX_TIMER_MS);
 }
 
 /**

@@ -13,7 +13,7 @@ import type { ExecResult } from './connection/statement-runner.js';
 import type { Deadline } from './deadline.js';
 import type { FifoLock } from './fifo-lock.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader/leader-pool.js';
-import { judgeLostRead } from './leader/lost-reads.js';
+import { classifyLostRead } from './leader/lost-reads.js';
 import type { ReadBarrier } from './leader/read-barrier.js';
 import { retrying } from './leader/retry.js';
 import type { StatementOptions } from './leader/statement-options.js';
@@ -41,15 +41,15 @@ export interface LeaseHost {
 export class ClientLease {
   readonly #host: LeaseHost;
   #pooled: PooledConnection | undefined;
-  #hasTicket: boolean;
+  #holdsWriteLock: boolean;
   /** Whether the ticket was asked for in advance and outlives single statements. */
-  #keepsTicket: boolean;
+  #keepsWriteLock: boolean;
   #isReleased = false;
   /** Whether the last statement was given: nothing may follow it. */
   #isFinishing = false;
   /** Statements given in parallel share one wait for the ticket and one for a connection. */
-  #ticketOnItsWay: Promise<void> | undefined;
-  #connectionOnItsWay: Promise<PooledConnection> | undefined;
+  #pendingWriteLock: Promise<void> | undefined;
+  #pendingConnection: Promise<PooledConnection> | undefined;
   #runningWrites = 0;
   readonly #isInternal: boolean;
   #isTransactionReported = false;
@@ -58,14 +58,14 @@ export class ClientLease {
   constructor(
     host: LeaseHost,
     pooled: PooledConnection | undefined,
-    hasTicket: boolean,
+    holdsWriteLock: boolean,
     isInternal = false,
   ) {
     this.#host = host;
     this.#isInternal = isInternal;
     this.#pooled = pooled;
-    this.#hasTicket = hasTicket;
-    this.#keepsTicket = hasTicket;
+    this.#holdsWriteLock = holdsWriteLock;
+    this.#keepsWriteLock = holdsWriteLock;
   }
 
   /** Whether a transaction is open (or was ended by an error and still needs its rollback). */
@@ -96,8 +96,8 @@ export class ClientLease {
   /** Undoes the transaction. Succeeds also when an error or the loss of the connection has undone it already. */
   async rollback(options?: StatementOptions): Promise<void> {
     if (this.#pooled?.connection.closed === true) {
-      this.#dropConnection();
-      this.#settle('rollback');
+      this.#releaseConnection();
+      this.#afterStatement('rollback');
       return;
     }
     if (this.inTransaction) await this.exec('ROLLBACK', [], options);
@@ -192,11 +192,11 @@ export class ClientLease {
     if (connection !== undefined && !connection.closed) {
       const isFailed = error !== undefined && !isDqliteError(error);
       if (connection.transactionStatus === 'none' && isFailed) connection.close();
-      else await connection.session.leave();
+      else await connection.session.release();
     }
-    this.#dropConnection();
+    this.#releaseConnection();
     this.#reportTransaction();
-    this.#dropTicket();
+    this.#releaseWriteLock();
   }
 
   get #status(): 'none' | 'open' | 'ended' {
@@ -208,7 +208,7 @@ export class ClientLease {
   }
 
   /** A statement that waited, for the ticket or to be repeated, must not outlive the transaction to which it was given. */
-  #refuseAfter(transaction: symbol, { address }: DqliteConnection): void {
+  #requireTransaction(transaction: symbol, { address }: DqliteConnection): void {
     if (this.#transaction !== transaction) throw new DqliteError('TRANSACTION_ENDED', { address });
   }
 
@@ -227,10 +227,10 @@ export class ClientLease {
       throw new DqliteError('CLOSED', { what: 'The lease' });
     const isPinned = this.#isPinned;
     const transaction = this.#transaction;
-    const isConfirmed = options?.consistency === 'linearizable' && !this.inTransaction;
+    const needsBarrier = options?.consistency === 'linearizable' && !this.inTransaction;
     const idempotent = options?.idempotent;
     const isWrite = statement.writes && statement.kind !== 'commit';
-    if (isWrite) await this.#takeTicket(deadline);
+    if (isWrite) await this.#acquireWriteLock(deadline);
     const what = 'A statement of a lease';
     const onRetry = (error: DqliteError): void => this.#host.retried(error);
     const mayRetry = (error: DqliteError): boolean => !isPinned || error.code === 'BUSY';
@@ -239,53 +239,53 @@ export class ClientLease {
       return await retrying({ deadline, what, idempotent, onRetry, mayRetry }, async () => {
         const connection = await this.#connection(deadline);
         try {
-          if (isConfirmed) await this.#host.barrier.pass(connection, deadline);
-          if (transaction !== undefined) this.#refuseAfter(transaction, connection);
+          if (needsBarrier) await this.#host.barrier.pass(connection, deadline);
+          if (transaction !== undefined) this.#requireTransaction(transaction, connection);
           const attempt = { statement, connection, deadline, sentAt: performance.now() };
           return await send(connection.session).catch((error: unknown) => {
-            throw judgeLostRead(error, attempt);
+            throw classifyLostRead(error, attempt);
           });
         } catch (error) {
-          if (!isPinned) this.#lost(error);
+          if (!isPinned) this.#discardIfLost(error);
           throw error;
         }
       });
     } finally {
       if (isWrite) this.#runningWrites--;
-      this.#settle(statement.kind);
+      this.#afterStatement(statement.kind);
     }
   }
 
-  async #takeTicket(deadline: Deadline): Promise<void> {
-    while (!this.#hasTicket) {
-      if (this.#ticketOnItsWay === undefined && this.#host.writers.tryAcquire()) {
-        this.#hasTicket = true;
+  async #acquireWriteLock(deadline: Deadline): Promise<void> {
+    while (!this.#holdsWriteLock) {
+      if (this.#pendingWriteLock === undefined && this.#host.writers.tryAcquire()) {
+        this.#holdsWriteLock = true;
         return;
       }
-      this.#ticketOnItsWay ??= this.#waitForTicket(deadline);
-      await this.#ticketOnItsWay;
+      this.#pendingWriteLock ??= this.#waitForWriteLock(deadline);
+      await this.#pendingWriteLock;
     }
   }
 
-  async #waitForTicket(deadline: Deadline): Promise<void> {
+  async #waitForWriteLock(deadline: Deadline): Promise<void> {
     try {
       await this.#host.writers.acquire(deadline);
     } finally {
-      this.#ticketOnItsWay = undefined;
+      this.#pendingWriteLock = undefined;
     }
-    this.#hasTicket = true;
+    this.#holdsWriteLock = true;
     if (!this.#isReleased) return;
-    this.#dropTicket();
+    this.#releaseWriteLock();
     throw new DqliteError('CLOSED', { what: 'The lease' });
   }
 
   /** The connection to use now; outside of a transaction, a lost connection is replaced. */
   async #connection(deadline: Deadline): Promise<DqliteConnection> {
     if (this.#isReleased) throw new DqliteError('CLOSED', { what: 'The lease' });
-    if (this.#pooled?.connection.closed === true && !this.#isPinned) this.#dropConnection();
+    if (this.#pooled?.connection.closed === true && !this.#isPinned) this.#releaseConnection();
     if (this.#pooled === undefined) {
-      this.#connectionOnItsWay ??= this.#waitForConnection(deadline);
-      this.#pooled = await this.#connectionOnItsWay;
+      this.#pendingConnection ??= this.#waitForConnection(deadline);
+      this.#pooled = await this.#pendingConnection;
     }
     return this.#pooled.connection;
   }
@@ -294,18 +294,18 @@ export class ClientLease {
     try {
       const pooled = await this.#host.pool.acquire(
         deadline,
-        laneOf(this.#hasTicket, this.#isInternal),
+        laneOf(this.#holdsWriteLock, this.#isInternal),
       );
       if (!this.#isReleased) return pooled;
       pooled.release();
       throw new DqliteError('CLOSED', { what: 'The lease' });
     } finally {
-      this.#connectionOnItsWay = undefined;
+      this.#pendingConnection = undefined;
     }
   }
 
   /** Outside of a transaction: the next attempt uses another connection if this one is done for. */
-  #lost(error: unknown): void {
+  #discardIfLost(error: unknown): void {
     if (
       isDqliteError(
         error,
@@ -317,17 +317,17 @@ export class ClientLease {
       )
     ) {
       const address = this.#pooled?.connection.address;
-      this.#dropConnection();
+      this.#releaseConnection();
       if (address !== undefined) this.#host.pool.evict(address);
     }
   }
 
   /** The ticket goes to the next writer as soon as nothing is left uncommitted. */
-  #settle(kind: Statement['kind']): void {
+  #afterStatement(kind: Statement['kind']): void {
     this.#reportTransaction();
     if (this.inTransaction) return;
-    if (kind === 'commit' || kind === 'rollback') this.#keepsTicket = false;
-    if (!this.#keepsTicket && this.#runningWrites === 0) this.#dropTicket();
+    if (kind === 'commit' || kind === 'rollback') this.#keepsWriteLock = false;
+    if (!this.#keepsWriteLock && this.#runningWrites === 0) this.#releaseWriteLock();
   }
 
   #reportTransaction(): void {
@@ -336,14 +336,14 @@ export class ClientLease {
     this.#host.transactionChanged(this.inTransaction);
   }
 
-  #dropConnection(): void {
+  #releaseConnection(): void {
     this.#pooled?.release();
     this.#pooled = undefined;
   }
 
-  #dropTicket(): void {
-    if (this.#hasTicket) this.#host.writers.release();
-    this.#hasTicket = false;
-    this.#keepsTicket = false;
+  #releaseWriteLock(): void {
+    if (this.#holdsWriteLock) this.#host.writers.release();
+    this.#holdsWriteLock = false;
+    this.#keepsWriteLock = false;
   }
 }

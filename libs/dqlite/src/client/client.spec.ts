@@ -81,8 +81,8 @@ describe('writers', () => {
       ),
     );
 
-    const refused = results.filter(({ status }) => status === 'rejected');
-    expect(refused).toHaveLength(4990);
+    const rejected = results.filter(({ status }) => status === 'rejected');
+    expect(rejected).toHaveLength(4990);
     const { rows } = await client.query("SELECT count(*) FROM t WHERE v = 'late'");
     expect(rows).toEqual([[10]]);
     expect(client.stats.waitingWriters).toBe(0);
@@ -108,13 +108,13 @@ describe('RETURNING', () => {
     'is refused without any effect if the server lacks it',
     async () => {
       const insert = "INSERT INTO t (v) VALUES ('r') RETURNING v";
-      const refused = {
+      const rejected = {
         code: 'STATEMENT_REFUSED',
         message: expect.stringContaining('docs/reference/engine.md'),
       };
 
-      await expect(client.query(insert)).rejects.toMatchObject(refused);
-      await client.transaction((tx) => expect(tx.exec(insert)).rejects.toMatchObject(refused));
+      await expect(client.query(insert)).rejects.toMatchObject(rejected);
+      await client.transaction((tx) => expect(tx.exec(insert)).rejects.toMatchObject(rejected));
       expect((await client.query("SELECT count(*) FROM t WHERE v = 'r'")).rows).toEqual([[0]]);
     },
   );

@@ -99,7 +99,7 @@ export class DqliteClient {
   readonly #calls: CallRunner;
   readonly #writers: FifoLock;
   readonly #group: GroupCommit;
-  readonly #sharesCommits: boolean;
+  readonly #usesGroupCommit: boolean;
   readonly #barrier: ReadBarrier;
   readonly #poolSize: number;
   readonly #host: LeaseHost;
@@ -119,7 +119,7 @@ export class DqliteClient {
       silenceMs: options.silenceMs,
       onAbandoned: (address) => this.#barrier.abandon(address),
       snapshots: {
-        ask: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
+        queryValue: async (sql) => (await this.query(sql, [], { internal: true })).rows[0]?.[0],
         maxRetainedBytes: options.maxRetainedBytes ?? DEFAULT_RETAINED_BYTES,
       },
     });
@@ -130,12 +130,13 @@ export class DqliteClient {
       barrier: this.#barrier,
     });
     this.#writers = new FifoLock(`Waiting to write to the database '${this.database}'`);
-    this.#sharesCommits = options.groupCommit === true;
+    this.#usesGroupCommit = options.groupCommit === true;
     this.#group = new GroupCommit({
       writers: this.#writers,
-      run: (write, send, user, over) => this.#calls.perform({ ...write, send }, user, over),
+      run: (write, send, caller, onSettled) =>
+        this.#calls.perform({ ...write, send }, caller, onSettled),
       onLeader: (wait, work) => this.#calls.onLeader(wait, work),
-      countUnknown: () => this.#calls.countUnknown(),
+      countUnknownOutcome: () => this.#calls.countUnknownOutcome(),
     });
     this.#host = {
       pool: this.#pool,
@@ -172,7 +173,7 @@ export class DqliteClient {
     // Only an empty string has no statement, and classify() rejects that.
     const statement = statements[0] ?? classify(sql);
     const deadline = this.#deadline(options);
-    if (this.#sharesCommits && GroupCommit.takes(statement)) {
+    if (this.#usesGroupCommit && GroupCommit.accepts(statement)) {
       this.#checkOpen();
       return this.#group.exec({ statement, parameters, deadline, options });
     }
@@ -216,7 +217,7 @@ export class DqliteClient {
     const steps = sequenceOf(write, following);
     const [{ statement, parameters }, ...reads] = steps;
     const deadline = this.#deadline(options);
-    if (this.#sharesCommits && GroupCommit.takes(statement) && !hasSeveralWrites(steps)) {
+    if (this.#usesGroupCommit && GroupCommit.accepts(statement) && !hasSeveralWrites(steps)) {
       this.#checkOpen();
       const result = await this.#group.exec({ statement, parameters, reads, deadline, options });
       return { columns: [], rows: [], following: [], ...result };
@@ -245,7 +246,7 @@ export class DqliteClient {
     parameters: readonly SqlParameter[] = [],
     options?: StatementOptions,
   ): AsyncGenerator<QueryResult, void, undefined> {
-    refuseTransactionControl(classify(sql));
+    rejectTransactionControl(classify(sql));
     const lease = await this.acquire(options);
     try {
       yield* lease.streamParts(sql, parameters, options);
@@ -313,7 +314,7 @@ export class DqliteClient {
    */
   async hold(wait: WaitOptions): Promise<() => Promise<void>> {
     const deadline = this.#deadline(wait);
-    const goOn = await this.#pool.reserve(deadline);
+    const resume = await this.#pool.reserve(deadline);
     try {
       const rest = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
       const lease = await this.acquire({ ...rest, write: true, internal: true });
@@ -325,10 +326,10 @@ export class DqliteClient {
       }
       return async () => {
         await lease.release();
-        goOn();
+        resume();
       };
     } catch (error) {
-      goOn();
+      resume();
       throw error;
     }
   }
@@ -363,11 +364,11 @@ export class DqliteClient {
   #run<T>(call: Call<T>): Promise<T> {
     const { statement, deadline } = call;
     this.#checkOpen();
-    refuseTransactionControl(statement);
+    rejectTransactionControl(statement);
     return new Promise((done, failed) => {
-      const user = { done, failed };
-      if (!statement.writes) return this.#calls.perform(call, user, () => undefined);
-      const perform = (): void => this.#calls.perform(call, user, () => this.#writers.release());
+      const caller = { done, failed };
+      if (!statement.writes) return this.#calls.perform(call, caller, () => undefined);
+      const perform = (): void => this.#calls.perform(call, caller, () => this.#writers.release());
       return void this.#writers.request(deadline, perform, failed);
     });
   }
@@ -407,7 +408,7 @@ export class DqliteClient {
 }
 
 /** A transaction that spans calls needs a connection of its own. */
-function refuseTransactionControl({ kind, sql }: Statement): void {
+function rejectTransactionControl({ kind, sql }: Statement): void {
   if (kind === 'begin' || kind === 'commit' || kind === 'rollback' || kind === 'savepoint') {
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: sql,

@@ -59,17 +59,17 @@ export class Deadline {
   /** Calls `end` once, at the end of this wait. @returns what disarms it, to be called when nothing waits any more */
   onOver(end: () => void): () => void {
     const { signal } = this;
-    const over = (): void => {
+    const expire = (): void => {
       disarm();
       end();
     };
-    const timer = setTimeout(over, Math.max(0, this.remainingMs));
+    const timer = setTimeout(expire, Math.max(0, this.remainingMs));
     const disarm = (): void => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', over);
+      signal?.removeEventListener('abort', expire);
     };
-    if (signal?.aborted === true) over();
-    else signal?.addEventListener('abort', over, { once: true });
+    if (signal?.aborted === true) expire();
+    else signal?.addEventListener('abort', expire, { once: true });
     return disarm;
   }
 

@@ -28,11 +28,11 @@ describe('FifoLock', () => {
   it('hands over within the release, not after it', () => {
     const lock = new FifoLock('Waiting');
     const order: string[] = [];
-    const refused = (error: DqliteError): never => {
+    const rejected = (error: DqliteError): never => {
       throw error;
     };
-    lock.request(soon(), () => order.push('first'), refused);
-    lock.request(soon(), () => order.push('second'), refused);
+    lock.request(soon(), () => order.push('first'), rejected);
+    lock.request(soon(), () => order.push('second'), rejected);
     order.push('released');
 
     lock.release();

@@ -8,12 +8,12 @@ export interface Waiter {
   readonly deadline: Deadline;
   readonly onAbort: (() => void) | undefined;
   readonly granted: () => void;
-  readonly refused: (error: DqliteError) => void;
+  readonly rejected: (error: DqliteError) => void;
 }
 
 export class FifoLock {
   readonly #what: string;
-  readonly #places: number;
+  readonly #slots: number;
   #taken = 0;
   #closed: DqliteError | undefined;
   readonly #waiters = new Set<Waiter>();
@@ -23,9 +23,9 @@ export class FifoLock {
    * @param what subject of the message when a wait ends without the lock
    * @param places how many may hold it at the same time
    */
-  constructor(what: string, places = 1) {
+  constructor(what: string, slots = 1) {
     this.#what = what;
-    this.#places = places;
+    this.#slots = slots;
   }
 
   /** How many hold the lock. */
@@ -40,7 +40,7 @@ export class FifoLock {
 
   /** Takes the lock if it is free; nobody waits then. */
   tryAcquire(): boolean {
-    if (this.#taken >= this.#places || this.#closed !== undefined) return false;
+    if (this.#taken >= this.#slots || this.#closed !== undefined) return false;
     this.#taken++;
     return true;
   }
@@ -63,12 +63,12 @@ export class FifoLock {
   request(
     deadline: Deadline,
     granted: () => void,
-    refused: (error: DqliteError) => void,
+    rejected: (error: DqliteError) => void,
   ): Waiter | undefined {
     const { signal } = deadline;
-    const refusal = this.#closed ?? (deadline.isOver ? deadline.error(this.#what) : undefined);
-    if (refusal !== undefined) {
-      refused(refusal);
+    const error = this.#closed ?? (deadline.isOver ? deadline.error(this.#what) : undefined);
+    if (error !== undefined) {
+      rejected(error);
       return undefined;
     }
     if (this.tryAcquire()) {
@@ -78,8 +78,8 @@ export class FifoLock {
     const waiter: Waiter = {
       deadline,
       granted,
-      refused,
-      onAbort: signal === undefined ? undefined : () => this.#giveUp(waiter),
+      rejected,
+      onAbort: signal === undefined ? undefined : () => this.#expireWaiter(waiter),
     };
     if (waiter.onAbort !== undefined) signal?.addEventListener('abort', waiter.onAbort);
     this.#waiters.add(waiter);
@@ -89,13 +89,13 @@ export class FifoLock {
 
   /** Gives up a place in the queue without a word to its owner. */
   withdraw(waiter: Waiter): void {
-    if (this.#waiters.has(waiter)) this.#forget(waiter);
+    if (this.#waiters.has(waiter)) this.#remove(waiter);
   }
 
   /** Hands the lock to the next waiter, or frees it. Only the holder may call this. */
   release(): void {
     for (const waiter of this.#waiters) {
-      this.#forget(waiter);
+      this.#remove(waiter);
       waiter.granted();
       return;
     }
@@ -108,17 +108,17 @@ export class FifoLock {
     this.#closed ??= error;
     this.#watchdog.stop();
     for (const waiter of this.#waiters) {
-      this.#forget(waiter);
-      waiter.refused(error);
+      this.#remove(waiter);
+      waiter.rejected(error);
     }
   }
 
-  #giveUp(waiter: Waiter): void {
-    this.#forget(waiter);
-    waiter.refused(waiter.deadline.error(this.#what));
+  #expireWaiter(waiter: Waiter): void {
+    this.#remove(waiter);
+    waiter.rejected(waiter.deadline.error(this.#what));
   }
 
-  #forget(waiter: Waiter): void {
+  #remove(waiter: Waiter): void {
     this.#waiters.delete(waiter);
     if (waiter.onAbort !== undefined) {
       waiter.deadline.signal?.removeEventListener('abort', waiter.onAbort);
@@ -128,7 +128,7 @@ export class FifoLock {
   #expire(now: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const waiter of this.#waiters) {
-      if (waiter.deadline.at <= now) this.#giveUp(waiter);
+      if (waiter.deadline.at <= now) this.#expireWaiter(waiter);
       else next = Math.min(next, waiter.deadline.at);
     }
     return next;

@@ -17,7 +17,7 @@ it('holds back the users of a client, and writers everywhere, until they may go 
   const order: string[] = [];
   const note = (what: string) => () => void order.push(what);
 
-  const goOn = await held.hold({ deadlineMs: 60_000 });
+  const resume = await held.hold({ deadlineMs: 60_000 });
   const waiting = [
     held.query('SELECT 1').then(note('a query')),
     held.exec('INSERT INTO t VALUES (1)').then(note('a write')),
@@ -25,7 +25,7 @@ it('holds back the users of a client, and writers everywhere, until they may go 
   ];
   await other.query('SELECT n FROM t').then(note('a query of another member'));
   order.push('go on');
-  await goOn();
+  await resume();
   await Promise.all(waiting);
 
   expect(order.slice(0, 2)).toEqual(['a query of another member', 'go on']);
@@ -69,9 +69,9 @@ it('spares transactions the loss of their leader', async () => {
   const writing = write();
   for (let transfers = 0; transfers < 5; transfers += 1) {
     const leader = await connector.connect();
-    const goOn = await held.hold({ deadlineMs: 60_000 });
+    const resume = await held.hold({ deadlineMs: 60_000 });
     await leader.transfer(0n).finally(() => leader.close());
-    await goOn();
+    await resume();
   }
   over.abort();
   await writing;

@@ -4,7 +4,7 @@ import { dialTcp } from '../transport/index.js';
 import type { Dial } from '../values.js';
 
 /** What happens to the next COMMIT that comes by: lost before the node sees it, or with its answer. */
-export type Loss = 'request' | 'answer';
+export type Loss = 'request' | 'response';
 
 export interface LossyLink extends AsyncDisposable {
   readonly dial: Dial;
@@ -16,11 +16,11 @@ export interface LossyLink extends AsyncDisposable {
   disconnect(): void;
 }
 
-type Meeting = (client: Socket, node: Socket, chunk: Buffer) => void;
+type Interceptor = (client: Socket, node: Socket, chunk: Buffer) => void;
 
 export async function lossyLink(): Promise<LossyLink> {
   const sockets = new Set<Socket>();
-  let atCommit: Meeting | undefined;
+  let atCommit: Interceptor | undefined;
   const server = createServer((client) => {
     client.once('data', (first) => {
       // The address of the node comes before everything else.
@@ -28,10 +28,10 @@ export async function lossyLink(): Promise<LossyLink> {
       const node = join(first.subarray(0, end).toString());
       track(client, node);
       const forward = (chunk: Buffer): void => {
-        const meeting = chunk.includes('COMMIT\0') ? atCommit : undefined;
-        if (meeting === undefined) return void node.write(chunk);
+        const intercept = chunk.includes('COMMIT\0') ? atCommit : undefined;
+        if (intercept === undefined) return void node.write(chunk);
         atCommit = undefined;
-        meeting(client, node, chunk);
+        intercept(client, node, chunk);
       };
       node.pipe(client);
       client.on('data', forward);
@@ -69,12 +69,12 @@ export async function lossyLink(): Promise<LossyLink> {
       new Promise((resolve) => {
         atCommit = (client, node, chunk) => {
           node.unpipe(client);
-          const cut = (): void => {
+          const drop = (): void => {
             client.destroy();
             resolve();
           };
-          if (what === 'request') return cut();
-          node.once('data', cut).resume();
+          if (what === 'request') return drop();
+          node.once('data', drop).resume();
           node.write(chunk);
         };
       }),
@@ -82,10 +82,10 @@ export async function lossyLink(): Promise<LossyLink> {
       new Promise((resolve) => {
         atCommit = (client, node, chunk) => {
           node.unpipe(client);
-          const keep = (answer: Buffer): void => {
+          const keep = (response: Buffer): void => {
             node.pause();
             resolve(() => {
-              client.write(answer);
+              client.write(response);
               node.pipe(client);
             });
           };

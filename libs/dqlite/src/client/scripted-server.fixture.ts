@@ -10,9 +10,9 @@ export interface ScriptedServer extends AsyncDisposable {
   connect(): Promise<DqliteConnection>;
 }
 
-/** Calls `answer` for each request with its type byte and its bytes; what it returns is sent back. */
+/** Calls `respond` for each request with its type byte and its bytes; what it returns is sent back. */
 export async function scriptedServer(
-  answer: (type: number, count: number, socket: Socket, frame: Buffer) => Buffer | undefined,
+  respond: (type: number, count: number, socket: Socket, frame: Buffer) => Buffer | undefined,
 ): Promise<ScriptedServer> {
   let count = 0;
   const sockets = new Set<Socket>();
@@ -21,14 +21,14 @@ export async function scriptedServer(
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
     let pending = Buffer.alloc(0);
-    let isGreeted = false;
+    let hasHandshake = false;
     socket.on('data', (chunk) => {
       pending = Buffer.concat([pending, chunk]);
-      if (!isGreeted && pending.length >= 8) {
-        isGreeted = true;
+      if (!hasHandshake && pending.length >= 8) {
+        hasHandshake = true;
         pending = pending.subarray(8);
       }
-      if (!isGreeted) return;
+      if (!hasHandshake) return;
       while (pending.length >= 8) {
         const size = 8 + 8 * pending.readUInt32LE(0);
         if (pending.length < size) return;
@@ -36,7 +36,7 @@ export async function scriptedServer(
         const frame = pending.subarray(0, size);
         pending = pending.subarray(size);
         count++;
-        const reply = answer(type, count, socket, frame);
+        const reply = respond(type, count, socket, frame);
         if (reply !== undefined) socket.write(reply);
       }
     });

@@ -114,19 +114,19 @@ class DqliteLease implements SqlConnection {
   }
 
   commit(options?: SqlCallOptions): Promise<void> {
-    return this.ending(() => this.lease.commit(options));
+    return this.endTransaction(() => this.lease.commit(options));
   }
 
   rollback(options?: SqlCallOptions): Promise<void> {
-    return this.ending(() => this.lease.rollback(options));
+    return this.endTransaction(() => this.lease.rollback(options));
   }
 
   release(error?: Error): Promise<void> {
-    return this.ending(() => this.lease.release(error));
+    return this.endTransaction(() => this.lease.release(error));
   }
 
   /** While a transaction changes the schema, it sees another one than everybody else; both were remembered. */
-  private async ending(end: () => Promise<void>): Promise<void> {
+  private async endTransaction(end: () => Promise<void>): Promise<void> {
     try {
       await end();
     } finally {

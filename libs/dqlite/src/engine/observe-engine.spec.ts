@@ -4,27 +4,27 @@ import type { SqlEngine } from './engine.js';
 import { observeEngine, type ObservedTransaction } from './observe-engine.js';
 import { SqliteEngine } from './sqlite/sqlite-engine.js';
 
-let told: ObservedTransaction[];
+let observed: ObservedTransaction[];
 let engine: SqlEngine;
 
 beforeEach(async () => {
-  told = [];
+  observed = [];
   const plain = new SqliteEngine({ file: ':memory:' });
-  engine = observeEngine(plain, (transaction) => told.push(transaction));
+  engine = observeEngine(plain, (transaction) => observed.push(transaction));
   await engine.open();
   await engine.run('CREATE TABLE t (id INTEGER PRIMARY KEY)');
-  told = [];
+  observed = [];
 });
 afterEach(() => engine.close());
 
-const kinds = () => told.map(({ kind, outcome }) => `${kind} ${outcome}`);
+const kinds = () => observed.map(({ kind, outcome }) => `${kind} ${outcome}`);
 
 it('is told of single statements, by whether they write', async () => {
   await engine.run('INSERT INTO t VALUES (1)');
   expect((await engine.run('SELECT id FROM t')).rows).toEqual([[1]]);
   await expect(engine.run('INSERT INTO t VALUES (1)')).rejects.toThrow('UNIQUE');
   expect(kinds()).toEqual(['write committed', 'read committed', 'write failed']);
-  expect(told.every(({ durationMs }) => durationMs > 0)).toBe(true);
+  expect(observed.every(({ durationMs }) => durationMs > 0)).toBe(true);
 });
 
 it('is told once of a transaction, whatever it consists of', async () => {
@@ -54,7 +54,7 @@ it('counts the wait for the right to write', async () => {
   await second.commit();
   await second.release();
   expect(kinds()).toEqual(['transaction rolled-back', 'transaction committed']);
-  expect(told[1]?.durationMs).toBeGreaterThanOrEqual(waited);
+  expect(observed[1]?.durationMs).toBeGreaterThanOrEqual(waited);
 });
 
 it('is told of transactions that end by the release of their connection', async () => {

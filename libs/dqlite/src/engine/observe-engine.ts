@@ -56,13 +56,13 @@ class ObservedEngine extends ForwardingEngine {
 
 class ObservedConnection extends ForwardingConnection {
   /** When the transaction began that is open now. */
-  private begunAt: number | undefined;
+  private beganAt: number | undefined;
 
-  /** @param askedAt when it was asked for; its first transaction has waited since then */
+  /** @param requestedAt when it was asked for; its first transaction has waited since then */
   constructor(
     inner: SqlConnection,
     private readonly observe: TransactionObserver,
-    private askedAt: number | undefined,
+    private requestedAt: number | undefined,
   ) {
     super(inner);
   }
@@ -72,10 +72,10 @@ class ObservedConnection extends ForwardingConnection {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    const isAlone = !this.inTransaction;
-    this.askedAt = undefined;
+    const isAutocommit = !this.inTransaction;
+    this.requestedAt = undefined;
     const result = super.run(sql, parameters, options);
-    return isAlone ? timed(this.observe, sql, result) : result;
+    return isAutocommit ? timed(this.observe, sql, result) : result;
   }
 
   override stream(
@@ -83,20 +83,20 @@ class ObservedConnection extends ForwardingConnection {
     parameters?: readonly SqlParameter[],
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
-    this.askedAt = undefined;
+    this.requestedAt = undefined;
     return super.stream(sql, parameters, options);
   }
 
   override async begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    const startedAt = this.askedAt ?? performance.now();
-    this.askedAt = undefined;
+    const startedAt = this.requestedAt ?? performance.now();
+    this.requestedAt = undefined;
     try {
       await super.begin(mode, options);
     } catch (error) {
-      this.tell('failed', startedAt);
+      this.report('failed', startedAt);
       throw error;
     }
-    this.begunAt = startedAt;
+    this.beganAt = startedAt;
   }
 
   override async commit(options?: SqlCallOptions): Promise<void> {
@@ -126,12 +126,12 @@ class ObservedConnection extends ForwardingConnection {
   }
 
   private end(outcome: ObservedTransaction['outcome']): void {
-    if (this.begunAt === undefined) return;
-    this.tell(outcome, this.begunAt);
-    this.begunAt = undefined;
+    if (this.beganAt === undefined) return;
+    this.report(outcome, this.beganAt);
+    this.beganAt = undefined;
   }
 
-  private tell(outcome: ObservedTransaction['outcome'], since: number): void {
+  private report(outcome: ObservedTransaction['outcome'], since: number): void {
     this.observe({ kind: 'transaction', outcome, durationMs: performance.now() - since });
   }
 }
@@ -142,16 +142,16 @@ async function timed(
   running: Promise<SqlResult>,
 ): Promise<SqlResult> {
   const startedAt = performance.now();
-  const tell = (outcome: 'committed' | 'failed'): void => {
+  const report = (outcome: 'committed' | 'failed'): void => {
     const kind = classify(sql).writes ? 'write' : 'read';
     observe({ kind, outcome, durationMs: performance.now() - startedAt });
   };
   try {
     const result = await running;
-    tell('committed');
+    report('committed');
     return result;
   } catch (error) {
-    tell('failed');
+    report('failed');
     throw error;
   }
 }

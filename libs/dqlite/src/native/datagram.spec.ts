@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DatagramReceiver } from './datagram.fixture.js';
 import { sendUnixDatagram } from './datagram.js';
 import { duplicateDescriptor, inspectListener } from './descriptors.js';
-import { textOfSocketAddress } from './socket-address.js';
+import { formatSocketAddress } from './socket-address.js';
 
 let directory: string;
 beforeEach(async () => {
@@ -67,20 +67,20 @@ describe('a listening socket', () => {
     address.writeUInt16BE(8443, 2);
     address.writeUInt16BE(0xfe80, 8);
     address.writeUInt16BE(1, 22);
-    expect(textOfSocketAddress(address, 28)).toBe('[fe80:0:0:0:0:0:0:1]:8443');
+    expect(formatSocketAddress(address, 28)).toBe('[fe80:0:0:0:0:0:0:1]:8443');
   });
 
   it('can be listened on through duplicates, one after the other', async () => {
     const first = createServer().listen(0, '127.0.0.1');
     await once(first, 'listening');
-    const kept = duplicateDescriptor(descriptorOf(first));
-    const address = inspectListener(kept) ?? '';
+    const duplicate = duplicateDescriptor(descriptorOf(first));
+    const address = inspectListener(duplicate) ?? '';
     await new Promise((resolve) => {
       first.close(resolve);
     });
     for (const text of ['second', 'third']) {
       const server = createServer((socket) => socket.end(text));
-      server.listen({ fd: duplicateDescriptor(kept) });
+      server.listen({ fd: duplicateDescriptor(duplicate) });
       await once(server, 'listening');
       let got = '';
       const port = Number(address.slice(address.lastIndexOf(':') + 1));
@@ -90,7 +90,7 @@ describe('a listening socket', () => {
         server.close(resolve);
       });
     }
-    closeSync(kept);
+    closeSync(duplicate);
   });
 
   it('is told from other descriptors', async () => {

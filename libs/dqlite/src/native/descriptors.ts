@@ -1,6 +1,6 @@
 /** File descriptors that this process was started with: listening sockets of a service manager. */
 import { LINUX, libc } from './libc.js';
-import { textOfSocketAddress } from './socket-address.js';
+import { formatSocketAddress } from './socket-address.js';
 
 /** The largest socket address of those that are understood here. */
 const ADDRESS_BYTES = 128;
@@ -14,16 +14,16 @@ export function inspectListener(fd: number): string | undefined {
   const c = libc();
   const value = new Int32Array(1);
   const size = new Uint32Array([4]);
-  const asked = c.getsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ACCEPTCONN, value, size);
-  if (asked !== 0 || value[0] !== 1) return undefined;
+  const status = c.getsockopt(fd, LINUX.SOL_SOCKET, LINUX.SO_ACCEPTCONN, value, size);
+  if (status !== 0 || value[0] !== 1) return undefined;
   const address = Buffer.alloc(ADDRESS_BYTES);
   const length = new Uint32Array([address.length]);
   if (c.getsockname(fd, address, length) !== 0) return undefined;
-  return textOfSocketAddress(address, length[0] ?? 0);
+  return formatSocketAddress(address, length[0] ?? 0);
 }
 
 /** Closes the descriptor in programs that this process starts from now on. */
-export function keepFromChildren(fd: number): void {
+export function setCloseOnExec(fd: number): void {
   libc().fcntl(fd, LINUX.F_SETFD, LINUX.FD_CLOEXEC);
 }
 

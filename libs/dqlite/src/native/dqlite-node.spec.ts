@@ -156,10 +156,10 @@ describe('DqliteNode', () => {
   describe('with a peer', () => {
     let blackHole: Server;
     let peer: string;
-    let dialled: string[];
+    let dialed: string[];
 
     beforeEach(async () => {
-      dialled = [];
+      dialed = [];
       blackHole = createServer(() => undefined);
       await new Promise<void>((resolve) => {
         blackHole.listen(0, '127.0.0.1', resolve);
@@ -181,14 +181,14 @@ describe('DqliteNode', () => {
       await client.add(2n, peer);
       // Never answered: the peer does not speak.
       void client.assign(2n, 0).catch(() => undefined);
-      await eventually('dialling the peer', () => dialled.length > 0);
+      await eventually('dialling the peer', () => dialed.length > 0);
       client.close();
       return node;
     }
 
     it('stops while it is dialling a peer that never answers', async () => {
       const node = await assignPeer((to) => {
-        dialled.push(to);
+        dialed.push(to);
         return connectTcp('127.0.0.2:1');
       });
 
@@ -199,13 +199,13 @@ describe('DqliteNode', () => {
 
     it('survives a dial function that throws, and tries again', async () => {
       const node = await assignPeer((to) => {
-        dialled.push(to);
+        dialed.push(to);
         throw new Error('no route');
       });
-      await eventually('a second attempt', () => dialled.length > 1);
+      await eventually('a second attempt', () => dialed.length > 1);
 
       expect(node.state).toBe('running');
-      expect(dialled).toContain(peer);
+      expect(dialed).toContain(peer);
     });
   });
 
@@ -267,13 +267,13 @@ describe('DqliteNode', () => {
     const node = make();
     await node.start();
     const port = Number(address.slice(address.indexOf(':') + 1));
-    const stranger = connect({ host: '127.0.0.1', port });
-    stranger.on('error', () => undefined);
+    const socket = connect({ host: '127.0.0.1', port });
+    socket.on('error', () => undefined);
     const closed = new Promise((resolve) => {
-      stranger.on('close', resolve);
+      socket.on('close', resolve);
     });
-    stranger.resume();
-    stranger.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+    socket.resume();
+    socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
     await closed;
 
     expect((await leaderOf([address])).close()).toBeUndefined();

@@ -8,11 +8,11 @@ import { clearInterval, setInterval } from '../timers.js';
 import { LINUX, libc } from './libc.js';
 
 /** How often to look, milliseconds. */
-const LOOK_MS = 2_000;
+const CHECK_INTERVAL_MS = 2_000;
 /** Longest silence of a host that has something to acknowledge, milliseconds. Lower: a bad network ends connections. */
 const SILENCE_MS = 8_000;
 /** The kernel has repeated itself so often: the silence is not that of a connection that was idle until now. */
-const REPETITIONS = 3;
+const MIN_RETRANSMITS = 3;
 
 /** `struct tcp_info` of Linux in words of four bytes, each of which only ever gets more of them behind it. */
 const INFO = { words: 26, unacknowledged: 6, sinceAcknowledgement: 14 } as const;
@@ -32,7 +32,7 @@ export function endLostPeers(ports?: () => ReadonlySet<number>): () => void {
         libc().shutdown(fd, LINUX.SHUT_RDWR);
       }
     }
-  }, LOOK_MS).unref();
+  }, CHECK_INTERVAL_MS).unref();
   return () => clearInterval(timer);
 }
 
@@ -50,10 +50,10 @@ function isLost(fd: number): boolean {
   const length = new Uint32Array([info.byteLength]);
   // Fails for whatever is no TCP socket.
   if (libc().getsockopt(fd, LINUX.IPPROTO_TCP, LINUX.TCP_INFO, info, length) !== 0) return false;
-  const repetitions = new Uint8Array(info.buffer)[2] ?? 0;
+  const retransmits = new Uint8Array(info.buffer)[2] ?? 0;
   const unacknowledged = info[INFO.unacknowledged] ?? 0;
   const silenceMs = info[INFO.sinceAcknowledgement] ?? 0;
-  return unacknowledged > 0 && repetitions >= REPETITIONS && silenceMs >= SILENCE_MS;
+  return unacknowledged > 0 && retransmits >= MIN_RETRANSMITS && silenceMs >= SILENCE_MS;
 }
 
 /** Of a TCP socket; IPv4 and IPv6 have it in the same place. */

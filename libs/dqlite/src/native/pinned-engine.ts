@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 /** The package that `npm run pack` writes for this platform. */
 export const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 
-const PLACES = [
+const LOCATIONS = [
   { owner: ENGINE_PACKAGE, folder: 'lib' },
   // An installation from a git URL cannot add a package, so it builds the engine into this one.
   { owner: '@microcluster/dqlite', folder: 'dist/pinned-engine/lib' },
@@ -14,7 +14,7 @@ const PLACES = [
 
 /** The paths at which the pinned engine has `file`, in order of preference; empty if it is not installed. */
 export function pinnedEngineFiles(file: 'libdqlite.so.0' | 'libsqlite3.so.0'): readonly string[] {
-  return PLACES.flatMap(({ owner, folder }) => {
+  return LOCATIONS.flatMap(({ owner, folder }) => {
     const root = packageFolder(owner);
     return root === undefined ? [] : [join(root, folder, file)];
   }).filter((path) => existsSync(path));

@@ -16,13 +16,13 @@ const MIB = 1024 * 1024;
  * A snapshot writes the whole database, and the log between two of them is in memory once or twice. With a quarter of the
  * database, a write costs four times its own bytes more, and the log takes half of the database's memory at most.
  */
-const SHARE_OF_DATABASE = 1 / 4;
-const SMALLEST_LOG = 16 * MIB;
-const LARGEST_LOG = 512 * MIB;
+const LOG_TO_DATABASE_RATIO = 1 / 4;
+const MIN_LOG_BYTES = 16 * MIB;
+const MAX_LOG_BYTES = 512 * MIB;
 /** Of a small row with an index. */
-const USUAL_ENTRY = 12 * 1024;
-const FEWEST = 64;
-const MOST = 64 * 1024;
+const TYPICAL_ENTRY_BYTES = 12 * 1024;
+const MIN_ENTRIES = 64;
+const MAX_ENTRIES = 64 * 1024;
 /**
  * All nodes have the same log. With the same interval all would write their snapshots in the same moment, and no majority
  * would be left whose disks are free for it: so each has an interval of its own, which is this part longer at most.
@@ -31,14 +31,14 @@ const SPREAD = 1 / 2;
 
 /** @param database bytes of the last snapshot @param entry bytes of a usual entry */
 function decideSnapshots(database: number, entry: number, id: bigint): SnapshotInterval {
-  const log = Math.min(Math.max(database * SHARE_OF_DATABASE, SMALLEST_LOG), LARGEST_LOG);
-  const usual = Math.min(Math.max(log / entry, FEWEST), MOST);
-  const threshold = Math.round(usual * (1 + SPREAD * shareOf(id)));
+  const log = Math.min(Math.max(database * LOG_TO_DATABASE_RATIO, MIN_LOG_BYTES), MAX_LOG_BYTES);
+  const entries = Math.min(Math.max(log / entry, MIN_ENTRIES), MAX_ENTRIES);
+  const threshold = Math.round(entries * (1 + SPREAD * jitterOf(id)));
   return { threshold, trailing: threshold };
 }
 
 /** From 0 to 1, and far apart for most identifiers. */
-function shareOf(id: bigint): number {
+function jitterOf(id: bigint): number {
   return Number(BigInt.asUintN(32, id ^ (id >> 32n))) / 2 ** 32;
 }
 
@@ -52,11 +52,11 @@ export function snapshotsFor(directory: string, id: bigint): SnapshotInterval {
     const entries = Number(segment.last - segment.first) + 1;
     return [{ entries, entry: sizeOf(segment.name) / entries }];
   });
-  return decideSnapshots(database, usualEntry(segments), id);
+  return decideSnapshots(database, medianEntryBytes(segments), id);
 }
 
 /** The median: one transaction that writes everything, as a restore does, says nothing about those after it. */
-function usualEntry(
+function medianEntryBytes(
   segments: readonly { readonly entries: number; readonly entry: number }[],
 ): number {
   let left = segments.reduce((sum, { entries }) => sum + entries, 0) / 2;
@@ -64,5 +64,5 @@ function usualEntry(
     left -= entries;
     if (left <= 0) return entry;
   }
-  return USUAL_ENTRY;
+  return TYPICAL_ENTRY_BYTES;
 }

@@ -37,12 +37,12 @@ export function abstractSocketAddress(name: string): Buffer {
 }
 
 /** Longest path of a unix socket, bytes, without the final zero. */
-const LONGEST_PATH = 107;
+const MAX_PATH_BYTES = 107;
 
 /** `sockaddr_un` of a path; undefined when it is too long for one. */
 export function pathSocketAddress(path: string): Buffer | undefined {
   const bytes = Buffer.from(path, 'utf8');
-  if (bytes.length > LONGEST_PATH) return undefined;
+  if (bytes.length > MAX_PATH_BYTES) return undefined;
   const address = Buffer.alloc(2 + bytes.length + 1);
   address.writeUInt16LE(LINUX.AF_UNIX, 0);
   bytes.copy(address, 2);
@@ -50,7 +50,7 @@ export function pathSocketAddress(path: string): Buffer | undefined {
 }
 
 /** What a socket is bound to: `ip:port` with IPv6 in brackets, a path, or `@name`; undefined for anything else. */
-export function textOfSocketAddress(address: Buffer, length: number): string | undefined {
+export function formatSocketAddress(address: Buffer, length: number): string | undefined {
   switch (address.readUInt16LE(0)) {
     case LINUX.AF_UNIX: {
       const name = address.subarray(2, length);

@@ -13,9 +13,9 @@ import {
 } from './sqlite-library.js';
 
 /** Reading goes on for so long before others have their turn, milliseconds. */
-const SLICE = 4;
+const TIME_SLICE_MS = 4;
 /** Statements with parameters are kept, since they come again. */
-const KEPT_STATEMENTS = 16;
+const MAX_CACHED_STATEMENTS = 16;
 
 export interface SqliteFileOptions {
   readonly signal?: AbortSignal;
@@ -43,7 +43,7 @@ export class SqliteFile {
   readonly #sqlite: Sqlite;
   #database: Pointer;
   /** Prepared and not in use, by their text; the oldest first. */
-  readonly #kept = new Map<string, Pointer>();
+  readonly #cache = new Map<string, Pointer>();
 
   private constructor(file: string, sqlite: Sqlite, database: Pointer) {
     this.#file = file;
@@ -110,8 +110,8 @@ export class SqliteFile {
   release(): Promise<void> {
     const database = this.#database;
     this.#database = 0n;
-    for (const statement of this.#kept.values()) this.#sqlite.finalize(statement);
-    this.#kept.clear();
+    for (const statement of this.#cache.values()) this.#sqlite.finalize(statement);
+    this.#cache.clear();
     if (database !== 0n) this.#sqlite.close(database);
     return Promise.resolve();
   }
@@ -143,29 +143,29 @@ export class SqliteFile {
       const count = sqlite.columnCount(statement);
       const numbers = Array.from({ length: count }, (_, column) => column);
       onColumns(numbers.map((column) => sqlite.columnName(statement, column)));
-      let code = await sqlite.stepAside(statement);
+      let code = await sqlite.stepAsync(statement);
       let since = performance.now();
       while (code === SQLITE.ROW) {
         yield numbers.map((column) => columnValue(sqlite, statement, column));
-        if (performance.now() - since < SLICE) {
+        if (performance.now() - since < TIME_SLICE_MS) {
           code = sqlite.step(statement);
         } else {
-          code = await sqlite.stepAside(statement);
+          code = await sqlite.stepAsync(statement);
           since = performance.now();
         }
       }
       if (code !== SQLITE.DONE) this.#check(code, signal);
     } finally {
       signal?.removeEventListener('abort', interrupt);
-      if (statement !== 0n) this.#putBack(sql, statement, parameters.length > 0);
+      if (statement !== 0n) this.#cacheOrFinalize(sql, statement, parameters.length > 0);
     }
   }
 
   async #prepare(sql: string, signal: AbortSignal | undefined): Promise<Pointer> {
-    const kept = this.#kept.get(sql);
-    if (kept !== undefined) {
-      this.#kept.delete(sql);
-      return kept;
+    const cached = this.#cache.get(sql);
+    if (cached !== undefined) {
+      this.#cache.delete(sql);
+      return cached;
     }
     const out = new BigUint64Array(1);
     const text = Buffer.from(sql);
@@ -173,18 +173,18 @@ export class SqliteFile {
     return out[0] ?? 0n;
   }
 
-  #putBack(sql: string, statement: Pointer, isWorthKeeping: boolean): void {
+  #cacheOrFinalize(sql: string, statement: Pointer, isCacheable: boolean): void {
     const sqlite = this.#sqlite;
-    if (!isWorthKeeping || this.#database === 0n || this.#kept.has(sql)) {
+    if (!isCacheable || this.#database === 0n || this.#cache.has(sql)) {
       sqlite.finalize(statement);
       return;
     }
     sqlite.reset(statement);
     sqlite.clearBindings(statement);
-    this.#kept.set(sql, statement);
-    if (this.#kept.size <= KEPT_STATEMENTS) return;
-    for (const [text, oldest] of this.#kept) {
-      this.#kept.delete(text);
+    this.#cache.set(sql, statement);
+    if (this.#cache.size <= MAX_CACHED_STATEMENTS) return;
+    for (const [text, oldest] of this.#cache) {
+      this.#cache.delete(text);
       sqlite.finalize(oldest);
       return;
     }

@@ -9,8 +9,8 @@ const LIBRARY = 'libsqlite3.so.0';
 const TRANSIENT = -1;
 const STATIC = 0;
 /** Smaller ones may be where V8 moves them. */
-const LEAST_STATIC = 1024;
-const NOTHING = Buffer.alloc(1);
+const MIN_STATIC_BYTES = 1024;
+const EMPTY_PLACEHOLDER = Buffer.alloc(1);
 
 export const SQLITE = { ROW: 100, DONE: 101, READ_ONLY: 1, READ_WRITE_CREATE: 6 } as const;
 /** What `column_type` answers; 5 is NULL. */
@@ -42,7 +42,7 @@ export interface Sqlite {
   /** The text in UTF-8 is ready: koffi takes several times as long to make it of a long string. */
   readonly prepare: Blocking<[Pointer, Buffer, number, BigUint64Array, null]>;
   readonly step: (statement: Pointer) => number;
-  readonly stepAside: Blocking<[Pointer]>;
+  readonly stepAsync: Blocking<[Pointer]>;
   readonly reset: (statement: Pointer) => number;
   readonly clearBindings: (statement: Pointer) => number;
   readonly finalize: (statement: Pointer) => number;
@@ -89,7 +89,7 @@ export function bindValue(
     return sqlite.bindText(
       statement,
       index,
-      bytes.length > 0 ? bytes : NOTHING,
+      bytes.length > 0 ? bytes : EMPTY_PLACEHOLDER,
       bytes.length,
       TRANSIENT,
     );
@@ -101,8 +101,8 @@ export function bindValue(
 function bindBytes(bind: BindBytes, statement: Pointer, index: number, bytes: Uint8Array): number {
   const length = bytes.byteLength;
   // Nothing at all has no address, and would be NULL.
-  if (length === 0) return bind(statement, index, NOTHING, 0, TRANSIENT);
-  return bind(statement, index, bytes, length, length < LEAST_STATIC ? TRANSIENT : STATIC);
+  if (length === 0) return bind(statement, index, EMPTY_PLACEHOLDER, 0, TRANSIENT);
+  return bind(statement, index, bytes, length, length < MIN_STATIC_BYTES ? TRANSIENT : STATIC);
 }
 
 /** A value of the present row. */
@@ -144,7 +144,7 @@ function load(): Sqlite {
   );
   const bind = (name: string, result: string, parameters: string[]) =>
     handle.func(`sqlite3_${name}`, result, parameters);
-  const aside =
+  const toAsync =
     <Arguments extends unknown[]>(bound: ReturnType<typeof bind>): Blocking<Arguments> =>
     (...given) =>
       new Promise((resolve, reject) => {
@@ -163,9 +163,9 @@ function load(): Sqlite {
     errorMessage: bind('errmsg', 'str', ['void *']),
     interrupt: bind('interrupt', 'void', ['void *']),
     changes: bind('changes', 'int', ['void *']),
-    prepare: aside(bind('prepare_v2', 'int', ['void *', 'void *', 'int', 'void *', 'void *'])),
+    prepare: toAsync(bind('prepare_v2', 'int', ['void *', 'void *', 'int', 'void *', 'void *'])),
     step,
-    stepAside: aside(step),
+    stepAsync: toAsync(step),
     reset: bind('reset', 'int', ['void *']),
     clearBindings: bind('clear_bindings', 'int', ['void *']),
     finalize: bind('finalize', 'int', ['void *']),

@@ -192,6 +192,9 @@ function parseTrust(value: unknown): TunnelTrust {
     serving: parseIdentity(fields['serving']),
     trustedServers: stringsIn(fields, 'trustedServers'),
     trustedPeers: stringsIn(fields, 'trustedPeers'),
+    ...(fields['blockedAddresses'] !== undefined && {
+      blockedAddresses: stringsIn(fields, 'blockedAddresses'),
+    }),
     ...(fields['strangers'] !== undefined && { strangers: stringsIn(fields, 'strangers') }),
     ...(fields['routes'] !== undefined && { routes: stringMapIn(fields, 'routes') }),
   };

@@ -11,7 +11,7 @@ const PROTOCOLS = ['x-microcluster-dqlite', 'http/1.1'];
 /** Accepts one connection on a free port and hands it to `use`. */
 async function withAccepted<T>(
   dial: (port: number) => Socket,
-  use: (socket: Socket, dialled: Socket) => Promise<T>,
+  use: (socket: Socket, dialed: Socket) => Promise<T>,
 ): Promise<T> {
   const server = createServer({ allowHalfOpen: true, pauseOnConnect: true });
   await new Promise<void>((resolve) => {
@@ -23,14 +23,14 @@ async function withAccepted<T>(
   const bound = server.address();
   if (bound === null || typeof bound === 'string') throw new Error('no port');
   const { port } = bound;
-  const dialled = dial(port);
-  dialled.on('error', () => undefined);
+  const dialed = dial(port);
+  dialed.on('error', () => undefined);
   const socket = await accepted;
   try {
-    return await use(socket, dialled);
+    return await use(socket, dialed);
   } finally {
     socket.destroy();
-    dialled.destroy();
+    dialed.destroy();
     await new Promise((resolve) => {
       server.close(resolve);
     });
@@ -169,10 +169,10 @@ describe('readClientHello', () => {
     const hello = await realHello(PROTOCOLS);
     await withAccepted(
       (port) => connect(port, '127.0.0.1'),
-      async (socket, dialled) => {
-        dialled.write(hello.subarray(0, 7));
+      async (socket, dialed) => {
+        dialed.write(hello.subarray(0, 7));
         const reading = readClientHello(socket);
-        dialled.write(hello.subarray(7));
+        dialed.write(hello.subarray(7));
         const { alpn, head } = await reading;
         expect(alpn).toEqual(PROTOCOLS);
         socket.unshift(head);
@@ -199,8 +199,8 @@ describe('readClientHello', () => {
   it('says that a peer went away', async () => {
     await withAccepted(
       (port) => connect(port, '127.0.0.1'),
-      async (socket, dialled) => {
-        dialled.end(Buffer.from([22, 3]));
+      async (socket, dialed) => {
+        dialed.end(Buffer.from([22, 3]));
         await expect(readClientHello(socket)).rejects.toThrow('went away');
       },
     );

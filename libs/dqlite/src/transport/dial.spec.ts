@@ -11,7 +11,7 @@ it('gives up at once when it is cancelled, and hangs up only after the answer', 
   const identity = selfSigned('cluster.test');
   const { certificate: cert, privateKey: key } = identity;
   const server = createServer({ cert, key, ALPNProtocols: ['http/1.1'] });
-  const asked = new Promise<TLSSocket>((resolve) => {
+  const requested = new Promise<TLSSocket>((resolve) => {
     server.once('secureConnection', (socket) => socket.once('data', () => resolve(socket)));
   });
   server.listen(0, '127.0.0.1');
@@ -20,16 +20,16 @@ it('gives up at once when it is cancelled, and hangs up only after the answer', 
   if (bound === null || typeof bound === 'string') throw new Error('the server has no port');
   const { port }: AddressInfo = bound;
   const cancel = new AbortController();
-  const dialling = dialTunnel({
+  const dialing = dialTunnel({
     address: `127.0.0.1:${port}`,
     identity,
     trusted: identity.certificate,
     signal: cancel.signal,
   });
 
-  const socket = await asked;
+  const socket = await requested;
   cancel.abort();
-  await expect(dialling).rejects.toMatchObject({ code: 'ABORTED' });
+  await expect(dialing).rejects.toMatchObject({ code: 'ABORTED' });
   let isOver = false;
   const over = once(socket, 'close').then(() => (isOver = true));
   // A round trip through the kernel, in which a hang-up would arrive.

@@ -13,7 +13,7 @@ import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { firstDnsName, fingerprintOf, isWithinDates, type Fingerprint } from './certificates.js';
-import { DQLITE_ALPN, parseUpgradeAnswer, upgradeRequest } from './upgrade.js';
+import { DQLITE_ALPN, parseUpgradeResponse, upgradeRequest } from './upgrade.js';
 
 export interface TlsDialOptions {
   /** `host:port`. */
@@ -27,7 +27,7 @@ export interface TlsDialOptions {
 
 const KEEP_ALIVE_MS = 3_000;
 /** Longest wait for the answer to an upgrade that nobody wants any more. */
-const UNWANTED_ANSWER_MS = 10_000;
+const CANCELED_UPGRADE_TIMEOUT_MS = 10_000;
 const contexts = new WeakMap<TlsIdentity, SecureContext>();
 
 /** Dials plain TCP with no-delay and keep-alive. @throws DqliteError `CONNECTION_LOST`, `ABORTED` */
@@ -57,7 +57,7 @@ export async function dialTlsProcess(
   options: TlsDialOptions,
   protocol: string,
 ): Promise<TLSSocket> {
-  return speaking(protocol, await connectSigned(options, [protocol]), options.address);
+  return requireProtocol(protocol, await connectSigned(options, [protocol]), options.address);
 }
 
 async function connectSigned(
@@ -106,7 +106,7 @@ export async function dialPinned(options: TlsDialOptions): Promise<PinnedConnect
     await upgrade(stream, address, signal);
     return connection;
   } catch (error) {
-    if (isDqliteError(error, 'ABORTED')) hangUpAfterAnswer(stream);
+    if (isDqliteError(error, 'ABORTED')) closeAfterResponse(stream);
     else stream.destroy();
     throw lost(address, error);
   }
@@ -124,11 +124,11 @@ export async function dialProcess(
 ): Promise<PinnedConnection> {
   // By the name of the database, a member knows whom to hand the connection to.
   const connection = await connectPinned(options, [protocol, DQLITE_ALPN]);
-  return { ...connection, stream: speaking(protocol, connection.stream, options.address) };
+  return { ...connection, stream: requireProtocol(protocol, connection.stream, options.address) };
 }
 
 /** Returns `stream` if its peer has selected `protocol`, and closes it otherwise. */
-function speaking(protocol: string, stream: TLSSocket, address: string): TLSSocket {
+function requireProtocol(protocol: string, stream: TLSSocket, address: string): TLSSocket {
   if (stream.alpnProtocol === protocol) return stream;
   stream.destroy();
   throw lost(address, new Error(`the peer does not speak ${protocol}`));
@@ -246,7 +246,7 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
         if (Buffer.isBuffer(chunk)) received = Buffer.concat([received, chunk]);
       }
       try {
-        const length = parseUpgradeAnswer(received);
+        const length = parseUpgradeResponse(received);
         if (length === undefined) return;
         settle();
         if (received.length > length) socket.unshift(received.subarray(length));
@@ -264,14 +264,14 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
 }
 
 /** A member in Go ends when it cannot answer an upgrade, so nobody hangs up before he has the answer, wanted or not. */
-function hangUpAfterAnswer(socket: TLSSocket): void {
-  const hangUp = (): void => void socket.destroy();
-  const timer = setTimeout(hangUp, UNWANTED_ANSWER_MS).unref();
+function closeAfterResponse(socket: TLSSocket): void {
+  const close = (): void => void socket.destroy();
+  const timer = setTimeout(close, CANCELED_UPGRADE_TIMEOUT_MS).unref();
   socket
-    .once('data', hangUp)
-    .once('end', hangUp)
+    .once('data', close)
+    .once('end', close)
     .once('close', () => clearTimeout(timer));
-  socket.on('error', hangUp);
+  socket.on('error', close);
 }
 
 function certificateFrom(pem: string | undefined, address: string): X509Certificate {

@@ -7,10 +7,10 @@ import { Trust } from '../process/peers/trust.js';
 import { selfSigned } from './certificates.fixture.js';
 import { fingerprintOf, firstDnsName, isWithinDates } from './certificates.js';
 import { ClientHelloReader } from './client-hello.js';
-import { DQLITE_ALPN, parseUpgradeAnswer, UPGRADE_ACCEPTED } from './upgrade.js';
+import { DQLITE_ALPN, parseUpgradeResponse, UPGRADE_ACCEPTED } from './upgrade.js';
 
 const MAX_HELLO = 16_384;
-const MAX_ANSWER = 16_384;
+const MAX_RESPONSE = 16_384;
 
 /** A ClientHello with the extensions that lead to the protocols and the protocols themselves. */
 function helloOf(protocols: readonly string[]): Buffer {
@@ -81,13 +81,13 @@ describe('a damaged answer to an upgrade', () => {
       fc.property(mutated([UPGRADE_ACCEPTED], words), (bytes) => {
         let length: number | undefined;
         try {
-          length = parseUpgradeAnswer(bytes);
+          length = parseUpgradeResponse(bytes);
         } catch (error) {
           expect(error).toBeInstanceOf(Error);
           return;
         }
         if (length === undefined) {
-          expect(bytes.length).toBeLessThanOrEqual(MAX_ANSWER);
+          expect(bytes.length).toBeLessThanOrEqual(MAX_RESPONSE);
           expect(bytes.includes('\r\n\r\n')).toBe(false);
           return;
         }

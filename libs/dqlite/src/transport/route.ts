@@ -4,8 +4,10 @@ import type { TunnelTrust } from '../node-host.js';
 /** @throws Error when nobody is to be dialled there */
 export function routeTo(
   address: string,
-  { routes = {}, strangers = [] }: Pick<TunnelTrust, 'routes' | 'strangers'>,
+  trust: Pick<TunnelTrust, 'routes' | 'blockedAddresses' | 'strangers'>,
 ): string {
-  if (strangers.includes(address)) throw new Error(`${address} belongs to another cluster`);
-  return routes[address] ?? address;
+  if (trust.blockedAddresses?.includes(address) || trust.strangers?.includes(address)) {
+    throw new Error(`${address} belongs to another cluster`);
+  }
+  return trust.routes?.[address] ?? address;
 }

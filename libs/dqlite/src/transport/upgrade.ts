@@ -17,7 +17,7 @@ export const UPGRADE_VERSION = '1';
 export const UPGRADE_ACCEPTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
 /** Longest answer to an upgrade request that is read, bytes. */
-const MAX_ANSWER_BYTES = 16_384;
+const MAX_RESPONSE_BYTES = 16_384;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 /** What a dialler sends; there is no `Connection: Upgrade`, as Go members send none. */
@@ -35,10 +35,10 @@ export function upgradeRequest(host: string): string {
  * @returns the length of the answer's head when the upgrade was granted; undefined when more is needed
  * @throws Error when it was refused, or the answer is too long
  */
-export function parseUpgradeAnswer(received: Buffer): number | undefined {
+export function parseUpgradeResponse(received: Buffer): number | undefined {
   const end = received.indexOf(HEAD_END);
   if (end < 0) {
-    if (received.length > MAX_ANSWER_BYTES) throw new Error('the answer has no end');
+    if (received.length > MAX_RESPONSE_BYTES) throw new Error('the answer has no end');
     return undefined;
   }
   const [statusLine = '', ...headers] = received.subarray(0, end).toString('latin1').split('\r\n');

@@ -1,37 +1,40 @@
 import { describe, expect, it } from 'vitest';
 import { parameterizedSql, displaySql } from './display-sql.js';
 
-const asItIs = (sql: string): string => sql;
+const unchanged = (sql: string): string => sql;
 
 describe('the text of a query builder', () => {
   it('is shown as TypeORM writes it, and sent with a parameter for every value', () => {
     const sql = 'a = :a AND b = :b AND c > :c AND d IN (:...d) AND e = :e AND f = :unknown';
     const at = new Date('2026-01-02T03:04:05.678Z');
     const given = { a: 1.5, b: true, c: at, d: [1, 'x'], e: () => 'upper(g)' };
-    const [shown, values] = displaySql(sql, given, asItIs);
-    expect(shown).toBe(
+    const [display, values] = displaySql(sql, given, unchanged);
+    expect(display).toBe(
       'a = 1.5 AND b = ? AND c > ? AND d IN (?, ?) AND e = upper(g) AND f = :unknown',
     );
     expect(values).toEqual([1, '2026-01-02 03:04:05.678', 1, 'x']);
-    expect(parameterizedSql(shown, values)).toEqual({
+    expect(parameterizedSql(display, values)).toEqual({
       sql: 'a = ? AND b = ? AND c > ? AND d IN (?, ?) AND e = upper(g) AND f = :unknown',
       values: [1.5, true, at, 1, 'x'],
     });
   });
 
   it('is sent as somebody has changed it', () => {
-    const [shown, values] = displaySql('SELECT :a, :b', { a: 1, b: 'x' }, asItIs);
-    const limited = `${shown} LIMIT 1`;
+    const [display, values] = displaySql('SELECT :a, :b', { a: 1, b: 'x' }, unchanged);
+    const limited = `${display} LIMIT 1`;
     expect(parameterizedSql(limited, values)).toEqual({ sql: limited, values });
     values[0] = 'y';
-    expect(parameterizedSql(shown, values)).toEqual({ sql: 'SELECT 1, ?', values: ['y'] });
+    expect(parameterizedSql(display, values)).toEqual({ sql: 'SELECT 1, ?', values: ['y'] });
   });
 
   it('may be sent with other SQL in it than is shown', () => {
-    const [shown, values] = displaySql('SET x = NOW, y = :y', { y: 2 }, (sql) =>
+    const [display, values] = displaySql('SET x = NOW, y = :y', { y: 2 }, (sql) =>
       sql.replace('NOW', "'today'"),
     );
-    expect(shown).toBe('SET x = NOW, y = 2');
-    expect(parameterizedSql(shown, values)).toEqual({ sql: "SET x = 'today', y = ?", values: [2] });
+    expect(display).toBe('SET x = NOW, y = 2');
+    expect(parameterizedSql(display, values)).toEqual({
+      sql: "SET x = 'today', y = ?",
+      values: [2],
+    });
   });
 });

@@ -5,13 +5,16 @@
 import type { ObjectLiteral } from 'typeorm';
 import { formatUtc } from './parameters.js';
 
-interface Text {
+interface Query {
   readonly sql: string;
   readonly values: readonly unknown[];
 }
 
 /** By the array of parameters that TypeORM has been given, and passes on with the text. */
-const sent = new WeakMap<readonly unknown[], { readonly shown: Text; readonly sent: Text }>();
+const queries = new WeakMap<
+  readonly unknown[],
+  { readonly display: Query; readonly parameterized: Query }
+>();
 
 /** How a query builder names a parameter; with dots, it stands for each value of a list. */
 const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
@@ -19,40 +22,40 @@ const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
 /**
  * Replaces the names of parameters as TypeORM's SQLite drivers do.
  *
- * @param toSent what to send instead of `sql`, with the same names in it
+ * @param adjust what to send instead of `sql`, with the same names in it
  * @returns the text that TypeORM shows, and its parameters
  */
 export function displaySql(
   sql: string,
   parameters: ObjectLiteral,
-  toSent: (sql: string) => string,
+  adjust: (sql: string) => string,
 ): [string, unknown[]] {
   const values: unknown[] = [];
-  const shown = replaceNames(sql, parameters, (value, isListed) => {
+  const display = replaceNames(sql, parameters, (value, isListed) => {
     if (typeof value === 'number' && !isListed) return String(value);
-    values.push(isListed ? value : toShown(value));
+    values.push(isListed ? value : toDisplayValue(value));
     return '?';
   });
-  const sentValues: unknown[] = [];
-  const text = replaceNames(toSent(sql), parameters, (value) => {
-    sentValues.push(value);
+  const boundValues: unknown[] = [];
+  const text = replaceNames(adjust(sql), parameters, (value) => {
+    boundValues.push(value);
     return '?';
   });
-  sent.set(values, {
-    shown: { sql: shown, values: [...values] },
-    sent: { sql: text, values: sentValues },
+  queries.set(values, {
+    display: { sql: display, values: [...values] },
+    parameterized: { sql: text, values: boundValues },
   });
-  return [shown, values];
+  return [display, values];
 }
 
 /** What to send for a text and parameters, which may be those of {@link displaySql}, unless somebody has changed them. */
-export function parameterizedSql(sql: string, values: readonly unknown[]): Text {
-  const known = sent.get(values);
+export function parameterizedSql(sql: string, values: readonly unknown[]): Query {
+  const known = queries.get(values);
   const isSame =
-    known?.shown.sql === sql &&
-    known.shown.values.length === values.length &&
-    known.shown.values.every((value, index) => Object.is(value, values[index]));
-  return isSame ? known.sent : { sql, values };
+    known?.display.sql === sql &&
+    known.display.values.length === values.length &&
+    known.display.values.every((value, index) => Object.is(value, values[index]));
+  return isSame ? known.parameterized : { sql, values };
 }
 
 function replaceNames(
@@ -68,7 +71,7 @@ function replaceNames(
   });
 }
 
-function toShown(value: unknown): unknown {
+function toDisplayValue(value: unknown): unknown {
   if (typeof value === 'boolean') return value ? 1 : 0;
   return value instanceof Date && !Number.isNaN(value.getTime()) ? formatUtc(value) : value;
 }

@@ -3,7 +3,7 @@ import { WORD } from './constants.js';
 import { MalformedMessage } from './malformed.js';
 
 /** A view may keep so many times its own bytes alive. */
-const LARGEST_WASTE = 8;
+const MAX_RETENTION_RATIO = 8;
 
 const TWO_TO_32 = 0x1_0000_0000;
 /** High halves outside of these belong to integers that no number represents exactly. */
@@ -101,6 +101,6 @@ export class BodyReader {
   /** Like {@link bytes}, copied where a small value would keep much more memory alive than its own. */
   blob(): Buffer {
     const view = this.bytes();
-    return view.length * LARGEST_WASTE < view.buffer.byteLength ? Buffer.from(view) : view;
+    return view.length * MAX_RETENTION_RATIO < view.buffer.byteLength ? Buffer.from(view) : view;
   }
 }

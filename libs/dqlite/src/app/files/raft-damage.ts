@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { DqliteError } from '../../errors/index.js';
-import { WAY_OUT_OF_DAMAGE } from '../../native/index.js';
+import { CORRUPTION_ADVICE } from '../../native/index.js';
 import { unfinishedTruncation } from '../../native/interrupted-truncation.js';
 import { listRaftFiles, segmentsOf, snapshotsOf } from '../../native/raft-files.js';
 import { readBytesIfExists } from './read-if-exists.js';
@@ -84,5 +84,5 @@ function isOfAnotherFormat(segment: Buffer): boolean {
 }
 
 function damaged(file: string, what: string): DqliteError {
-  return new DqliteError('STATE_FILES', { file, reason: `${what}; ${WAY_OUT_OF_DAMAGE}` });
+  return new DqliteError('STATE_FILES', { file, reason: `${what}; ${CORRUPTION_ADVICE}` });
 }

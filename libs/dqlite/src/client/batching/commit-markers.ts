@@ -8,7 +8,7 @@ import type { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
 
 /** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
-const KEPT_SECONDS = 30 * 24 * 3600;
+const RETENTION_SECONDS = 30 * 24 * 3600;
 
 /** Made where it is needed, and missing at any time: no other release or program has to know it. */
 const CREATE = classify(
@@ -24,13 +24,15 @@ const WRITE = classify(
   `INSERT INTO core_commits (client, number, time) VALUES (?, ?, ${NOW})
   ON CONFLICT (client) DO UPDATE SET number = excluded.number, time = excluded.time`,
 );
-const FORGET = classify(`DELETE FROM core_commits WHERE time < ${NOW} - ${KEPT_SECONDS}`);
+const DELETE_EXPIRED = classify(
+  `DELETE FROM core_commits WHERE time < ${NOW} - ${RETENTION_SECONDS}`,
+);
 /** Must change a row, because a write that changes nothing is not committed. Must not recreate a deleted row. */
 const CHECK = classify('UPDATE core_commits SET checks = checks + 1 WHERE client = ?');
 const READ = classify('SELECT number FROM core_commits WHERE client = ?');
 
 /** For one client, whose transactions come one after the other. */
-export class CommitNumbers {
+export class CommitMarkers {
   #client = 0;
   #isRegistered = false;
   #last = 0;
@@ -48,8 +50,8 @@ export class CommitNumbers {
   async register(session: SqlSession, deadline: Deadline): Promise<void> {
     // A new id for each attempt, so that a delayed attempt can never reset the row that is in use.
     this.#client = randomInt(1, 2 ** 48 - 1);
-    const first = [write(CREATE), write(FORGET), write(WRITE, [this.#client, 0])];
-    await session.runTogether(deadline, () => ({ first, writes: [], deadline }));
+    const first = [write(CREATE), write(DELETE_EXPIRED), write(WRITE, [this.#client, 0])];
+    await session.runBatch(deadline, () => ({ first, writes: [], deadline }));
     this.#isRegistered = true;
   }
 

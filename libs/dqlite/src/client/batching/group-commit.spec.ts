@@ -32,7 +32,7 @@ const insertAll = (keys: readonly SqlParameter[]): Promise<PromiseSettledResult<
 const keysOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 /** What became of each: `ok`, or the code of its error. */
-const fates = (results: readonly PromiseSettledResult<unknown>[]): string[] =>
+const outcomesOf = (results: readonly PromiseSettledResult<unknown>[]): string[] =>
   results.map((one) => (one.status === 'fulfilled' ? 'ok' : (one.reason as DqliteError).code));
 const count = async (where: string): Promise<unknown> =>
   (await client.query(`SELECT count(*) FROM t WHERE ${where}`)).rows[0]?.[0];
@@ -89,7 +89,7 @@ describe('writes that wait for each other', () => {
   it('fail alone where they break a constraint', async () => {
     const results = await insertAll(['a', 'b', 'first', 'a', 'c']);
 
-    expect(fates(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'CONSTRAINT', 'ok']);
+    expect(outcomesOf(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'CONSTRAINT', 'ok']);
     expect(await count("k IN ('a', 'b', 'c')")).toBe(3);
     expect(await groups()).toBe(1);
   });
@@ -106,7 +106,11 @@ describe('writes that wait for each other', () => {
     ]);
 
     const middle = ['ok', 'CONSTRAINT', 'ok', 'CONSTRAINT', 'ok'];
-    expect(fates(results)).toEqual([...Array(5).fill('ok'), ...middle, ...Array(5).fill('ok')]);
+    expect(outcomesOf(results)).toEqual([
+      ...Array(5).fill('ok'),
+      ...middle,
+      ...Array(5).fill('ok'),
+    ]);
     expect(await count("k GLOB '[ab][0-9]'")).toBe(10);
     expect((await client.query('SELECT k FROM u ORDER BY k')).rows.flat()).toEqual([1, 2, 3, 4, 5]);
   });
@@ -122,7 +126,7 @@ describe('writes that wait for each other', () => {
       client.exec(child, [42]),
     ]);
 
-    expect(fates(results)).toEqual([...Array(5).fill('ok'), 'CONSTRAINT']);
+    expect(outcomesOf(results)).toEqual([...Array(5).fill('ok'), 'CONSTRAINT']);
     expect(await count("v = 'v'")).toBe(5);
   });
 
@@ -132,7 +136,7 @@ describe('writes that wait for each other', () => {
       values.map((value, i) => client.exec(INSERT, [`a${i}`, value])),
     );
 
-    expect(fates(results)).toEqual([...Array(6).fill('ok'), 'INVALID_PARAMETER']);
+    expect(outcomesOf(results)).toEqual([...Array(6).fill('ok'), 'INVALID_PARAMETER']);
     const { rows } = await client.query("SELECT v FROM t WHERE k LIKE 'a%' ORDER BY k");
     expect(rows.flat()).toEqual(values.slice(0, 6));
   });
@@ -149,7 +153,11 @@ describe('writes that wait for each other', () => {
     ]);
 
     const middle = ['ok', returningOutcome(), 'ok', 'PARAMETER_COUNT', 'SQL'];
-    expect(fates(results)).toEqual([...Array(5).fill('ok'), ...middle, ...Array(5).fill('ok')]);
+    expect(outcomesOf(results)).toEqual([
+      ...Array(5).fill('ok'),
+      ...middle,
+      ...Array(5).fill('ok'),
+    ]);
     expect(await count("v = 'v'")).toBe(11);
   });
 
@@ -202,7 +210,7 @@ describe('writes that a read follows', () => {
       insertAndRead('a3', read, '1'),
     ]);
 
-    expect(fates(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'SQL', 'ok']);
+    expect(outcomesOf(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'SQL', 'ok']);
     const { rows } = await client.query("SELECT k FROM t WHERE k LIKE 'a%' ORDER BY k");
     expect(rows.flat()).toEqual(['a0', 'a1', 'a3']);
   });
@@ -217,14 +225,14 @@ describe('while the database is busy', () => {
     const leaving = client.exec(INSERT, ['left', 'v'], { signal: cancel.signal });
     const short = client.exec(INSERT, ['short', 'v'], { deadlineMs: 300 });
     const others = insertAll(keysOf('a', 20));
-    const gone = Promise.allSettled([early, leaving, short]);
+    const canceled = Promise.allSettled([early, leaving, short]);
     await expect(short).rejects.toMatchObject({ code: 'TIMEOUT', outcome: 'not-executed' });
     cancel.abort();
 
-    expect(fates(await gone)).toEqual(['TIMEOUT', 'ABORTED', 'TIMEOUT']);
+    expect(outcomesOf(await canceled)).toEqual(['TIMEOUT', 'ABORTED', 'TIMEOUT']);
     await other.commit();
     await other.release();
-    expect(fates(await others)).toEqual(Array(20).fill('ok'));
+    expect(outcomesOf(await others)).toEqual(Array(20).fill('ok'));
     expect(await count("k IN ('early', 'left', 'short')")).toBe(0);
   });
 });
@@ -251,7 +259,7 @@ describe('when an answer is late', () => {
       cause: { code: 'ABORTED' },
     });
     release();
-    expect(fates(await staying)).toEqual(Array(5).fill('ok'));
+    expect(outcomesOf(await staying)).toEqual(Array(5).fill('ok'));
     await first;
     expect(await count("v = 'v'")).toBe(8);
   });
@@ -263,20 +271,20 @@ describe('when an answer is late', () => {
     const closed = client.close();
     release();
 
-    expect(fates(await all)).toEqual(Array(5).fill('ok'));
+    expect(outcomesOf(await all)).toEqual(Array(5).fill('ok'));
     await closed;
   });
 });
 
 describe('when the answer to the registration is lost', () => {
-  it.each(['request', 'answer'] as const)(
+  it.each(['request', 'response'] as const)(
     'with the %s, each write is applied once',
     async (loss) => {
       const lost = link.lose(loss);
       const results = await insertAll(keysOf('a', 10));
       await lost;
 
-      expect(fates(results)).toEqual(Array(10).fill('ok'));
+      expect(outcomesOf(results)).toEqual(Array(10).fill('ok'));
       expect(await count("v = 'v'")).toBe(10);
       expect(client.stats.unknownOutcomes).toBe(0);
     },
@@ -284,7 +292,7 @@ describe('when the answer to the registration is lost', () => {
 });
 
 describe('when the answer to the COMMIT of the first group is lost', () => {
-  it.each(['request', 'answer'] as const)(
+  it.each(['request', 'response'] as const)(
     'with the %s, each write is applied once',
     async (loss) => {
       const registration = link.hold();
@@ -294,7 +302,7 @@ describe('when the answer to the COMMIT of the first group is lost', () => {
       release();
       await lost;
 
-      expect(fates(await results)).toEqual(Array(10).fill('ok'));
+      expect(outcomesOf(await results)).toEqual(Array(10).fill('ok'));
       expect(await count("v = 'v'")).toBe(10);
     },
   );
@@ -304,7 +312,7 @@ describe('when core_commits cannot be written', () => {
   it('each write commits by itself', async () => {
     await cluster.client().exec('CREATE TABLE core_commits (other)');
 
-    expect(fates(await insertAll(keysOf('a', 5)))).toEqual(Array(5).fill('ok'));
+    expect(outcomesOf(await insertAll(keysOf('a', 5)))).toEqual(Array(5).fill('ok'));
   });
 });
 
@@ -321,9 +329,9 @@ describe('when the answer to COMMIT is lost', () => {
       link.disconnect();
 
       // The first write starts before the others are queued, and commits by itself.
-      expect(fates(await results)).toEqual(['ok', ...Array(5).fill('OUTCOME_UNKNOWN')]);
+      expect(outcomesOf(await results)).toEqual(['ok', ...Array(5).fill('OUTCOME_UNKNOWN')]);
       expect(await count("v = 'v'")).toBe(6);
-      expect(fates(await insertAll(keysOf('b', 6)))).toEqual(Array(6).fill('ok'));
+      expect(outcomesOf(await insertAll(keysOf('b', 6)))).toEqual(Array(6).fill('ok'));
     },
   );
 
@@ -337,10 +345,10 @@ describe('when the answer to COMMIT is lost', () => {
     link.disconnect();
 
     // Each retry violates the constraint, because the first attempt was committed.
-    expect(fates(await results)).toEqual(['ok', ...Array(3).fill('OUTCOME_UNKNOWN')]);
+    expect(outcomesOf(await results)).toEqual(['ok', ...Array(3).fill('OUTCOME_UNKNOWN')]);
   });
 
-  it.each(['request', 'answer'] as const)(
+  it.each(['request', 'response'] as const)(
     'with the %s, each write is done once and says so',
     async (loss) => {
       const lost = link.lose(loss);
@@ -348,7 +356,7 @@ describe('when the answer to COMMIT is lost', () => {
       await lost;
 
       const tens = Array(10).fill('ok');
-      expect(fates(results)).toEqual([...tens, 'CONSTRAINT', ...tens]);
+      expect(outcomesOf(results)).toEqual([...tens, 'CONSTRAINT', ...tens]);
       expect(await count("v = 'v'")).toBe(20);
       expect(client.stats.unknownOutcomes).toBe(0);
     },
@@ -365,7 +373,7 @@ describe('when the answer to COMMIT is lost', () => {
     );
     const over = writers.then(() => 'over' as const);
     let losses = 0;
-    const next = (): Promise<unknown> => link.lose(losses % 2 === 0 ? 'request' : 'answer');
+    const next = (): Promise<unknown> => link.lose(losses % 2 === 0 ? 'request' : 'response');
     while ((await Promise.race([over, next()])) !== 'over') losses += 1;
 
     expect((await client.query('SELECT n FROM counter')).rows).toEqual([[320]]);
@@ -378,21 +386,21 @@ describe('when the leader stops', () => {
     await cluster[Symbol.asyncDispose]();
     await link[Symbol.asyncDispose]();
     await begin(3);
-    const fate = new Map<string, string>();
+    const outcomeByKey = new Map<string, string>();
     const write = async (writer: string): Promise<void> => {
       for (const key of keysOf(writer, 15)) {
         const [result] = await insertAll([key]);
-        fate.set(key, result === undefined ? '' : (fates([result])[0] ?? ''));
+        outcomeByKey.set(key, result === undefined ? '' : (outcomesOf([result])[0] ?? ''));
       }
     };
 
     const writers = Promise.all(keysOf('w', 16).map((name) => write(`${name}-`)));
-    await expect.poll(() => fate.size).toBeGreaterThan(40);
+    await expect.poll(() => outcomeByKey.size).toBeGreaterThan(40);
     await cluster.stopLeader();
     await writers;
 
     const stored = new Set((await client.query("SELECT k FROM t WHERE v = 'v'")).rows.flat());
-    const wrong = [...fate].filter(([key, code]) => (code === 'ok') !== stored.has(key));
+    const wrong = [...outcomeByKey].filter(([key, code]) => (code === 'ok') !== stored.has(key));
     expect(wrong.filter(([, code]) => code !== 'OUTCOME_UNKNOWN')).toEqual([]);
     // A write that happened to be alone may still not know.
     expect(wrong.length).toBeLessThanOrEqual(1);

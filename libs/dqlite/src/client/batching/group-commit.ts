@@ -6,13 +6,13 @@ import type { Receiver } from '../connection/exchanges.js';
 import type { Step } from '../connection/sequence.js';
 import { outcomeUnknown } from '../connection/server-failure.js';
 import type { SqlSession } from '../connection/sql-session.js';
-import type { Landing, PreparedWrite, WriteResult } from '../connection/write-batch.js';
+import type { WriteOutcome, PreparedWrite, WriteResult } from '../connection/write-batch.js';
 import { Deadline } from '../deadline.js';
 import type { FifoLock, Waiter } from '../fifo-lock.js';
 import { finalError, isRetryable } from '../leader/retry.js';
 import type { StatementOptions } from '../leader/statement-options.js';
 import type { Statement } from '../sql/statement.js';
-import { CommitNumbers } from './commit-markers.js';
+import { CommitMarkers } from './commit-markers.js';
 import { SlowStatements } from './slow-statements.js';
 
 /** More share a round of Raft, and wait for each other: the answers come together. */
@@ -20,13 +20,13 @@ const MAX_WRITES = 64;
 /** Bytes of their requests, for the same reason, and since a log keeps its latest entries in memory. */
 const MAX_BYTES = 256 * 1024;
 /** Of those that wait; the others cannot be shared, or not yet, and looking at them takes time. */
-const MAX_LOOKED_AT = 4 * MAX_WRITES;
+const MAX_SCANNED = 4 * MAX_WRITES;
 
 /** Those who were just answered together get so long to write again, milliseconds; a round of Raft takes longer. */
-const RETURN_MS = 1;
+const LINGER_MS = 1;
 
 /** Subject of the message when a wait is over. */
-const WHAT = 'A request to the database';
+const OPERATION = 'A request to the database';
 
 /** A statement that stands alone. */
 export interface Write {
@@ -41,43 +41,43 @@ export interface Write {
 export interface GroupCommitHost {
   /** The database's queue of writers. */
   readonly writers: FifoLock;
-  /** Sends `write` by `send` on a connection, again where that is safe, and calls `over` before it tells `user`. */
+  /** Sends `write` by `send` on a connection, again where that is safe, and calls `onSettled` before it tells `caller`. */
   run(
     write: Write,
     send: (session: SqlSession, receiver: Receiver<WriteResult>) => void,
-    user: Receiver<WriteResult>,
-    over: () => void,
+    caller: Receiver<WriteResult>,
+    onSettled: () => void,
   ): void;
   /** Calls `work`, which may be repeated, with a connection to the leader until it succeeds; for the holder of the ticket. */
   onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T>;
   /** Counts somebody who was told that nobody knows. */
-  countUnknown(): void;
+  countUnknownOutcome(): void;
 }
 
 /** Somebody who waits for a write. */
-interface Traveller {
+interface PendingWrite {
   readonly write: Write;
-  readonly user: Receiver<WriteResult>;
+  readonly caller: Receiver<WriteResult>;
   /** In the queue of writers, which ends the wait at the deadline. Kept until the write has landed for good. */
-  place: Waiter | undefined;
+  waiter: Waiter | undefined;
   /** Since its write was sent, and while somebody waits for it. */
-  flight: Flight | undefined;
+  batch: Batch | undefined;
   /** Whether it must share nothing any more. */
-  goesAlone: boolean;
+  isUnbatchable: boolean;
   /** Why it cannot be run again: the queue is closed. */
-  refusal: DqliteError | undefined;
+  closedError: DqliteError | undefined;
   /** The error of an earlier attempt whose outcome is unknown. */
-  unknown: unknown;
+  unknownOutcome: unknown;
 }
 
 /** Writes on their way, in one transaction. */
-class Flight {
+class Batch {
   readonly address: string;
   readonly writes: PreparedWrite[] = [];
-  readonly travellers: Traveller[] = [];
-  readonly #over = new AbortController();
+  readonly entries: PendingWrite[] = [];
+  readonly #abort = new AbortController();
   /** Of all together: when the last one has left. */
-  readonly deadline = new Deadline({ signal: this.#over.signal, deadlineMs: Infinity });
+  readonly deadline = new Deadline({ signal: this.#abort.signal, deadlineMs: Infinity });
   #bytes = 0;
 
   constructor(address: string) {
@@ -85,111 +85,112 @@ class Flight {
   }
 
   /** @returns whether there was room for it */
-  take(one: Traveller, write: PreparedWrite): boolean {
+  add(pending: PendingWrite, write: PreparedWrite): boolean {
     this.#bytes += write.frame.length;
     if (this.writes.length > 0 && this.#bytes > MAX_BYTES) return false;
     this.writes.push(write);
-    this.travellers.push(one);
-    one.flight = this;
+    this.entries.push(pending);
+    pending.batch = this;
     return true;
   }
 
   /** The time of one of them is over; the others go on. @returns what to tell: nobody knows */
-  leave(one: Traveller): DqliteError {
-    one.flight = undefined;
-    if (this.travellers.every(({ flight }) => flight !== this)) this.#over.abort();
-    return outcomeUnknown(one.write.deadline.error(WHAT), this.address);
+  cancel(pending: PendingWrite): DqliteError {
+    pending.batch = undefined;
+    if (this.entries.every(({ batch }) => batch !== this)) this.#abort.abort();
+    return outcomeUnknown(pending.write.deadline.error(OPERATION), this.address);
   }
 }
 
 /** How a flight ended. */
-type End =
-  | { readonly landings: readonly Landing[] }
+type BatchOutcome =
+  | { readonly outcomes: readonly WriteOutcome[] }
   /**
    * None of the writes had an effect (`repeat`, or `alone` where one of them is to blame), or nobody knows whether they
-   * had (`unknown`).
+   * had (`unknownOutcome`).
    */
-  | { readonly error: unknown; readonly next: 'repeat' | 'alone' | 'unknown' };
+  | { readonly error: unknown; readonly next: 'retry' | 'unbatch' | 'unknown' };
 
 export class GroupCommit {
   readonly #host: GroupCommitHost;
-  readonly #numbers = new CommitNumbers();
+  readonly #markers = new CommitMarkers();
   readonly #slow = new SlowStatements();
   /** In the order of the queue of writers, in which each has its place. */
-  readonly #waiting = new Set<Traveller>();
+  readonly #waiting = new Set<PendingWrite>();
   /** Lets the next flight go, while it waits for those of the last one. */
-  #returning: { readonly expected: number; readonly go: () => void } | undefined;
+  #linger: { readonly expected: number; readonly proceed: () => void } | undefined;
 
   constructor(host: GroupCommitHost) {
     this.#host = host;
   }
 
   /** Whether a statement can share a transaction with others without either of them noticing. */
-  static takes({ kind, preparable, useQuery }: Statement): boolean {
+  static accepts({ kind, preparable, useQuery }: Statement): boolean {
     return kind === 'write' && preparable && !useQuery;
   }
 
   /** Runs `write` as soon as it may write, or together with somebody who may. */
   exec(write: Write): Promise<WriteResult> {
     return new Promise((done, failed) => {
-      const one: Traveller = {
+      const pending: PendingWrite = {
         write,
-        user: { done, failed: (error) => failed(finalError(error, one.unknown)) },
-        place: undefined,
-        flight: undefined,
-        goesAlone: false,
-        refusal: undefined,
-        unknown: undefined,
+        caller: { done, failed: (error) => failed(finalError(error, pending.unknownOutcome)) },
+        waiter: undefined,
+        batch: undefined,
+        isUnbatchable: false,
+        closedError: undefined,
+        unknownOutcome: undefined,
       };
-      one.place = this.#host.writers.request(
+      pending.waiter = this.#host.writers.request(
         write.deadline,
-        () => this.#lead(one),
-        (error) => this.#refused(one, error),
+        () => this.#onLockAcquired(pending),
+        (error) => this.#onRejected(pending, error),
       );
-      if (one.place === undefined) return;
-      this.#waiting.add(one);
-      if (this.#waiting.size === this.#returning?.expected) this.#returning.go();
+      if (pending.waiter === undefined) return;
+      this.#waiting.add(pending);
+      if (this.#waiting.size === this.#linger?.expected) this.#linger.proceed();
     });
   }
 
-  /** It is the turn of `one`. */
-  #lead(one: Traveller): void {
-    this.#waiting.delete(one);
-    let flight: Flight | undefined;
+  /** It is the turn of `pending`. */
+  #onLockAcquired(pending: PendingWrite): void {
+    this.#waiting.delete(pending);
+    let batch: Batch | undefined;
     const send = (session: SqlSession, receiver: Receiver<WriteResult>): void => {
-      const own = this.#withCompany(one, session);
-      if (own === undefined) return this.#sendAlone(one.write, session, receiver);
-      if (!this.#numbers.isRegistered) {
-        const registered = this.#register(one, session);
+      const ownWrite = this.#batchableWrite(pending, session);
+      if (ownWrite === undefined) return this.#sendUnbatched(pending.write, session, receiver);
+      if (!this.#markers.isRegistered) {
+        const registered = this.#register(pending, session);
         return void registered.then(() => send(session, receiver)).catch(receiver.failed);
       }
-      flight = new Flight(session.address);
-      return void this.#fly(flight, one, own, session, receiver);
+      batch = new Batch(session.address);
+      return void this.#runBatch(batch, pending, ownWrite, session, receiver);
     };
-    this.#host.run(one.write, send, one.user, () => {
-      const together = flight?.travellers.length ?? 0;
+    this.#host.run(pending.write, send, pending.caller, () => {
+      const batchSize = batch?.entries.length ?? 0;
       // Those who were answered may write again within this turn of the event loop, and then all travel together.
-      if (together > 0 || this.#waiting.size > 0) setImmediate(() => this.#awaitReturn(together));
+      if (batchSize > 0 || this.#waiting.size > 0)
+        setImmediate(() => this.#waitForWriters(batchSize));
       else this.#host.writers.release();
     });
   }
 
   /**
-   * Registers the client before its first group. If the database rejects that, `one` commits by itself.
+   * Registers the client before its first group. If the database rejects that, `pending` commits by itself.
    *
-   * @throws DqliteError that says that the write of `one` was not executed
+   * @throws DqliteError that says that the write of `pending` was not executed
    */
-  async #register(one: Traveller, session: SqlSession): Promise<void> {
-    const { deadline } = one.write;
+  async #register(pending: PendingWrite, session: SqlSession): Promise<void> {
+    const { deadline } = pending.write;
     try {
-      await this.#numbers.register(session, deadline);
+      await this.#markers.register(session, deadline);
     } catch (error) {
       if (isDqliteError(error, 'SQL', 'CONSTRAINT')) {
-        one.goesAlone = true;
+        pending.isUnbatchable = true;
         return;
       }
       if (!isDqliteError(error) || error.outcome !== 'unknown') throw error;
-      deadline.check(WHAT);
+      deadline.check(OPERATION);
       throw new DqliteError('LEADERSHIP_LOST', { address: session.address }, { cause: error });
     }
   }
@@ -198,55 +199,62 @@ export class GroupCommit {
    * Hands the right to write on when as many wait as were just answered, or soon after. Else the first one to come back
    * would travel alone, and the others wait for its round of Raft.
    */
-  #awaitReturn(expected: number): void {
+  #waitForWriters(expected: number): void {
     const { writers } = this.#host;
     // Transactions may wait there as well.
     if (this.#waiting.size >= expected || writers.waiting > this.#waiting.size) {
       writers.release();
       return;
     }
-    const go = (): void => {
+    const proceed = (): void => {
       clearTimeout(timer);
-      this.#returning = undefined;
+      this.#linger = undefined;
       writers.release();
     };
-    const timer = setTimeout(go, RETURN_MS);
-    this.#returning = { expected, go };
+    const timer = setTimeout(proceed, LINGER_MS);
+    this.#linger = { expected, proceed };
   }
 
-  /** What `one` sends, if it can share a transaction and somebody waits who can as well. */
-  #withCompany(one: Traveller, session: SqlSession): PreparedWrite | undefined {
-    if (this.#waiting.size === 0 || this.#goesAlone(one) || !session.isFree) return undefined;
-    const own = session.shareable(one.write.statement, one.write.parameters, one.write.reads);
-    return own === undefined || this.#shareable(session).next().done === true ? undefined : own;
+  /** What `pending` sends, if it can share a transaction and somebody waits who can as well. */
+  #batchableWrite(pending: PendingWrite, session: SqlSession): PreparedWrite | undefined {
+    if (this.#waiting.size === 0 || this.#isUnbatchable(pending) || !session.isFree)
+      return undefined;
+    const ownWrite = session.batchable(
+      pending.write.statement,
+      pending.write.parameters,
+      pending.write.reads,
+    );
+    return ownWrite === undefined || this.#batchable(session).next().done === true
+      ? undefined
+      : ownWrite;
   }
 
   /** Those who wait and can share a transaction. Who cannot be sent at all is told so. */
-  *#shareable(session: SqlSession): Generator<readonly [Traveller, PreparedWrite]> {
-    let lookedAt = 0;
-    for (const one of this.#waiting) {
-      lookedAt += 1;
-      if (lookedAt > MAX_LOOKED_AT) return;
-      if (this.#goesAlone(one)) continue;
-      const { statement, parameters, reads } = one.write;
+  *#batchable(session: SqlSession): Generator<readonly [PendingWrite, PreparedWrite]> {
+    let scanned = 0;
+    for (const pending of this.#waiting) {
+      scanned += 1;
+      if (scanned > MAX_SCANNED) return;
+      if (this.#isUnbatchable(pending)) continue;
+      const { statement, parameters, reads } = pending.write;
       let write: PreparedWrite | undefined;
       try {
-        write = session.shareable(statement, parameters, reads);
+        write = session.batchable(statement, parameters, reads);
       } catch (error) {
-        this.#leaveQueue(one);
-        one.user.failed(error);
+        this.#dequeue(pending);
+        pending.caller.failed(error);
       }
-      if (write !== undefined) yield [one, write];
+      if (write !== undefined) yield [pending, write];
     }
   }
 
-  #goesAlone({ goesAlone, write }: Traveller): boolean {
-    return goesAlone || this.#slow.has(write.statement);
+  #isUnbatchable({ isUnbatchable, write }: PendingWrite): boolean {
+    return isUnbatchable || this.#slow.has(write.statement);
   }
 
-  #sendAlone(write: Write, session: SqlSession, receiver: Receiver<WriteResult>): void {
+  #sendUnbatched(write: Write, session: SqlSession, receiver: Receiver<WriteResult>): void {
     const { statement, parameters, reads, deadline } = write;
-    const timed = this.#slow.has(statement) ? this.#slow.timing(statement, receiver) : receiver;
+    const timed = this.#slow.has(statement) ? this.#slow.timed(statement, receiver) : receiver;
     if (reads !== undefined) {
       session
         .sequence([{ statement, parameters }, ...reads], deadline)
@@ -256,112 +264,112 @@ export class GroupCommit {
     }
   }
 
-  /** @param receiver is told what became of `leader`, after the others */
-  async #fly(
-    flight: Flight,
-    leader: Traveller,
-    own: PreparedWrite,
+  /** @param receiver is told what became of `owner`, after the others */
+  async #runBatch(
+    batch: Batch,
+    owner: PendingWrite,
+    ownWrite: PreparedWrite,
     session: SqlSession,
     receiver: Receiver<WriteResult>,
   ): Promise<void> {
-    const limit = leader.write.deadline.toSignal();
+    const timeout = owner.write.deadline.toSignal();
     // The queue of writers sees to the deadlines of the others.
-    const leave = (): void => void (leader.flight && this.#leave(leader, leader.flight));
-    limit.signal.addEventListener('abort', leave, { once: true });
-    const board = (): void => {
-      flight.take(leader, own);
-      for (const [one, write] of this.#shareable(session)) {
-        if (flight.writes.length === MAX_WRITES || !flight.take(one, write)) return;
+    const cancel = (): void => void (owner.batch && this.#cancel(owner, owner.batch));
+    timeout.signal.addEventListener('abort', cancel, { once: true });
+    const fillBatch = (): void => {
+      batch.add(owner, ownWrite);
+      for (const [pending, write] of this.#batchable(session)) {
+        if (batch.writes.length === MAX_WRITES || !batch.add(pending, write)) return;
       }
     };
-    const end = await this.#endOf(flight, board, session, leader.write.deadline);
-    limit.dispose();
-    for (const [at, one] of flight.travellers.entries()) {
-      if (one !== leader) this.#land(one, end, at);
+    const outcome = await this.#commitBatch(batch, fillBatch, session, owner.write.deadline);
+    timeout.dispose();
+    for (const [at, pending] of batch.entries.entries()) {
+      if (pending !== owner) this.#deliverResult(pending, outcome, at);
     }
-    const hasBoarded = flight.travellers.length > 0;
-    const hasLeft = hasBoarded && leader.flight === undefined;
-    leader.flight = undefined;
-    if (hasLeft) return receiver.failed(leader.write.deadline.error(WHAT));
-    if ('landings' in end) return tell(receiver, end.landings[0]);
-    if (end.next !== 'alone' || !hasBoarded) return receiver.failed(end.error);
-    leader.goesAlone = true;
-    return this.#sendAlone(leader.write, session, receiver);
+    const wasSent = batch.entries.length > 0;
+    const wasCanceled = wasSent && owner.batch === undefined;
+    owner.batch = undefined;
+    if (wasCanceled) return receiver.failed(owner.write.deadline.error(OPERATION));
+    if ('outcomes' in outcome) return deliver(receiver, outcome.outcomes[0]);
+    if (outcome.next !== 'unbatch' || !wasSent) return receiver.failed(outcome.error);
+    owner.isUnbatchable = true;
+    return this.#sendUnbatched(owner.write, session, receiver);
   }
 
   /** @param board called when the writes are about to leave; until then, those who wait may give up as ever */
-  async #endOf(
-    { address, writes, deadline }: Flight,
-    board: () => void,
+  async #commitBatch(
+    { address, writes, deadline }: Batch,
+    fillBatch: () => void,
     session: SqlSession,
-    deadlineOfBegin: Deadline,
-  ): Promise<End> {
-    const { number, writes: first } = this.#numbers.next();
+    beginDeadline: Deadline,
+  ): Promise<BatchOutcome> {
+    const { number, writes: first } = this.#markers.next();
     try {
-      const { landings, doubt } = await session.runTogether(deadlineOfBegin, () => {
-        board();
+      const { outcomes, commitError } = await session.runBatch(beginDeadline, () => {
+        fillBatch();
         return { first, writes, deadline };
       });
       for (const [at, { statement }] of writes.entries()) {
-        this.#slow.took(statement, landings[at]?.ms ?? 0);
+        this.#slow.record(statement, outcomes[at]?.ms ?? 0);
       }
-      if (doubt === undefined) return { landings };
+      if (commitError === undefined) return { outcomes };
       const isCommitted = await this.#host
-        .onLeader(deadline, (other) => this.#numbers.isCommitted(number, other, deadline))
+        .onLeader(deadline, (other) => this.#markers.isCommitted(number, other, deadline))
         .catch(() => undefined);
-      if (isCommitted === undefined) return { error: doubt, next: 'unknown' };
-      if (isCommitted) return { landings };
-      const error = new DqliteError('LEADERSHIP_LOST', { address }, { cause: doubt });
-      return { error, next: 'repeat' };
+      if (isCommitted === undefined) return { error: commitError, next: 'unknown' };
+      if (isCommitted) return { outcomes };
+      const error = new DqliteError('LEADERSHIP_LOST', { address }, { cause: commitError });
+      return { error, next: 'retry' };
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) return { error, next: 'unknown' };
-      return { error, next: isRetryable(error) ? 'repeat' : 'alone' };
+      return { error, next: isRetryable(error) ? 'retry' : 'unbatch' };
     }
   }
 
   /** Tells one of the others, or leaves it in its place, from which it travels again. */
-  #land(one: Traveller, end: End, at: number): void {
-    if (one.flight === undefined) return;
-    one.flight = undefined;
-    if ('landings' in end) {
-      this.#leaveQueue(one);
-      return tell(one.user, end.landings[at]);
+  #deliverResult(pending: PendingWrite, outcome: BatchOutcome, at: number): void {
+    if (pending.batch === undefined) return;
+    pending.batch = undefined;
+    if ('outcomes' in outcome) {
+      this.#dequeue(pending);
+      return deliver(pending.caller, outcome.outcomes[at]);
     }
-    const { error, next } = end;
-    if (next === 'alone') one.goesAlone = true;
-    if (next === 'unknown') one.unknown = error;
-    const isUnknown = next === 'unknown' && one.write.options?.idempotent !== true;
-    if (!isUnknown && one.refusal === undefined) return;
-    this.#leaveQueue(one);
-    if (isUnknown) this.#host.countUnknown();
-    one.user.failed(isUnknown ? error : one.refusal);
+    const { error, next } = outcome;
+    if (next === 'unbatch') pending.isUnbatchable = true;
+    if (next === 'unknown') pending.unknownOutcome = error;
+    const isUnknown = next === 'unknown' && pending.write.options?.idempotent !== true;
+    if (!isUnknown && pending.closedError === undefined) return;
+    this.#dequeue(pending);
+    if (isUnknown) this.#host.countUnknownOutcome();
+    pending.caller.failed(isUnknown ? error : pending.closedError);
   }
 
-  #leaveQueue(one: Traveller): void {
-    this.#waiting.delete(one);
-    if (one.place !== undefined) this.#host.writers.withdraw(one.place);
+  #dequeue(pending: PendingWrite): void {
+    this.#waiting.delete(pending);
+    if (pending.waiter !== undefined) this.#host.writers.withdraw(pending.waiter);
   }
 
-  /** The queue of writers does not let `one` wait any longer. */
-  #refused(one: Traveller, error: DqliteError): void {
-    this.#waiting.delete(one);
-    if (one.flight === undefined) return one.user.failed(error);
+  /** The queue of writers does not let `pending` wait any longer. */
+  #onRejected(pending: PendingWrite, error: DqliteError): void {
+    this.#waiting.delete(pending);
+    if (pending.batch === undefined) return pending.caller.failed(error);
     if (isDqliteError(error, 'CLOSED')) {
       // What is on its way when the client closes may come to its end.
-      one.refusal = error;
+      pending.closedError = error;
       return;
     }
-    this.#leave(one, one.flight);
+    this.#cancel(pending, pending.batch);
   }
 
-  #leave(one: Traveller, flight: Flight): void {
-    this.#host.countUnknown();
-    one.user.failed(flight.leave(one));
+  #cancel(pending: PendingWrite, batch: Batch): void {
+    this.#host.countUnknownOutcome();
+    pending.caller.failed(batch.cancel(pending));
   }
 }
 
-function tell({ done, failed }: Receiver<WriteResult>, landing: Landing | undefined): void {
-  const answer = landing?.answer;
-  if (answer === undefined || isDqliteError(answer)) failed(answer);
-  else done(answer);
+function deliver({ done, failed }: Receiver<WriteResult>, outcome: WriteOutcome | undefined): void {
+  const result = outcome?.result;
+  if (result === undefined || isDqliteError(result)) failed(result);
+  else done(result);
 }

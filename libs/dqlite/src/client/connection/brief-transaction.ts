@@ -41,7 +41,7 @@ export class BriefTransactions {
   async run<T>(
     deadline: Deadline,
     work: () => Promise<T>,
-    deadlineOfCommit = (): Deadline => deadline,
+    commitDeadline = (): Deadline => deadline,
   ): Promise<T> {
     const startedAt = performance.now();
     this.#transaction.enterBrief();
@@ -51,9 +51,9 @@ export class BriefTransactions {
       // A process that was paused reads its last response before it sees the disconnect. A lost ping can be retried,
       // whereas a lost COMMIT has an unknown outcome.
       if (performance.now() - startedAt >= CHECK_AFTER_MS) {
-        await this.#runner.rows(PING, [], deadlineOfCommit());
+        await this.#runner.rows(PING, [], commitDeadline());
       }
-      await this.#runner.command(COMMIT, [], deadlineOfCommit());
+      await this.#runner.command(COMMIT, [], commitDeadline());
       return result;
     } catch (error) {
       await this.rollBackQuietly(new Deadline({ deadlineMs: CLEAN_UP_MS }));

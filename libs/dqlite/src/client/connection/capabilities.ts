@@ -52,7 +52,7 @@ export async function probeReturning(channel: Channel, deadline: Deadline): Prom
   }
 }
 
-export function returningRefused(address: string): DqliteError {
+export function returningUnsupported(address: string): DqliteError {
   return new DqliteError('STATEMENT_REFUSED', {
     statement: 'A write with RETURNING',
     reason:

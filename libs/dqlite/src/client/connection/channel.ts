@@ -159,11 +159,11 @@ export class Channel {
     try {
       for (const response of this.decoder.push(chunk)) this.#deliver(response);
     } catch (error) {
-      this.destroy(this.#condemned(error));
+      this.destroy(this.#toFatalError(error));
     }
   }
 
-  #condemned(error: unknown): Error {
+  #toFatalError(error: unknown): Error {
     if (error instanceof DqliteError) return error;
     const reason = error instanceof Error ? error.message : String(error);
     if (error instanceof MalformedMessage) {
@@ -181,29 +181,29 @@ export class Channel {
     if (!entry.exchange.receive(response)) return;
     if (this.#current !== entry) return; // Destroyed by the receiver.
     this.#current = undefined;
-    this.#forget(entry);
+    this.#detach(entry);
     const next = this.#queue.shift();
     if (next !== undefined) this.#send(next);
     entry.exchange.finished();
   }
 
-  #forget({ exchange, onAbort }: Entry): void {
+  #detach({ exchange, onAbort }: Entry): void {
     if (onAbort !== undefined) exchange.deadline.signal?.removeEventListener('abort', onAbort);
   }
 
   #failOutstanding(entry: Entry, cause: Error): void {
-    this.#forget(entry);
+    this.#detach(entry);
     const { effect } = entry.exchange;
-    const isItsOwn = isDqliteError(cause) && cause.code !== 'CLOSED';
+    const isCausedByRequest = isDqliteError(cause) && cause.code !== 'CLOSED';
     entry.exchange.fail(
-      isItsOwn
+      isCausedByRequest
         ? endedError(cause, this.address, effect)
         : lostError(cause, this.address, effect, true),
     );
   }
 
   #failQueued(entry: Entry, cause: Error): void {
-    this.#forget(entry);
+    this.#detach(entry);
     entry.exchange.fail(lostError(cause, this.address, entry.exchange.effect, false));
   }
 
@@ -213,7 +213,7 @@ export class Channel {
     const at = this.#queue.indexOf(entry);
     if (at !== -1) {
       this.#queue.splice(at, 1);
-      this.#forget(entry);
+      this.#detach(entry);
       entry.exchange.fail(cause);
     } else if (this.#current === entry) {
       this.destroy(cause);

@@ -62,17 +62,17 @@ export class DqliteConnection {
     const deadline = new Deadline(options);
     const what = `Connecting to ${address}`;
     deadline.check(what);
-    const limit = deadline.toSignal();
+    const timeout = deadline.toSignal();
     try {
-      const stream = await inRootContext(() => dial(address, limit.signal));
+      const stream = await inRootContext(() => dial(address, timeout.signal));
       return new DqliteConnection(new Channel(stream, address, maxBodyBytes), options);
     } catch (error) {
-      if (deadline.isOver || limit.signal.aborted) throw deadline.error(what);
+      if (deadline.isOver || timeout.signal.aborted) throw deadline.error(what);
       if (isDqliteError(error)) throw error;
       const reason = error instanceof Error ? error.message : String(error);
       throw new DqliteError('CONNECTION_LOST', { address, reason }, { cause: error });
     } finally {
-      limit.dispose();
+      timeout.dispose();
     }
   }
 

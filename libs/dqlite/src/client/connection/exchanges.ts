@@ -12,11 +12,11 @@ export interface QueryResult {
   readonly rows: SqlValue[][];
 }
 
-const NOTHING: QueryResult = { columns: [], rows: [] };
+const EMPTY_RESULT: QueryResult = { columns: [], rows: [] };
 
 /** Who waits for an answer: one of the two is called once, as soon as the channel is free for the next request. */
 export interface Receiver<T> {
-  readonly done: (answer: T) => void;
+  readonly done: (result: T) => void;
   readonly failed: (error: unknown) => void;
 }
 
@@ -54,14 +54,14 @@ export function sendForOne<T extends Response['type']>(
   deadline: Deadline,
   receiver: Receiver<Extract<Response, { type: T }>>,
 ): void {
-  let answer: Extract<Response, { type: T }> | undefined;
+  let result: Extract<Response, { type: T }> | undefined;
   let failure: DqliteError | undefined;
   channel.submit({
     frame,
     effect,
     deadline,
     receive: (response) => {
-      if (isType(response, expected)) answer = response;
+      if (isType(response, expected)) result = response;
       else if (response.type !== 'failure') throw unexpected(response, expected);
       else {
         rejectWith(channel, response, effect, (error) => {
@@ -71,7 +71,7 @@ export function sendForOne<T extends Response['type']>(
       return true;
     },
     finished: () => {
-      if (answer !== undefined) receiver.done(answer);
+      if (result !== undefined) receiver.done(result);
       else if (failure !== undefined) receiver.failed(failure);
     },
     fail: (error) => receiver.failed(failure ?? error),
@@ -86,7 +86,7 @@ export function sendForRows(
   deadline: Deadline,
   receiver: Receiver<QueryResult>,
 ): void {
-  let collected: QueryResult = NOTHING;
+  let collected: QueryResult = EMPTY_RESULT;
   let failure: DqliteError | undefined;
   channel.submit({
     frame,
@@ -95,7 +95,8 @@ export function sendForRows(
     receive: (response) => {
       if (response.type === 'rows') {
         checkPart(response);
-        if (collected === NOTHING) collected = { columns: response.columns, rows: response.rows };
+        if (collected === EMPTY_RESULT)
+          collected = { columns: response.columns, rows: response.rows };
         else for (const row of response.rows) collected.rows.push(row);
         return response.done;
       }

@@ -32,45 +32,53 @@ export class NodeRequests {
   }
 
   async leader(options?: WaitOptions): Promise<LeaderAnswer | undefined> {
-    const { id, address } = await this.#ask('server', { type: 'leader' }, new Deadline(options));
+    const { id, address } = await this.#request(
+      'server',
+      { type: 'leader' },
+      new Deadline(options),
+    );
     return address === '' ? undefined : { id, address };
   }
 
   async register(options?: WaitOptions): Promise<void> {
-    await this.#ask('welcome', { type: 'client', id: 0n }, new Deadline(options));
+    await this.#request('welcome', { type: 'client', id: 0n }, new Deadline(options));
   }
 
   async cluster(options?: WaitOptions): Promise<NodeInfo[]> {
-    const answer = await this.#ask('servers', { type: 'cluster' }, new Deadline(options));
+    const response = await this.#request('servers', { type: 'cluster' }, new Deadline(options));
     // A role that is newer than we are neither votes nor follows as far as we know.
-    return answer.servers.map(({ id, address, role }) => ({ id, address, role: role ?? 'spare' }));
+    return response.servers.map(({ id, address, role }) => ({
+      id,
+      address,
+      role: role ?? 'spare',
+    }));
   }
 
   async describe(options?: WaitOptions): Promise<NodeMetadata> {
-    const answer = await this.#ask('metadata', { type: 'describe' }, new Deadline(options));
-    return { failureDomain: answer.failureDomain, weight: answer.weight };
+    const response = await this.#request('metadata', { type: 'describe' }, new Deadline(options));
+    return { failureDomain: response.failureDomain, weight: response.weight };
   }
 
   async weight(weight: bigint, options?: WaitOptions): Promise<void> {
-    await this.#ask('empty', { type: 'weight', weight }, new Deadline(options));
+    await this.#request('empty', { type: 'weight', weight }, new Deadline(options));
   }
 
   add(id: bigint, address: string, options?: WaitOptions): Promise<void> {
-    return this.#change({ type: 'add', id, address }, options);
+    return this.#changeMembership({ type: 'add', id, address }, options);
   }
 
   async assign(id: bigint, role: NodeRole, options?: WaitOptions): Promise<void> {
-    if (role !== 'voter') await this.#refuseLastVoter(id, options);
-    return this.#change({ type: 'assign', id, role }, options);
+    if (role !== 'voter') await this.#rejectLastVoter(id, options);
+    return this.#changeMembership({ type: 'assign', id, role }, options);
   }
 
   async remove(id: bigint, options?: WaitOptions): Promise<void> {
-    await this.#refuseLastVoter(id, options);
-    return this.#change({ type: 'remove', id }, options);
+    await this.#rejectLastVoter(id, options);
+    return this.#changeMembership({ type: 'remove', id }, options);
   }
 
   transfer(id: bigint, options?: WaitOptions): Promise<void> {
-    return this.#change({ type: 'transfer', id }, options);
+    return this.#changeMembership({ type: 'transfer', id }, options);
   }
 
   async dump(name: string, options?: WaitOptions): Promise<readonly DumpedFile[]> {
@@ -79,13 +87,13 @@ export class NodeRequests {
     decoder.maxBodyBytes = MAX_DUMP_BYTES;
     try {
       const deadline = new Deadline(options, MEMBERSHIP_DEADLINE_MS);
-      return (await this.#ask('files', { type: 'dump', name }, deadline)).files;
+      return (await this.#request('files', { type: 'dump', name }, deadline)).files;
     } finally {
       decoder.maxBodyBytes = limit;
     }
   }
 
-  #ask<T extends Response['type']>(
+  #request<T extends Response['type']>(
     expected: T,
     request: Request,
     deadline: Deadline,
@@ -93,7 +101,7 @@ export class NodeRequests {
     return requestOne(this.#channel, expected, encodeRequest(request), 'none', deadline);
   }
 
-  async #change(request: Request, options: WaitOptions | undefined): Promise<void> {
+  async #changeMembership(request: Request, options: WaitOptions | undefined): Promise<void> {
     const deadline = new Deadline(options, MEMBERSHIP_DEADLINE_MS);
     try {
       await requestOne(this.#channel, 'empty', encodeRequest(request), 'durable', deadline);
@@ -106,7 +114,7 @@ export class NodeRequests {
   }
 
   /** Raft accepts this and the cluster never has a leader again (dqlite-protocol.md, "Membership"). */
-  async #refuseLastVoter(id: bigint, options: WaitOptions | undefined): Promise<void> {
+  async #rejectLastVoter(id: bigint, options: WaitOptions | undefined): Promise<void> {
     const voters = (await this.cluster(options)).filter(({ role }) => role === 'voter');
     if (voters.length === 1 && voters[0]?.id === id) throw new DqliteError('LAST_VOTER', { id });
   }

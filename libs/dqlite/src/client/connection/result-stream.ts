@@ -51,12 +51,12 @@ export async function* streamResult(
       channel.extend(exchange, deadline.ms);
     }
   } finally {
-    await leave(buffer, options);
+    await cancel(buffer, options);
   }
 }
 
 /** Cancelling a result means closing its connection; within a transaction the rest is read and thrown away instead. */
-async function leave(buffer: RowBuffer, options: ResultStreamOptions): Promise<void> {
+async function cancel(buffer: RowBuffer, options: ResultStreamOptions): Promise<void> {
   if (buffer.isComplete) return;
   if (!options.keepConnection()) {
     options.channel.destroy(new Error('the reader of a result left it early'));

@@ -10,16 +10,16 @@ export interface StreamedRow {
 }
 
 /** A row counts once for each of these bytes that it has, and at least once. */
-const USUAL_ROW_BYTES = 2048;
+const TYPICAL_ROW_BYTES = 2048;
 
 /**
  * The server must not be kept waiting in the middle of a result (rule 13), so rows are taken off its hands eagerly
  * and the sender is asked to pause only when many wait here.
  */
 export class RowBuffer {
-  #arrived: RowsPart[] = [];
+  #inbox: RowsPart[] = [];
   /** The next one last: taking the first of a long array would move all others. */
-  #leaving: RowsPart[] = [];
+  #outbox: RowsPart[] = [];
   #waitingRows = 0;
   #done = false;
   #error: DqliteError | undefined;
@@ -47,8 +47,8 @@ export class RowBuffer {
   }
 
   part(part: RowsPart): void {
-    this.#arrived.push(part);
-    this.#waitingRows += usualRowsOf(part);
+    this.#inbox.push(part);
+    this.#waitingRows += weightOf(part);
     this.#done = part.done;
     if (this.#done) this.#onArrived();
     else if (this.#waitingRows >= this.#highWaterRows) this.#onFull();
@@ -62,22 +62,22 @@ export class RowBuffer {
 
   /** Throws away what waits and what still comes. */
   discard(): void {
-    this.#arrived = [];
-    this.#leaving = [];
+    this.#inbox = [];
+    this.#outbox = [];
     this.#waitingRows = 0;
   }
 
   /** The next part; undefined at the end of the result. */
   async take(): Promise<RowsPart | undefined> {
     for (;;) {
-      if (this.#leaving.length === 0) {
-        this.#leaving = this.#arrived.toReversed();
-        this.#arrived = [];
+      if (this.#outbox.length === 0) {
+        this.#outbox = this.#inbox.toReversed();
+        this.#inbox = [];
       }
-      const part = this.#leaving.pop();
+      const part = this.#outbox.pop();
       if (part !== undefined) {
         const wasFull = this.#waitingRows >= this.#highWaterRows;
-        this.#waitingRows -= usualRowsOf(part);
+        this.#waitingRows -= weightOf(part);
         if (wasFull && this.#waitingRows < this.#highWaterRows) this.#onDrained();
         return part;
       }
@@ -91,10 +91,10 @@ export class RowBuffer {
 }
 
 /** As many rows as the part has, or more when they are long: all of one part are about as long as its first. */
-function usualRowsOf({ rows }: RowsPart): number {
+function weightOf({ rows }: RowsPart): number {
   let bytes = 0;
   for (const value of rows[0] ?? []) bytes += lengthOf(value);
-  return rows.length * Math.max(1, bytes / USUAL_ROW_BYTES);
+  return rows.length * Math.max(1, bytes / TYPICAL_ROW_BYTES);
 }
 
 function lengthOf(value: SqlValue | StoredText): number {

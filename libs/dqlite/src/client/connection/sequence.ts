@@ -30,12 +30,12 @@ export type Sequence = readonly [Step, ...Step[]];
 /** @throws DqliteError `STATEMENT_REFUSED` unless `first` is a write and the others are reads or writes */
 export function sequenceOf(first: SqlStatement, following: readonly SqlStatement[]): Sequence {
   const steps: Sequence = [stepOf(first), ...following.map(stepOf)];
-  const refused = steps.find(
+  const rejected = steps.find(
     ({ statement: { kind } }, at) => kind !== 'write' && (kind !== 'read' || at === 0),
   );
-  if (refused === undefined) return steps;
+  if (rejected === undefined) return steps;
   throw new DqliteError('STATEMENT_REFUSED', {
-    statement: refused.statement.sql,
+    statement: rejected.statement.sql,
     reason:
       'a sequence starts with an INSERT, UPDATE or DELETE, and continues with such statements or with SELECT',
   });

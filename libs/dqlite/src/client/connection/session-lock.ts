@@ -5,12 +5,12 @@ import { FifoLock } from '../fifo-lock.js';
 import type { Channel } from './channel.js';
 import type { TransactionState } from './transaction-state.js';
 
-export class SessionTurn {
+export class SessionLock {
   readonly #channel: Channel;
   readonly #transaction: TransactionState;
   readonly #lock = new FifoLock('A statement waiting for the connection');
   /** How many users of the connection have left it. */
-  #departures = 0;
+  #generation = 0;
 
   constructor(channel: Channel, transaction: TransactionState) {
     this.#channel = channel;
@@ -23,12 +23,12 @@ export class SessionTurn {
   }
 
   /** Whether a statement waits. */
-  get isAwaited(): boolean {
+  get hasWaiters(): boolean {
     return this.#lock.waiting > 0;
   }
 
   /** Takes the turn if it is free. */
-  tryTake(): boolean {
+  tryAcquire(): boolean {
     return this.#lock.tryAcquire();
   }
 
@@ -38,14 +38,14 @@ export class SessionTurn {
    *
    * @throws DqliteError `TRANSACTION_ENDED`; TIMEOUT or ABORTED at the end of `deadline`
    */
-  async take(deadline: Deadline): Promise<void> {
-    if (this.tryTake()) return;
+  async acquire(deadline: Deadline): Promise<void> {
+    if (this.tryAcquire()) return;
     const { current } = this.#transaction;
-    const departures = this.#departures;
+    const generation = this.#generation;
     this.#channel.resume();
     await this.#lock.acquire(deadline);
-    const isOver = current !== undefined && current !== this.#transaction.current;
-    if (!isOver && departures === this.#departures) return;
+    const hasEnded = current !== undefined && current !== this.#transaction.current;
+    if (!hasEnded && generation === this.#generation) return;
     this.release();
     throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
   }
@@ -55,9 +55,9 @@ export class SessionTurn {
     this.#lock.release();
   }
 
-  /** Runs `work` in the turn. @throws as {@link take}, and whatever `work` rejects with */
-  async during<T>(deadline: Deadline, work: () => Promise<T>): Promise<T> {
-    await this.take(deadline);
+  /** Runs `work` in the turn. @throws as {@link acquire}, and whatever `work` rejects with */
+  async run<T>(deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    await this.acquire(deadline);
     try {
       return await work();
     } finally {
@@ -66,7 +66,7 @@ export class SessionTurn {
   }
 
   /** The user of the connection leaves it: what waits now will be refused. */
-  depart(): void {
-    this.#departures++;
+  invalidateWaiters(): void {
+    this.#generation++;
   }
 }

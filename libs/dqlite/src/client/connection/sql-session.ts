@@ -17,21 +17,21 @@ import {
   type Step,
   type StepResult,
 } from './sequence.js';
-import { SessionTurn } from './session-lock.js';
+import { SessionLock } from './session-lock.js';
 import type { SchemaGeneration } from './statement-cache.js';
 import { StatementFrames } from './statement-frames.js';
 import {
   CLEAN_UP_MS,
-  isGone,
+  isStatementMissing,
   NO_RESULT,
   StatementRunner,
   type ExecResult,
 } from './statement-runner.js';
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
-import { fly, type Landing, type PreparedWrite } from './write-batch.js';
+import { sendBatch, type WriteOutcome, type PreparedWrite } from './write-batch.js';
 
 /** Writes that share a transaction. */
-export interface Boarded {
+export interface BatchRequest {
   /** What has to succeed, or the transaction is rolled back. */
   readonly first: readonly PreparedWrite[];
   /** From {@link SqlSession.shareable}, just now. */
@@ -41,11 +41,11 @@ export interface Boarded {
 }
 
 /** What became of them. */
-export interface Landed {
+export interface BatchResult {
   /** One for each, in their order. */
-  readonly landings: readonly Landing[];
+  readonly outcomes: readonly WriteOutcome[];
   /** Why the answer to COMMIT did not come; undefined when it did. */
-  readonly doubt?: DqliteError;
+  readonly commitError?: DqliteError;
 }
 
 const LAST_CHANGE = classify('SELECT last_insert_rowid(), changes()');
@@ -55,14 +55,14 @@ export class SqlSession {
   readonly #frames: StatementFrames;
   readonly #transaction = new TransactionState();
   readonly #runner: StatementRunner;
-  readonly #turn: SessionTurn;
+  readonly #lock: SessionLock;
   readonly #brief: BriefTransactions;
 
   constructor(channel: Channel, schema: SchemaGeneration, preparedStatements: number) {
     this.#channel = channel;
     this.#frames = new StatementFrames(channel, schema, preparedStatements);
     this.#runner = new StatementRunner(channel, this.#frames, schema, this.#transaction);
-    this.#turn = new SessionTurn(channel, this.#transaction);
+    this.#lock = new SessionLock(channel, this.#transaction);
     this.#brief = new BriefTransactions(channel, this.#runner, this.#transaction);
   }
 
@@ -81,7 +81,7 @@ export class SqlSession {
 
   /** Whether no statement has its turn or waits for it. */
   get isIdle(): boolean {
-    return this.#turn.isFree;
+    return this.#lock.isFree;
   }
 
   /** Whether settings or temporary tables were left on the connection. */
@@ -103,7 +103,7 @@ export class SqlSession {
     await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
     // Large transactions fail when pages spill into the log.
     await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
-    this.#runner.settle();
+    this.#runner.clearTaint();
   }
 
   exec(
@@ -111,14 +111,14 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<ExecResult> {
-    return this.#turn.during(deadline, async () => {
+    return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
       if (!statement.useQuery) return this.#runner.command(statement, parameters, deadline);
       if (!statement.returning) {
-        await this.#guarded(statement, parameters, deadline);
+        await this.#querySafely(statement, parameters, deadline);
         return NO_RESULT;
       }
-      return this.#inOwnTransaction(statement, deadline, async () => {
+      return this.#inTransactionIfNeeded(statement, deadline, async () => {
         await this.#runner.rows(statement, parameters, deadline);
         const change = (await this.#runner.rows(LAST_CHANGE, [], deadline)).rows[0];
         const [id, count] = [change?.[0], change?.[1]];
@@ -135,9 +135,9 @@ export class SqlSession {
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
-    return this.#turn.during(deadline, async () => {
+    return this.#lock.run(deadline, async () => {
       await this.#check(statement, parameters, deadline);
-      if (statement.useQuery) return this.#guarded(statement, parameters, deadline);
+      if (statement.useQuery) return this.#querySafely(statement, parameters, deadline);
       await this.#runner.command(statement, parameters, deadline);
       return { columns: [], rows: [] };
     });
@@ -145,7 +145,7 @@ export class SqlSession {
 
   /** Runs the steps with no other statement between them, in a brief transaction unless one is open. */
   sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult> {
-    return this.#turn.during(deadline, async () => {
+    return this.#lock.run(deadline, async () => {
       for (const { statement, parameters } of steps)
         await this.#check(statement, parameters, deadline);
       const run = (): Promise<SequenceResult> =>
@@ -188,10 +188,10 @@ export class SqlSession {
     receiver: Receiver<ExecResult>,
   ): boolean {
     if (statement.kind !== 'write' || statement.useQuery) return false;
-    const frame = this.#tryTurn('exec', statement, parameters);
+    const frame = this.#tryLock('exec', statement, parameters);
     if (frame === undefined) return false;
-    const again = (): Promise<ExecResult> => this.exec(statement, parameters, deadline);
-    const { done, failed } = this.#leaving(statement, receiver, again);
+    const retry = (): Promise<ExecResult> => this.exec(statement, parameters, deadline);
+    const { done, failed } = this.#unlocking(statement, receiver, retry);
     sendForOne(this.#channel, 'result', frame, 'durable', deadline, {
       done: ({ lastInsertId, rowsAffected }) => done({ lastInsertId, rowsAffected }),
       failed,
@@ -201,7 +201,7 @@ export class SqlSession {
 
   /** Whether nobody uses the connection, and no transaction is open on it. */
   get isFree(): boolean {
-    return this.#turn.isFree && this.#transaction.status === 'none';
+    return this.#lock.isFree && this.#transaction.status === 'none';
   }
 
   /**
@@ -210,7 +210,7 @@ export class SqlSession {
    *
    * @throws DqliteError INVALID_PARAMETER
    */
-  shareable(
+  batchable(
     statement: Statement,
     parameters: readonly SqlParameter[],
     reads: readonly Step[] = [],
@@ -232,36 +232,36 @@ export class SqlSession {
    * @param board called when the transaction is open: says what is sent, at once
    * @throws DqliteError when none of the writes has had an effect; OUTCOME_UNKNOWN when one may have had it by itself
    */
-  async runTogether(deadline: Deadline, board: () => Boarded): Promise<Landed> {
-    const landings: Landing[] = [];
-    let boarded: Boarded | undefined;
+  async runBatch(deadline: Deadline, buildBatch: () => BatchRequest): Promise<BatchResult> {
+    const outcomes: WriteOutcome[] = [];
+    let batch: BatchRequest | undefined;
     try {
-      await this.#turn.during(deadline, () =>
+      await this.#lock.run(deadline, () =>
         this.#brief.run(
           deadline,
           async () => {
-            boarded = board();
-            landings.push(...(await this.#fly(boarded)));
+            batch = buildBatch();
+            outcomes.push(...(await this.#sendBatch(batch)));
           },
-          () => boarded?.deadline ?? deadline,
+          () => batch?.deadline ?? deadline,
         ),
       );
-      return { landings };
+      return { outcomes };
     } catch (error) {
-      const isCommitting = landings.length > 0;
+      const isCommitting = outcomes.length > 0;
       if (!isCommitting || !isDqliteError(error) || error.outcome !== 'unknown') throw error;
-      return { landings, doubt: error };
+      return { outcomes, commitError: error };
     }
   }
 
-  async #fly({ first, writes, deadline }: Boarded): Promise<readonly Landing[]> {
+  async #sendBatch({ first, writes, deadline }: BatchRequest): Promise<readonly WriteOutcome[]> {
     const all = [...first, ...writes];
     for (const { statement } of all) this.#transaction.sending(statement);
-    const landings = await fly(this.#channel, all, deadline);
-    for (const { answer } of landings.slice(0, first.length)) {
-      if (isDqliteError(answer)) throw answer;
+    const outcomes = await sendBatch(this.#channel, all, deadline);
+    for (const { result } of outcomes.slice(0, first.length)) {
+      if (isDqliteError(result)) throw result;
     }
-    return landings.slice(first.length);
+    return outcomes.slice(first.length);
   }
 
   /** {@link query} of a plain read outside of a transaction; as {@link tryExec}. */
@@ -272,11 +272,11 @@ export class SqlSession {
     receiver: Receiver<QueryResult>,
   ): boolean {
     if (statement.kind !== 'read') return false;
-    const frame = this.#tryTurn('query', statement, parameters);
+    const frame = this.#tryLock('query', statement, parameters);
     if (frame === undefined) return false;
-    const again = (): Promise<QueryResult> => this.query(statement, parameters, deadline);
-    const leaving = this.#leaving(statement, receiver, again);
-    sendForRows(this.#channel, frame, 'none', deadline, leaving);
+    const retry = (): Promise<QueryResult> => this.query(statement, parameters, deadline);
+    const unlocking = this.#unlocking(statement, receiver, retry);
+    sendForRows(this.#channel, frame, 'none', deadline, unlocking);
     return true;
   }
 
@@ -295,58 +295,58 @@ export class SqlSession {
       yield await this.query(statement, parameters, deadline);
       return;
     }
-    await this.#turn.take(deadline);
-    let hasTurn = true;
-    const leave = (): void => {
-      if (hasTurn) this.#turn.release();
-      hasTurn = false;
+    await this.#lock.acquire(deadline);
+    let holdsLock = true;
+    const release = (): void => {
+      if (holdsLock) this.#lock.release();
+      holdsLock = false;
     };
     try {
       await this.#check(statement, parameters, deadline);
       const effect = this.#transaction.effectOf(statement);
-      const frame = await this.#frames.make('query', statement, parameters, effect, deadline);
+      const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
       yield* streamResult({
         channel: this.#channel,
         frame,
         effect,
         deadline,
-        hasWaiters: () => this.#turn.isAwaited,
+        hasWaiters: () => this.#lock.hasWaiters,
         // The loop that reads may want to use the connection itself.
-        onArrived: leave,
+        onArrived: release,
         keepConnection: () => this.#transaction.status === 'open',
       });
     } catch (error) {
       await this.#runner.failed(statement, error);
       throw error;
     } finally {
-      leave();
+      release();
     }
   }
 
   /** Takes the connection if it is free, in no transaction, and `statement` can be sent as it is; returns its frame. */
-  #tryTurn(
+  #tryLock(
     type: 'exec' | 'query',
     statement: Statement,
     parameters: readonly SqlParameter[],
   ): Buffer | undefined {
-    if (!this.#turn.isFree || this.#transaction.status !== 'none') return undefined;
+    if (!this.#lock.isFree || this.#transaction.status !== 'none') return undefined;
     const frame = this.#frames.ready(type, statement, parameters);
-    return frame !== undefined && this.#turn.tryTake() ? frame : undefined;
+    return frame !== undefined && this.#lock.tryAcquire() ? frame : undefined;
   }
 
   /** Leaves the connection to the next statement before it tells `receiver`. */
-  #leaving<T>(statement: Statement, receiver: Receiver<T>, again: () => Promise<T>): Receiver<T> {
+  #unlocking<T>(statement: Statement, receiver: Receiver<T>, retry: () => Promise<T>): Receiver<T> {
     return {
-      done: (answer) => {
+      done: (result) => {
         this.#runner.succeeded(statement);
-        this.#turn.release();
-        receiver.done(answer);
+        this.#lock.release();
+        receiver.done(result);
       },
       failed: (reason) => {
-        this.#turn.release();
-        if (!isGone(reason)) return receiver.failed(reason);
-        this.#frames.forget();
-        again().then(receiver.done, receiver.failed);
+        this.#lock.release();
+        if (!isStatementMissing(reason)) return receiver.failed(reason);
+        this.#frames.clearCache();
+        retry().then(receiver.done, receiver.failed);
       },
     };
   }
@@ -364,19 +364,19 @@ export class SqlSession {
   }
 
   /** A query, within a transaction of its own where it writes. */
-  #guarded(
+  #querySafely(
     statement: Statement,
     parameters: readonly SqlParameter[],
     deadline: Deadline,
   ): Promise<QueryResult> {
     if (!statement.needsTransaction) return this.#runner.rows(statement, parameters, deadline);
-    return this.#inOwnTransaction(statement, deadline, () =>
+    return this.#inTransactionIfNeeded(statement, deadline, () =>
       this.#runner.rows(statement, parameters, deadline),
     );
   }
 
   /** Outside of a transaction, a write that yields rows would not be replicated and would stop the server (rule 4). */
-  async #inOwnTransaction<T>(
+  async #inTransactionIfNeeded<T>(
     statement: Statement,
     deadline: Deadline,
     run: () => Promise<T>,
@@ -389,12 +389,12 @@ export class SqlSession {
    * Ends the use of the connection: what still waits for its turn is refused, and an open transaction is rolled back
    * behind the statement that has the turn. A connection on which that fails is closed. Never throws.
    */
-  async leave(): Promise<void> {
-    this.#turn.depart();
+  async release(): Promise<void> {
+    this.#lock.invalidateWaiters();
     if (this.#transaction.status === 'none') return;
     const deadline = new Deadline({ deadlineMs: CLEAN_UP_MS });
     try {
-      await this.#turn.during(deadline, () => this.#brief.rollBackQuietly(deadline));
+      await this.#lock.run(deadline, () => this.#brief.rollBackQuietly(deadline));
     } catch (error) {
       this.#abandon(error);
     }

@@ -21,7 +21,7 @@ export class StatementFrames {
   }
 
   /** Drops all prepared statements. */
-  forget(): void {
+  clearCache(): void {
     this.#cache.clear();
   }
 
@@ -45,7 +45,7 @@ export class StatementFrames {
 
   /**
    * The frame of a statement for which nothing has to be asked of the server before, or prepared; otherwise undefined,
-   * and {@link check} and {@link make} see to it.
+   * and {@link check} and {@link build} see to it.
    */
   ready(
     type: 'exec' | 'query',
@@ -80,7 +80,7 @@ export class StatementFrames {
    *
    * @param effect of the statement
    */
-  async make(
+  async build(
     type: 'exec' | 'query',
     statement: Statement,
     parameters: readonly SqlParameter[],

@@ -4,7 +4,7 @@ import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
 import { Deadline } from '../deadline.js';
 import { classify, type Statement } from '../sql/statement.js';
-import { probeReturning, returningRefused } from './capabilities.js';
+import { probeReturning, returningUnsupported } from './capabilities.js';
 import type { Channel } from './channel.js';
 import { requestOne, requestRows, type QueryResult } from './exchanges.js';
 import { hasRows, NO_STATEMENT } from './server-failure.js';
@@ -58,7 +58,7 @@ export class StatementRunner {
   }
 
   /** Takes the settings that the connection has now for those that it should have. */
-  settle(): void {
+  clearTaint(): void {
     this.#isTainted = false;
   }
 
@@ -75,15 +75,15 @@ export class StatementRunner {
     const effect = this.#transaction.effectOf(statement);
     this.#transaction.sending(statement);
     try {
-      const frame = await this.#frames.make('exec', statement, parameters, effect, deadline);
+      const frame = await this.#frames.build('exec', statement, parameters, effect, deadline);
       const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
       this.succeeded(statement);
       // After anything else these are numbers of an earlier statement.
       if (statement.kind !== 'write') return NO_RESULT;
       return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
     } catch (error) {
-      if (isGone(error)) {
-        this.#frames.forget();
+      if (isStatementMissing(error)) {
+        this.#frames.clearCache();
         return this.command(statement, parameters, deadline);
       }
       if (statement.kind === 'pragma' && hasRows(error)) {
@@ -109,13 +109,13 @@ export class StatementRunner {
     const effect = this.#transaction.effectOf(statement);
     this.#transaction.sending(statement);
     try {
-      const frame = await this.#frames.make('query', statement, parameters, effect, deadline);
+      const frame = await this.#frames.build('query', statement, parameters, effect, deadline);
       const result = await requestRows(this.#channel, frame, effect, deadline);
       this.succeeded(statement);
       return result;
     } catch (error) {
-      if (isGone(error)) {
-        this.#frames.forget();
+      if (isStatementMissing(error)) {
+        this.#frames.clearCache();
         return this.rows(statement, parameters, deadline);
       }
       if (isSql(error, SQLITE_ERROR) && error.serverMessage === NO_COLUMNS) {
@@ -129,7 +129,7 @@ export class StatementRunner {
 
   async #requireReturning(deadline: Deadline): Promise<void> {
     this.#supportsReturning ??= await probeReturning(this.#channel, deadline);
-    if (!this.#supportsReturning) throw returningRefused(this.#channel.address);
+    if (!this.#supportsReturning) throw returningUnsupported(this.#channel.address);
   }
 
   /** Notes what a statement that has succeeded changed. */
@@ -172,6 +172,6 @@ function isSql(error: unknown, code: number): error is DqliteError {
 }
 
 /** Whether the server has forgotten what was prepared. */
-export function isGone(error: unknown): boolean {
+export function isStatementMissing(error: unknown): boolean {
   return isDqliteError(error) && error.serverMessage === NO_STATEMENT;
 }

@@ -23,15 +23,15 @@ export interface PreparedWrite {
 export type WriteResult = ExecResult & Partial<SequenceResult>;
 
 /** What became of one write. Holds for good with COMMIT, and not before. */
-export interface Landing {
+export interface WriteOutcome {
   /** What it did, or why it did nothing. */
-  readonly answer: WriteResult | DqliteError;
+  readonly result: WriteResult | DqliteError;
   /** Milliseconds for which those behind it had to wait. */
   readonly ms: number;
 }
 
 /** The response to a BEGIN or a write, with the results of the reads that follow it. */
-interface Answer {
+interface Reply {
   readonly response: Extract<Response, { type: 'result' | 'failure' }>;
   readonly reads: (StepResult | ServerFailure)[];
   ms: number;
@@ -46,7 +46,8 @@ const BEGIN: Request = {
 };
 /** SQLite's code for that, among others. Whatever keeps a server from looking has a code of its own. */
 const SQLITE_ERROR = 1;
-const NOT_LOOKED = 'its transaction may have ended before it, and the node did not say';
+const TRANSACTION_STATE_UNKNOWN =
+  'its transaction may have ended before it, and the node did not say';
 
 /**
  * Sends `writes` on a connection with an open transaction. Between them goes a BEGIN: an error can end a transaction
@@ -55,36 +56,36 @@ const NOT_LOOKED = 'its transaction may have ended before it, and the node did n
  * @throws DqliteError when the transaction has to be rolled back: it was ended, or an answer says nothing about the write.
  * With `OUTCOME_UNKNOWN`, one of them may have committed by itself all the same.
  */
-export async function fly(
+export async function sendBatch(
   channel: Channel,
   writes: readonly Request[],
   deadline: Deadline,
-): Promise<readonly Landing[]> {
+): Promise<readonly WriteOutcome[]> {
   const requests = writes.flatMap((write, at) => (at === 0 ? [write] : [BEGIN, write]));
-  return judge(await requestAll(channel, requests, deadline), channel);
+  return toOutcomes(await requestAll(channel, requests, deadline), channel);
 }
 
 function requestAll(
   channel: Channel,
   requests: readonly Request[],
   deadline: Deadline,
-): Promise<readonly Answer[]> {
-  const answers = new Answers(requests);
+): Promise<readonly Reply[]> {
+  const replies = new ReplyCollector(requests);
   return new Promise((resolve, reject) => {
     channel.submit({
       frame: Buffer.concat(requests.flatMap(({ frame, reads }) => [frame, ...reads])),
       effect: 'transaction',
       deadline,
-      receive: (response) => answers.receive(response),
-      finished: () => resolve(answers.all),
+      receive: (response) => replies.receive(response),
+      finished: () => resolve(replies.all),
       fail: reject,
     });
   });
 }
 
 /** Assigns responses to pipelined requests. */
-class Answers {
-  readonly all: Answer[] = [];
+class ReplyCollector {
+  readonly all: Reply[] = [];
   readonly #requests: readonly Request[];
   /** Results that the last answer still lacks. */
   #missingReads = 0;
@@ -114,7 +115,7 @@ class Answers {
     return this.#missingReads === 0 && this.all.length === this.#requests.length;
   }
 
-  #receiveRead(response: Response, { reads }: Answer): void {
+  #receiveRead(response: Response, { reads }: Reply): void {
     if (response.type === 'rows') {
       checkPart(response);
       for (const row of response.rows) this.#rows.push(row);
@@ -131,21 +132,22 @@ class Answers {
 }
 
 /** @param answers to the writes, with a BEGIN between each two */
-function judge(answers: readonly Answer[], channel: Channel): readonly Landing[] {
+function toOutcomes(replies: readonly Reply[], channel: Channel): readonly WriteOutcome[] {
   const { address } = channel;
-  const landings: Landing[] = [];
+  const outcomes: WriteOutcome[] = [];
   let failure: DqliteError | undefined;
   /** Whether the last BEGIN has told of an open transaction. Without one, a write commits by itself. */
   let isOpen = true;
-  for (const [at, { response: answer, reads, ms }] of answers.entries()) {
+  for (const [at, { response, reads, ms }] of replies.entries()) {
     const isBegin = at % 2 === 1;
     if (isBegin) {
-      isOpen = answer.type === 'result' || answer.code === SQLITE_ERROR;
-      if (answer.type === 'result') failure ??= new DqliteError('TRANSACTION_ENDED', { address });
-      else if (!isOpen) failure ??= errorOf(answer, channel, 'transaction');
-    } else if (answer.type === 'result') {
-      if (!isOpen) throw new DqliteError('OUTCOME_UNKNOWN', { address, reason: NOT_LOOKED });
-      const { lastInsertId, rowsAffected } = answer;
+      isOpen = response.type === 'result' || response.code === SQLITE_ERROR;
+      if (response.type === 'result') failure ??= new DqliteError('TRANSACTION_ENDED', { address });
+      else if (!isOpen) failure ??= errorOf(response, channel, 'transaction');
+    } else if (response.type === 'result') {
+      if (!isOpen)
+        throw new DqliteError('OUTCOME_UNKNOWN', { address, reason: TRANSACTION_STATE_UNKNOWN });
+      const { lastInsertId, rowsAffected } = response;
       const following: StepResult[] = [];
       for (const read of reads) {
         // The write must not commit without its reads, and only a rollback of the whole group can undo it.
@@ -153,20 +155,20 @@ function judge(answers: readonly Answer[], channel: Channel): readonly Landing[]
         else following.push(read);
       }
       const result = { lastInsertId, rowsAffected };
-      landings.push({ answer: reads.length === 0 ? result : { ...result, following }, ms });
+      outcomes.push({ result: reads.length === 0 ? result : { ...result, following }, ms });
     } else {
-      const error = errorOf(answer, channel, isOpen ? 'transaction' : 'durable');
+      const error = errorOf(response, channel, isOpen ? 'transaction' : 'durable');
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) throw error;
-      if (isDqliteError(error, 'CONSTRAINT', 'SQL')) landings.push({ answer: error, ms });
+      if (isDqliteError(error, 'CONSTRAINT', 'SQL')) outcomes.push({ result: error, ms });
       else failure ??= error;
     }
   }
   if (failure !== undefined) throw failure;
-  return landings;
+  return outcomes;
 }
 
-function errorOf(answer: ServerFailure, channel: Channel, effect: Effect): DqliteError {
-  const { error, broken } = failureError(answer, channel.address, effect);
-  if (broken) channel.destroy(new Error(`the node answered '${answer.message}'`));
+function errorOf(failure: ServerFailure, channel: Channel, effect: Effect): DqliteError {
+  const { error, broken } = failureError(failure, channel.address, effect);
+  if (broken) channel.destroy(new Error(`the node answered '${failure.message}'`));
   return error;
 }

@@ -7,7 +7,7 @@ import type { Deadline } from '../deadline.js';
 import type { Statement } from '../sql/statement.js';
 import type { LeaderConnector } from './leader-connector.js';
 import { laneOf, type LeaderPool, type PooledConnection } from './leader-pool.js';
-import { judgeLostRead } from './lost-reads.js';
+import { classifyLostRead } from './lost-reads.js';
 import type { ReadBarrier } from './read-barrier.js';
 import { isRetryable, retrying } from './retry.js';
 import type { StatementOptions } from './statement-options.js';
@@ -46,22 +46,22 @@ export class CallRunner {
     return { retries, busy, unknownOutcomes };
   }
 
-  /** Attempts it until it succeeds or fails for good; calls `over` before `user` hears of that. */
-  perform<T>(call: Call<T>, user: Receiver<T>, over: () => void): void {
+  /** Attempts it until it succeeds or fails for good; calls `onSettled` before `caller` hears of that. */
+  perform<T>(call: Call<T>, caller: Receiver<T>, onSettled: () => void): void {
     this.#attempt(call, {
-      done: (answer) => {
+      done: (result) => {
         // The next writer's request leaves before this one's user hears of the answer.
-        over();
-        user.done(answer);
+        onSettled();
+        caller.done(result);
       },
       failed: (reason) => {
-        this.#runAgain(call, reason).finally(over).then(user.done, user.failed);
+        this.#retry(call, reason).finally(onSettled).then(caller.done, caller.failed);
       },
     });
   }
 
   /** Goes on after the first attempt: repeats what is safe to repeat. */
-  #runAgain<T>(call: Call<T>, firstError: unknown): Promise<T> {
+  #retry<T>(call: Call<T>, firstError: unknown): Promise<T> {
     let isFirst = true;
     return this.attempts(call.deadline, call.options, () => {
       if (!isFirst) {
@@ -86,12 +86,12 @@ export class CallRunner {
         const sentAt = performance.now();
         try {
           send(connection.session, {
-            done: (answer) => {
+            done: (result) => {
               pooled.release();
-              done(answer);
+              done(result);
             },
             failed: (error) =>
-              fail(judgeLostRead(error, { statement, connection, sentAt, deadline })),
+              fail(classifyLostRead(error, { statement, connection, sentAt, deadline })),
           });
         } catch (error) {
           fail(error);
@@ -149,7 +149,7 @@ export class CallRunner {
     else if (isRetryable(error)) this.#deps.pool.evict(this.#deps.connector.lastLeader ?? '');
   }
 
-  countUnknown(): void {
+  countUnknownOutcome(): void {
     this.#unknownOutcomes++;
   }
 }

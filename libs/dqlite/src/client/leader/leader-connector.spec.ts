@@ -6,24 +6,24 @@ import { scriptedServer } from '../scripted-server.fixture.js';
 import { LeaderConnector } from './leader-connector.js';
 
 /** What a node answers that knows no leader. */
-const NOBODY = response.server(0n, '');
+const NO_LEADER = response.server(0n, '');
 
 describe('the search for a leader that is not there', () => {
   it('lasts as long as its caller has, and is one round once others have searched for longer', async () => {
-    let dialled = 0;
+    let dialed = 0;
     const connector = new LeaderConnector({
       servers: () => [{ address: '127.0.0.1:1', role: 'voter' }],
       dial: async () => {
-        dialled += 1;
+        dialed += 1;
         throw new Error('connection refused');
       },
     });
     const wait = { deadlineMs: 1_500, joinsSearch: true };
     await expect(connector.connect(wait)).rejects.toThrow('refused');
-    expect(dialled).toBeGreaterThan(1);
-    dialled = 0;
+    expect(dialed).toBeGreaterThan(1);
+    dialed = 0;
     await expect(connector.connect(wait)).rejects.toThrow('refused');
-    expect(dialled).toBe(1);
+    expect(dialed).toBe(1);
   });
 });
 
@@ -49,9 +49,9 @@ it('finds a leader that is elected while the last one is silent', async () => {
 describe('those who do not vote', () => {
   /** Searches among a voter without a leader and another node, which leads if `leads`. @returns who was asked how often */
   async function search(role: NodeRole, leads: boolean, deadlineMs: number) {
-    await using voter = await scriptedServer(() => NOBODY);
+    await using voter = await scriptedServer(() => NO_LEADER);
     await using other = await scriptedServer(() =>
-      leads ? response.server(2n, other.address) : NOBODY,
+      leads ? response.server(2n, other.address) : NO_LEADER,
     );
     const connector = new LeaderConnector({
       dial: dialTcp,
@@ -73,9 +73,9 @@ describe('those who do not vote', () => {
   it.each(['stand-by', 'spare'] as const)(
     'are rarely asked while voters answer: a %s',
     async (role) => {
-      const asked = await search(role, false, 500);
-      expect(asked.voter).toBeGreaterThanOrEqual(4);
-      expect(asked.other).toBeLessThanOrEqual(asked.voter / 4);
+      const polled = await search(role, false, 500);
+      expect(polled.voter).toBeGreaterThanOrEqual(4);
+      expect(polled.other).toBeLessThanOrEqual(polled.voter / 4);
     },
   );
 

@@ -34,21 +34,21 @@ export interface SearchOptions extends WaitOptions {
 const MAX_BACKOFF_MS = 400;
 const FIRST_BACKOFF_MS = 25;
 /** Pause at most so much of the time that there has been no leader: on a busy machine, searches keep the voters from electing one. */
-const SHARE_OF_SEARCH = 1 / 10;
-const LONGEST_PAUSE_MS = 2000;
+const PAUSE_FRACTION = 1 / 10;
+const MAX_PAUSE_MS = 2000;
 /** Each so many rounds everybody is asked: the roles that are known may be old. */
-const ROUNDS_PER_THOROUGH = 4;
+const FULL_ROUND_INTERVAL = 4;
 const ROLE_ORDER = { voter: 0, 'stand-by': 1, spare: 2 } as const;
 
 type Candidate = Pick<NodeInfo, 'address' | 'role'>;
 
 /** What one round has heard so far. */
-interface Heard {
-  readonly asked: Set<string>;
+interface RoundState {
+  readonly polled: Set<string>;
   /** Whether a server has said who leads, or that it knows nobody. */
-  hasAnswer: boolean;
+  hasResponse: boolean;
   /** Those that have, to be asked again. */
-  readonly answered: Candidate[];
+  readonly responders: Candidate[];
 }
 
 export class LeaderConnector {
@@ -87,8 +87,8 @@ export class LeaderConnector {
       wait?.joinsSearch === true && missingMs + maxBackoff >= deadline.remainingMs;
     let backoff = FIRST_BACKOFF_MS;
     for (let rounds = 1; ; rounds += 1) {
-      const isThorough = isLastRound || rounds % ROUNDS_PER_THOROUGH === 0;
-      const reason = await this.#round(deadline, isThorough);
+      const isFullRound = isLastRound || rounds % FULL_ROUND_INTERVAL === 0;
+      const reason = await this.#round(deadline, isFullRound);
       if (reason instanceof DqliteConnection) {
         this.#missingSince = undefined;
         return reason;
@@ -97,16 +97,16 @@ export class LeaderConnector {
       this.#missingSince ??= startedAt;
       const pause = backoff * (0.5 + Math.random() / 2);
       if (isLastRound || deadline.remainingMs <= pause) throw this.#noLeader(reason);
-      await deadline.pause(pause, 'The search for the leader').catch((over: unknown) => {
+      await deadline.pause(pause, 'The search for the leader').catch((error: unknown) => {
         // On a busy machine a pause outlasts the time that was left.
-        throw deadline.signal?.aborted === true ? over : this.#noLeader(reason);
+        throw deadline.signal?.aborted === true ? error : this.#noLeader(reason);
       });
-      const patience = Math.min(
-        (performance.now() - this.#missingSince) * SHARE_OF_SEARCH,
+      const longBackoff = Math.min(
+        (performance.now() - this.#missingSince) * PAUSE_FRACTION,
         deadline.remainingMs / 4,
-        LONGEST_PAUSE_MS,
+        MAX_PAUSE_MS,
       );
-      backoff = Math.min(backoff * 2, Math.max(maxBackoff, patience));
+      backoff = Math.min(backoff * 2, Math.max(maxBackoff, longBackoff));
     }
   }
 
@@ -114,13 +114,13 @@ export class LeaderConnector {
    * Asks the servers, the likeliest first; the first that leads wins and the other attempts are given up. Who does not vote
    * hears of a leader after the voters, and is asked only where these are silent, or everybody is.
    */
-  async #round(deadline: Deadline, isThorough: boolean): Promise<DqliteConnection | Error> {
+  async #round(deadline: Deadline, isFullRound: boolean): Promise<DqliteConnection | Error> {
     const waiting = this.#candidates();
     if (waiting.length === 0) return new Error('no servers are known');
     const losers = new AbortController();
-    const limit = deadline.toSignal();
-    const signal = AbortSignal.any([losers.signal, limit.signal]);
-    const heard: Heard = { asked: new Set(), hasAnswer: false, answered: [] };
+    const timeout = deadline.toSignal();
+    const signal = AbortSignal.any([losers.signal, timeout.signal]);
+    const round: RoundState = { polled: new Set(), hasResponse: false, responders: [] };
     const staggerMs = timerMs(this.#options.staggerMs ?? 250);
     let failure = new Error('no server answered');
 
@@ -134,21 +134,21 @@ export class LeaderConnector {
         isOver = true;
         clearTimeout(stagger);
         losers.abort();
-        limit.dispose();
+        timeout.dispose();
         resolve(result);
       };
       const startNext = (): void => {
         if (isOver) return;
         clearTimeout(stagger);
         const next = waiting.shift();
-        if (next === undefined || (next.role !== 'voter' && heard.hasAnswer && !isThorough)) {
+        if (next === undefined || (next.role !== 'voter' && round.hasResponse && !isFullRound)) {
           if (running === 0) finish(failure);
           else stagger = setTimeout(startAgain, staggerMs);
           return;
         }
         running++;
         stagger = setTimeout(startNext, staggerMs);
-        this.#attempt(next.address, heard, signal).then(
+        this.#attempt(next.address, round, signal).then(
           (connection) => {
             if (isOver) return connection.close();
             this.#lastLeader = connection.address;
@@ -163,7 +163,7 @@ export class LeaderConnector {
       };
       /** Somebody silent holds up the round. Meanwhile the others may have elected a leader. */
       const startAgain = (): void => {
-        waiting.unshift(...heard.answered.splice(0));
+        waiting.unshift(...round.responders.splice(0));
         startNext();
       };
       startNext();
@@ -171,23 +171,31 @@ export class LeaderConnector {
   }
 
   /** Asks one server, and once the one it names. */
-  async #attempt(address: string, heard: Heard, signal: AbortSignal): Promise<DqliteConnection> {
-    const { asked } = heard;
-    asked.add(address);
-    const first = await this.#ask(address, signal);
+  async #attempt(
+    address: string,
+    round: RoundState,
+    signal: AbortSignal,
+  ): Promise<DqliteConnection> {
+    const { polled } = round;
+    polled.add(address);
+    const first = await this.#poll(address, signal);
     if (first instanceof DqliteConnection) return first;
-    heard.hasAnswer = true;
-    heard.answered.push({ address, role: 'voter' });
+    round.hasResponse = true;
+    round.responders.push({ address, role: 'voter' });
     if (first === undefined) throw new Error(`${address} knows no leader`);
-    if (asked.has(`leader ${first}`)) throw new Error(`${address} names ${first}, which was asked`);
-    asked.add(`leader ${first}`);
-    const second = await this.#ask(first, signal);
+    if (polled.has(`leader ${first}`))
+      throw new Error(`${address} names ${first}, which was asked`);
+    polled.add(`leader ${first}`);
+    const second = await this.#poll(first, signal);
     if (second instanceof DqliteConnection) return second;
     throw new Error(`${address} names ${first}, which names ${second ?? 'nobody'}`);
   }
 
   /** A connection if the server at `address` leads, else the address that it names, if any. */
-  async #ask(address: string, signal: AbortSignal): Promise<DqliteConnection | string | undefined> {
+  async #poll(
+    address: string,
+    signal: AbortSignal,
+  ): Promise<DqliteConnection | string | undefined> {
     const deadlineMs = this.#options.attemptTimeoutMs ?? 2000;
     const { dial, connection: options } = this.#options;
     const connection = await DqliteConnection.connect({

@@ -13,7 +13,7 @@ import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
  * it. One that has died meanwhile takes the answer along, so that nobody knows of the write. Lower: one trip more for who
  * writes now and then. Higher: more writes of unknown outcome when a leader ends.
  */
-const REST_MS = 100;
+const IDLE_CHECK_MS = 100;
 
 /** Connections that only internal calls may use, so that an application cannot keep the daemon from its own tables. */
 export const INTERNAL_CONNECTIONS = 2;
@@ -52,15 +52,15 @@ export class LeaderPool {
   readonly #connector: LeaderConnector;
   readonly #database: string;
   readonly #size: number;
-  readonly #places: FifoLock;
-  readonly #internalPlaces = new FifoLock(
+  readonly #slots: FifoLock;
+  readonly #internalSlots = new FifoLock(
     'Waiting for an internal connection to the database',
     INTERNAL_CONNECTIONS,
   );
   /** Last one back is the first one out: its statements are prepared and its buffers warm. */
   readonly #idle: DqliteConnection[] = [];
   /** When a connection came back. */
-  readonly #restingSince = new WeakMap<DqliteConnection, number>();
+  readonly #idleSince = new WeakMap<DqliteConnection, number>();
   readonly #inUse = new Set<DqliteConnection>();
   /** Connected, and not ready for their users yet. */
   readonly #opening = new Set<DqliteConnection>();
@@ -74,14 +74,14 @@ export class LeaderPool {
     this.#connector = connector;
     this.#database = database;
     this.#size = size;
-    this.#places = new FifoLock('Waiting for a free connection to the database', size);
+    this.#slots = new FifoLock('Waiting for a free connection to the database', size);
     this.#onAbandoned = onAbandoned;
     this.#snapshots = new SnapshotWatch({ ...snapshots, connections: () => this.#inUse });
     this.#watch = new LeaderWatch({
       connector,
       silenceMs,
       connections: () => [...this.#inUse, ...this.#opening],
-      onMoved: (leader, silent) => this.#abandon(leader, silent),
+      onLeaderChanged: (leader, silent) => this.#abandon(leader, silent),
     });
   }
 
@@ -94,7 +94,7 @@ export class LeaderPool {
   }
 
   get waiting(): number {
-    return this.#places.waiting;
+    return this.#slots.waiting;
   }
 
   /** An idle connection, or a new one to the leader. */
@@ -102,37 +102,37 @@ export class LeaderPool {
     return new Promise((resolve, reject) => this.request(deadline, lane, resolve, reject));
   }
 
-  /** As {@link acquire}; `got` is called at once when a connection is idle, or as soon as one comes back. */
+  /** As {@link acquire}; `onAcquired` is called at once when a connection is idle, or as soon as one comes back. */
   request(
     deadline: Deadline,
     lane: Lane,
-    got: (connection: PooledConnection) => void,
-    refused: (error: unknown) => void,
+    onAcquired: (connection: PooledConnection) => void,
+    rejected: (error: unknown) => void,
   ): void {
-    if (this.#closed !== undefined) return refused(this.#closed);
-    const proceed = (place: FifoLock | undefined): void => {
+    if (this.#closed !== undefined) return rejected(this.#closed);
+    const proceed = (slot: FifoLock | undefined): void => {
       const idle = this.#takeIdle();
       if (idle !== undefined) {
-        const lent = this.#lend(idle, place);
-        if (lane !== 'writer' || !this.#hasRested(idle)) return got(lent);
-        return void this.#leads(idle, deadline).then((isAlive) => {
-          if (isAlive) return got(lent);
+        const pooled = this.#checkOut(idle, slot);
+        if (lane !== 'writer' || !this.#needsLeaderCheck(idle)) return onAcquired(pooled);
+        return void this.#isLeader(idle, deadline).then((isAlive) => {
+          if (isAlive) return onAcquired(pooled);
           idle.close();
-          lent.release();
-          return this.request(deadline, lane, got, refused);
+          pooled.release();
+          return this.request(deadline, lane, onAcquired, rejected);
         });
       }
       this.#connect(deadline).then(
-        (connection) => got(this.#lend(connection, place)),
+        (connection) => onAcquired(this.#checkOut(connection, slot)),
         (error: unknown) => {
-          place?.release();
-          refused(error);
+          slot?.release();
+          rejected(error);
         },
       );
     };
-    const places = lane === 'internal' ? this.#internalPlaces : this.#places;
-    if (lane === 'writer') proceed(places.tryAcquire() ? places : undefined);
-    else places.request(deadline, () => proceed(places), refused);
+    const slots = lane === 'internal' ? this.#internalSlots : this.#slots;
+    if (lane === 'writer') proceed(slots.tryAcquire() ? slots : undefined);
+    else slots.request(deadline, () => proceed(slots), rejected);
   }
 
   /**
@@ -144,20 +144,20 @@ export class LeaderPool {
   async reserve(deadline: Deadline): Promise<() => void> {
     const taken: FifoLock[] = [];
     const release = (): void => {
-      for (const place of taken.splice(0)) place.release();
+      for (const slot of taken.splice(0)) slot.release();
     };
-    const take = async (place: FifoLock): Promise<void> => {
-      await place.acquire(deadline);
-      taken.push(place);
+    const take = async (slot: FifoLock): Promise<void> => {
+      await slot.acquire(deadline);
+      taken.push(slot);
     };
-    const places = await Promise.allSettled([
-      ...Array.from({ length: this.#size }, () => take(this.#places)),
-      ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalPlaces)),
+    const slots = await Promise.allSettled([
+      ...Array.from({ length: this.#size }, () => take(this.#slots)),
+      ...Array.from({ length: INTERNAL_CONNECTIONS }, () => take(this.#internalSlots)),
     ]);
-    const refused = places.find((place) => place.status === 'rejected');
-    if (refused === undefined) return release;
+    const rejected = slots.find((slot) => slot.status === 'rejected');
+    if (rejected === undefined) return release;
     release();
-    throw refused.reason;
+    throw rejected.reason;
   }
 
   /** Closes the idle connections to a node that does not lead any more. */
@@ -169,8 +169,8 @@ export class LeaderPool {
   /** Closes the idle connections, and those in use when they come back or at the end of {@link drain}. */
   close(error: DqliteError): void {
     this.#closed = error;
-    this.#places.close(error);
-    this.#internalPlaces.close(error);
+    this.#slots.close(error);
+    this.#internalSlots.close(error);
     this.#snapshots.close();
     this.#watch.close();
     this.#closeIdle(() => true);
@@ -190,11 +190,11 @@ export class LeaderPool {
     for (const connection of this.#inUse) connection.close();
   }
 
-  #hasRested(connection: DqliteConnection): boolean {
-    return performance.now() - (this.#restingSince.get(connection) ?? Infinity) > REST_MS;
+  #needsLeaderCheck(connection: DqliteConnection): boolean {
+    return performance.now() - (this.#idleSince.get(connection) ?? Infinity) > IDLE_CHECK_MS;
   }
 
-  async #leads(connection: DqliteConnection, deadline: Deadline): Promise<boolean> {
+  async #isLeader(connection: DqliteConnection, deadline: Deadline): Promise<boolean> {
     const wait = { signal: deadline.signal, deadlineMs: deadline.remainingMs };
     const leader = await connection.leader(wait).catch(() => undefined);
     return leader?.address === connection.address;
@@ -246,20 +246,20 @@ export class LeaderPool {
     for (const address of new Set(silent.map((one) => one.address))) this.#onAbandoned(address);
   }
 
-  #lend(connection: DqliteConnection, place: FifoLock | undefined): PooledConnection {
+  #checkOut(connection: DqliteConnection, slot: FifoLock | undefined): PooledConnection {
     this.#inUse.add(connection);
     this.#watch.wake();
     this.#snapshots.wake();
-    return { connection, release: () => this.#release(connection, place) };
+    return { connection, release: () => this.#release(connection, slot) };
   }
 
-  #release(connection: DqliteConnection, place: FifoLock | undefined): void {
+  #release(connection: DqliteConnection, slot: FifoLock | undefined): void {
     if (!this.#inUse.delete(connection)) return;
     if (this.#closed === undefined && connection.isReusable) {
-      this.#restingSince.set(connection, performance.now());
+      this.#idleSince.set(connection, performance.now());
       this.#idle.push(connection);
     } else connection.close();
-    place?.release();
+    slot?.release();
     if (this.#inUse.size === 0) this.#onDrained?.();
   }
 }

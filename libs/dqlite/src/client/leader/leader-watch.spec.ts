@@ -10,12 +10,12 @@ import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';
 const DEADLINE_MS = 600_000;
 
 let cluster: TestCluster | undefined;
-let standing: Set<string>;
+let stalled: Set<string>;
 let streams: Map<Duplex, string>;
 let client: DqliteClient;
 
 beforeEach(async () => {
-  standing = new Set();
+  stalled = new Set();
   streams = new Map();
   cluster = await startCluster(3, STEADY);
   client = cluster.client({ dial, silenceMs: 100, deadlineMs: DEADLINE_MS });
@@ -31,16 +31,16 @@ afterEach(async () => {
 const dial: Dial = async (address, signal) => {
   const stream = await dialTcp(address, signal);
   streams.set(stream, address);
-  if (standing.has(address)) stream.pause();
+  if (stalled.has(address)) stream.pause();
   return stream;
 };
 
 /** Lets the leader stand still in the client's eyes, and another node lead. */
-async function standStill(): Promise<{ readonly before: string; readonly after: string }> {
+async function stallLeader(): Promise<{ readonly before: string; readonly after: string }> {
   const servers = cluster?.servers ?? (() => []);
   const leader = await new LeaderConnector({ dial: dialTcp, servers }).connect();
   const before = leader.address;
-  standing.add(before);
+  stalled.add(before);
   for (const [stream, address] of streams) if (address === before) stream.pause();
   const next = servers().find(({ address }) => address !== before);
   if (next === undefined) throw new Error('there is no other node');
@@ -50,7 +50,7 @@ async function standStill(): Promise<{ readonly before: string; readonly after: 
 
 describe('with a leader that stands still while another one leads', () => {
   it('a write learns that its outcome is unknown, and the next one succeeds', async () => {
-    const { before, after } = await standStill();
+    const { before, after } = await stallLeader();
 
     await expect(client.exec('INSERT INTO t VALUES (2)')).rejects.toMatchObject({
       code: 'OUTCOME_UNKNOWN',
@@ -66,7 +66,7 @@ describe('with a leader that stands still while another one leads', () => {
 
   it('reads are answered by the new one', async () => {
     await client.query('SELECT n FROM t', [], { consistency: 'linearizable' });
-    await standStill();
+    await stallLeader();
 
     const reads = await Promise.all([
       client.query('SELECT n FROM t'),
@@ -80,7 +80,7 @@ describe('with a leader that stands still while another one leads', () => {
     const lease = await client.acquire();
     await lease.begin();
     await lease.exec('INSERT INTO t VALUES (2)');
-    await standStill();
+    await stallLeader();
 
     await expect(lease.query('SELECT n FROM t')).rejects.toMatchObject({
       code: 'CONNECTION_LOST',
@@ -94,13 +94,13 @@ describe('with a leader that stands still while another one leads', () => {
 });
 
 it('a slow statement of a node that leads all the while is left to it', async () => {
-  const impatient = cluster?.client({ dial, silenceMs: 5 });
+  const sensitive = cluster?.client({ dial, silenceMs: 5 });
   const slow =
     'WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 1000000) SELECT count(*) FROM c';
   const began = streams.size;
 
-  expect((await impatient?.query(slow))?.rows).toEqual([[1_000_000]]);
+  expect((await sensitive?.query(slow))?.rows).toEqual([[1_000_000]]);
 
-  expect(impatient?.stats.retries).toBe(0);
+  expect(sensitive?.stats.retries).toBe(0);
   expect(streams.size, 'it was looked for another leader').toBeGreaterThan(began + 1);
 });

@@ -5,9 +5,9 @@ import type { DqliteConnection } from '../connection/connection.js';
 import type { LeaderConnector } from './leader-connector.js';
 
 /** Bound of one search for the leader, milliseconds. */
-const SEARCH_LIMIT_MS = 5_000;
+const SEARCH_TIMEOUT_MS = 5_000;
 /** Where nobody else leads, the next look comes after twice the pause, but at least so often, milliseconds. */
-const LONGEST_PAUSE_MS = 8_000;
+const MAX_PAUSE_MS = 8_000;
 /** Default of {@link LeaderWatchOptions.silenceMs}. */
 const SILENCE_MS = 1_000;
 
@@ -16,7 +16,7 @@ export interface LeaderWatchOptions {
   /** The connections whose answers somebody waits for. */
   readonly connections: () => Iterable<DqliteConnection>;
   /** Told which node leads, and which connections to others have been silent all the while. */
-  readonly onMoved: (leader: string, silent: readonly DqliteConnection[]) => void;
+  readonly onLeaderChanged: (leader: string, silent: readonly DqliteConnection[]) => void;
   /**
    * Silence, milliseconds, after which the cluster is asked who leads. Default 1000. Lower: more questions during slow
    * statements. Higher: a leader that stands still holds its clients up longer.
@@ -34,10 +34,10 @@ export class LeaderWatch {
   readonly #silenceMs: number;
   readonly #closing = new AbortController();
   /** What each connection had sent and received at the last look. */
-  #seen = new Map<DqliteConnection, number>();
+  #lastProgress = new Map<DqliteConnection, number>();
   #pauseMs: number;
   #timer: NodeJS.Timeout | undefined;
-  #isAwake = false;
+  #isRunning = false;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -47,11 +47,11 @@ export class LeaderWatch {
 
   /** Watches until nobody waits any more. Costs nothing while it does already. */
   wake(): void {
-    if (this.#isAwake || this.#closing.signal.aborted) return;
-    this.#isAwake = true;
+    if (this.#isRunning || this.#closing.signal.aborted) return;
+    this.#isRunning = true;
     this.#pauseMs = this.#silenceMs;
-    this.#seen = this.#progress();
-    this.#lookLater();
+    this.#lastProgress = this.#progress();
+    this.#scheduleCheck();
   }
 
   /** Ends it, and a search that is under way. Idempotent. */
@@ -60,38 +60,38 @@ export class LeaderWatch {
     clearTimeout(this.#timer);
   }
 
-  #lookLater(): void {
+  #scheduleCheck(): void {
     // Whoever waits holds something that keeps the process alive, or nothing needs to.
-    this.#timer = setTimeout(() => void this.#look(), timerMs(this.#pauseMs)).unref();
+    this.#timer = setTimeout(() => void this.#check(), timerMs(this.#pauseMs)).unref();
   }
 
-  async #look(): Promise<void> {
-    const silent = this.#silentSince(this.#seen);
-    this.#seen = this.#progress();
-    if (this.#seen.size === 0 || this.#closing.signal.aborted) {
-      this.#isAwake = false;
+  async #check(): Promise<void> {
+    const silent = this.#silentSince(this.#lastProgress);
+    this.#lastProgress = this.#progress();
+    if (this.#lastProgress.size === 0 || this.#closing.signal.aborted) {
+      this.#isRunning = false;
       return;
     }
     if (silent.length === 0) this.#pauseMs = this.#silenceMs;
-    else await this.#ask(silent);
-    if (!this.#closing.signal.aborted) this.#lookLater();
+    else await this.#findNewLeader(silent);
+    if (!this.#closing.signal.aborted) this.#scheduleCheck();
   }
 
-  async #ask(silent: readonly DqliteConnection[]): Promise<void> {
+  async #findNewLeader(silent: readonly DqliteConnection[]): Promise<void> {
     const before = this.#progress();
     const leader = await this.#leader();
-    const unheard = this.#silentSince(before).filter(({ address }) => address !== leader);
+    const stillSilent = this.#silentSince(before).filter(({ address }) => address !== leader);
     // A node that stands still does so for everybody, also for who has asked it only now.
-    const standing = new Set(
-      unheard.filter((one) => silent.includes(one)).map(({ address }) => address),
+    const stalled = new Set(
+      stillSilent.filter((connection) => silent.includes(connection)).map(({ address }) => address),
     );
-    const lost = unheard.filter(({ address }) => standing.has(address));
-    if (leader !== undefined && lost.length > 0) this.#options.onMoved(leader, lost);
-    else this.#pauseMs = Math.min(this.#pauseMs * 2, LONGEST_PAUSE_MS);
+    const lost = stillSilent.filter(({ address }) => stalled.has(address));
+    if (leader !== undefined && lost.length > 0) this.#options.onLeaderChanged(leader, lost);
+    else this.#pauseMs = Math.min(this.#pauseMs * 2, MAX_PAUSE_MS);
   }
 
   async #leader(): Promise<string | undefined> {
-    const wait = { signal: this.#closing.signal, deadlineMs: SEARCH_LIMIT_MS };
+    const wait = { signal: this.#closing.signal, deadlineMs: SEARCH_TIMEOUT_MS };
     try {
       const connection = await this.#options.connector.connect(wait);
       connection.close();
@@ -103,12 +103,14 @@ export class LeaderWatch {
   }
 
   #progress(): Map<DqliteConnection, number> {
-    return new Map([...this.#options.connections()].map((one) => [one, one.progress]));
+    return new Map(
+      [...this.#options.connections()].map((connection) => [connection, connection.progress]),
+    );
   }
 
   #silentSince(before: ReadonlyMap<DqliteConnection, number>): DqliteConnection[] {
     return [...this.#options.connections()].filter(
-      (one) => before.get(one) === one.progress && !one.isPaused,
+      (connection) => before.get(connection) === connection.progress && !connection.isPaused,
     );
   }
 }

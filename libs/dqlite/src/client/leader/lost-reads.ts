@@ -23,7 +23,7 @@ export interface Attempt {
 const losses = new WeakMap<Deadline, number>();
 
 /** Returns `error`, or one that is not retried if the read may have caused it. */
-export function judgeLostRead(error: unknown, attempt: Attempt): unknown {
+export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
   const { statement, connection, sentAt, deadline } = attempt;
   if (statement.writes || !statement.useQuery || !isDqliteError(error, 'CONNECTION_LOST')) {
     return error;

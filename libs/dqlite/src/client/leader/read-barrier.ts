@@ -32,7 +32,7 @@ export interface ReadBarrierOptions {
 
 export class ReadBarrier {
   readonly #options: ReadBarrierOptions;
-  readonly #gates = new Map<string, Gate>();
+  readonly #barriers = new Map<string, NodeBarrier>();
   #closed: DqliteError | undefined;
 
   constructor(options: ReadBarrierOptions) {
@@ -48,44 +48,44 @@ export class ReadBarrier {
    */
   async pass({ address }: DqliteConnection, deadline: Deadline): Promise<void> {
     if (this.#closed !== undefined) throw this.#closed;
-    let gate = this.#gates.get(address);
-    if (gate === undefined) {
-      gate = new Gate(address, this.#options);
-      this.#gates.set(address, gate);
+    let barrier = this.#barriers.get(address);
+    if (barrier === undefined) {
+      barrier = new NodeBarrier(address, this.#options);
+      this.#barriers.set(address, barrier);
     }
-    const limit = deadline.toSignal();
-    const over = new Promise<never>((_, reject) => {
+    const timeout = deadline.toSignal();
+    const expired = new Promise<never>((_, reject) => {
       const end = (): void => reject(deadline.error('Confirming the leader for a read'));
-      if (limit.signal.aborted) end();
-      else limit.signal.addEventListener('abort', end, { once: true });
+      if (timeout.signal.aborted) end();
+      else timeout.signal.addEventListener('abort', end, { once: true });
     });
     try {
-      await Promise.race([gate.pass(), over]);
+      await Promise.race([barrier.pass(), expired]);
     } finally {
-      limit.dispose();
+      timeout.dispose();
     }
   }
 
   /** The node at `address` does not answer, and another one leads: whoever waits for it is told. */
   abandon(address: string): void {
-    this.#gates.get(address)?.close();
-    this.#gates.delete(address);
+    this.#barriers.get(address)?.close();
+    this.#barriers.delete(address);
   }
 
   /** Refuses new calls and closes the connections. Idempotent. */
   close(error: DqliteError): void {
     this.#closed ??= error;
-    for (const gate of this.#gates.values()) gate.close();
-    this.#gates.clear();
+    for (const barrier of this.#barriers.values()) barrier.close();
+    this.#barriers.clear();
   }
 }
 
 /** The barrier at one node. At most one commit is under way; all who come meanwhile share the next. */
-class Gate {
+class NodeBarrier {
   readonly #address: string;
   readonly #options: ReadBarrierOptions;
   #connection: DqliteConnection | undefined;
-  readonly #over = new AbortController();
+  readonly #closing = new AbortController();
   #running: Promise<void> = Promise.resolve();
   #next: Promise<void> | undefined;
 
@@ -102,7 +102,7 @@ class Gate {
 
   /** Ends it for good, with LEADERSHIP_LOST for all who wait. */
   close(): void {
-    this.#over.abort();
+    this.#closing.abort();
     this.#disconnect();
   }
 
@@ -120,7 +120,7 @@ class Gate {
   }
 
   async #commit(): Promise<void> {
-    const { signal } = this.#over;
+    const { signal } = this.#closing;
     const deadline = new Deadline({ deadlineMs: this.#options.deadlineMs, signal });
     const what = `Confirming that the node at ${this.#address} leads`;
     const mayRetry = ({ code }: DqliteError): boolean => code === 'BUSY';

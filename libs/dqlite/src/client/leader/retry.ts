@@ -42,16 +42,16 @@ export function finalError(last: unknown, earlierUnknown: unknown): unknown {
  */
 export async function retrying<T>(
   options: RetryOptions,
-  attempt: (tries: number) => Promise<T>,
+  attempt: (attempts: number) => Promise<T>,
 ): Promise<T> {
   let unknown: DqliteError | undefined;
-  for (let tries = 1; ; tries++) {
+  for (let attempts = 1; ; attempts++) {
     try {
-      return await attempt(tries);
+      return await attempt(attempts);
     } catch (error) {
       if (isDqliteError(error, 'OUTCOME_UNKNOWN')) unknown = error;
       try {
-        await pauseBeforeRetry(error, tries, options);
+        await pauseBeforeRetry(error, attempts, options);
       } catch (last) {
         throw finalError(last, unknown);
       }
@@ -62,18 +62,18 @@ export async function retrying<T>(
 /** @throws if there must be no further attempt after `failure` */
 async function pauseBeforeRetry(
   failure: unknown,
-  tries: number,
+  attempts: number,
   options: RetryOptions,
 ): Promise<void> {
   if (!isRetryable(failure, options.idempotent)) throw failure;
   if (options.mayRetry?.(failure) === false) throw failure;
-  const pause = pauseAfter(failure, tries);
+  const pause = pauseAfter(failure, attempts);
   if (options.deadline.signal?.aborted === true) throw options.deadline.error(options.what);
   if (options.deadline.remainingMs <= pause) throw lastError(failure, options);
   options.onRetry?.(failure);
-  await options.deadline.pause(pause, options.what).catch((over: unknown) => {
+  await options.deadline.pause(pause, options.what).catch((error: unknown) => {
     // On a busy machine a pause outlasts the time that was left, and says less than the error before it.
-    throw options.deadline.signal?.aborted === true ? over : lastError(failure, options);
+    throw options.deadline.signal?.aborted === true ? error : lastError(failure, options);
   });
 }
 
@@ -83,10 +83,10 @@ function lastError(error: DqliteError, { deadline, what }: RetryOptions): Dqlite
   return new DqliteError('TIMEOUT', { what, ms: deadline.ms }, { cause: error });
 }
 
-function pauseAfter(error: DqliteError, tries: number): number {
+function pauseAfter(error: DqliteError, attempts: number): number {
   if (isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) {
-    const ceiling = Math.min(LAST_BUSY_PAUSE_MS, FIRST_BUSY_PAUSE_MS * 2 ** Math.min(tries, 10));
+    const ceiling = Math.min(LAST_BUSY_PAUSE_MS, FIRST_BUSY_PAUSE_MS * 2 ** Math.min(attempts, 10));
     return FIRST_BUSY_PAUSE_MS + Math.random() * ceiling;
   }
-  return tries === 1 ? 0 : OTHER_NODE_PAUSE_MS * (0.5 + Math.random());
+  return attempts === 1 ? 0 : OTHER_NODE_PAUSE_MS * (0.5 + Math.random());
 }

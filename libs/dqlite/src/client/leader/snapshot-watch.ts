@@ -18,7 +18,7 @@ export const IDLE_SNAPSHOT_MS = 60_000;
 export interface SnapshotWatchOptions {
   readonly connections: () => Iterable<DqliteConnection>;
   /** Returns the only value of a query on the leader. It must not wait for the application's connections. */
-  readonly ask: (sql: string) => Promise<unknown>;
+  readonly queryValue: (sql: string) => Promise<unknown>;
   readonly maxRetainedBytes: number;
 }
 
@@ -53,12 +53,12 @@ export class SnapshotWatch {
   }
 
   async #check(): Promise<void> {
-    const lasting = this.#observe();
-    for (const [connection, { idleMs }] of lasting) {
+    const longLived = this.#observe();
+    for (const [connection, { idleMs }] of longLived) {
       if (connection.hasPinnedEngine || idleMs < IDLE_SNAPSHOT_MS) continue;
       end(connection, `it was idle for ${IDLE_SNAPSHOT_MS / 1_000} s`);
     }
-    const measurable = lasting.filter(([connection]) => connection.hasPinnedEngine);
+    const measurable = longLived.filter(([connection]) => connection.hasPinnedEngine);
     // Without a leader nothing is written either. The next check measures again.
     if (measurable.length > 0) await this.#endIfRetaining(measurable).catch(() => undefined);
     this.#timer = undefined;
@@ -68,7 +68,7 @@ export class SnapshotWatch {
   /** Returns the snapshots that were also open at the previous check. */
   #observe(): (readonly [DqliteConnection, Observed])[] {
     const previous = this.#observed;
-    const lasting: (readonly [DqliteConnection, Observed])[] = [];
+    const longLived: (readonly [DqliteConnection, Observed])[] = [];
     this.#observed = new Map();
     for (const connection of this.#options.connections()) {
       const { snapshot, progress } = connection;
@@ -81,21 +81,21 @@ export class SnapshotWatch {
       const isIdle = before.progress === progress && !connection.isAwaitingResponse;
       const now = { ...before, progress, idleMs: isIdle ? before.idleMs + CHECK_INTERVAL_MS : 0 };
       this.#observed.set(connection, now);
-      lasting.push([connection, now]);
+      longLived.push([connection, now]);
     }
-    return lasting;
+    return longLived;
   }
 
   async #endIfRetaining(
-    lasting: readonly (readonly [DqliteConnection, Observed])[],
+    longLived: readonly (readonly [DqliteConnection, Observed])[],
   ): Promise<void> {
-    const { ask, maxRetainedBytes } = this.#options;
-    const retainedBytes = Number(await ask('PRAGMA microcluster_wal_pages')) * PAGE_BYTES;
-    for (const [, observed] of lasting) observed.firstRetainedBytes ??= retainedBytes;
+    const { queryValue, maxRetainedBytes } = this.#options;
+    const retainedBytes = Number(await queryValue('PRAGMA microcluster_wal_pages')) * PAGE_BYTES;
+    for (const [, observed] of longLived) observed.firstRetainedBytes ??= retainedBytes;
     if (!(retainedBytes > maxRetainedBytes)) return;
-    const databaseBytes = Number(await ask('PRAGMA page_count')) * PAGE_BYTES;
+    const databaseBytes = Number(await queryValue('PRAGMA page_count')) * PAGE_BYTES;
     if (!(retainedBytes > databaseBytes + maxRetainedBytes)) return;
-    for (const [connection, { snapshot, firstRetainedBytes = Infinity }] of lasting) {
+    for (const [connection, { snapshot, firstRetainedBytes = Infinity }] of longLived) {
       // A snapshot that has retained nothing itself is not to blame.
       if (connection.snapshot !== snapshot || retainedBytes <= firstRetainedBytes) continue;
       end(connection, `it made the leader retain ${Math.round(retainedBytes / MIB)} MiB of writes`);

@@ -153,14 +153,14 @@ describe('classifyAll', () => {
       fc.property(fc.string({ unit: fc.constantFrom(...'aE(;)\'"`[]-/*?:@#$.1\n ') }), (noise) => {
         const hasOpenQuote = /['"`[]|\/\*/.test(noise);
 
-        expect(hasOpenQuote || isRefused(`${noise}\n;VACUUM`)).toBe(true);
+        expect(hasOpenQuote || isRejected(`${noise}\n;VACUUM`)).toBe(true);
       }),
       { numRuns: 2000 },
     );
   });
 });
 
-function isRefused(sql: string): boolean {
+function isRejected(sql: string): boolean {
   try {
     classifyAll(sql);
     return false;

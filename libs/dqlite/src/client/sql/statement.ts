@@ -3,7 +3,7 @@ import { DqliteError } from '../../errors/index.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
 import { isPunctuation, isWord, type Token } from './sql-tokens.js';
-import { refusalOf } from './unsafe-statements.js';
+import { findUnsafe } from './unsafe-statements.js';
 
 export type StatementKind =
   | 'read'
@@ -45,7 +45,7 @@ const MAIN_VERBS = new Set([...WRITE_VERBS, 'SELECT', 'VALUES']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
 
 /** Pragmas that yield rows also when a value is given. */
-const YIELDING_SETTERS = new Set([
+const ROW_RETURNING_SETTERS = new Set([
   'ANALYSIS_LIMIT',
   'HARD_HEAP_LIMIT',
   'JOURNAL_SIZE_LIMIT',
@@ -103,8 +103,8 @@ export function classify(sql: string): Statement {
  * @throws DqliteError STATEMENT_REFUSED when dqlite cannot carry one of them
  */
 export function classifyAll(sql: string): readonly Statement[] {
-  const known = cache.get(sql);
-  if (known !== undefined) return known;
+  const cached = cache.get(sql);
+  if (cached !== undefined) return cached;
   if (sql.includes('\0')) {
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: 'A text with a NUL character',
@@ -112,11 +112,11 @@ export function classifyAll(sql: string): readonly Statement[] {
     });
   }
   const statements = splitStatements(sql).map(describe);
-  remember(sql, statements);
+  addToCache(sql, statements);
   return statements;
 }
 
-function remember(sql: string, statements: readonly Statement[]): void {
+function addToCache(sql: string, statements: readonly Statement[]): void {
   // A script is asked about once, and may hold as many statements as a dump has rows.
   if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
   cache.set(sql, statements);
@@ -129,8 +129,8 @@ function remember(sql: string, statements: readonly Statement[]): void {
 }
 
 function describe({ sql, tokens }: StatementText): Statement {
-  const refusal = refusalOf(tokens);
-  if (refusal !== undefined) throw new DqliteError('STATEMENT_REFUSED', refusal);
+  const unsafe = findUnsafe(tokens);
+  if (unsafe !== undefined) throw new DqliteError('STATEMENT_REFUSED', unsafe);
   const verb = mainVerb(tokens);
   const base: Statement = {
     sql,
@@ -154,7 +154,7 @@ function describe({ sql, tokens }: StatementText): Statement {
     return { ...base, returning, useQuery: returning, needsTransaction: returning, preparable };
   }
   if (SCHEMA_VERBS.has(verb)) {
-    return { ...base, kind: 'ddl', taints: concernsTemporary(tokens) };
+    return { ...base, kind: 'ddl', taints: isAboutTempSchema(tokens) };
   }
   if (verb === 'PRAGMA') return describePragma(base, tokens);
   return describeTransactionControl(base, verb, tokens);
@@ -201,7 +201,7 @@ function describePragma(base: Statement, tokens: readonly Token[]): Statement {
   return {
     ...base,
     kind: 'pragma',
-    useQuery: reads || writesDatabase || YIELDING_SETTERS.has(name),
+    useQuery: reads || writesDatabase || ROW_RETURNING_SETTERS.has(name),
     writes: writesDatabase || (!reads && PERSISTENT_SETTERS.has(name)),
     needsTransaction: writesDatabase,
     taints: !reads && !PERSISTENT_SETTERS.has(name) && !writesDatabase,
@@ -225,7 +225,7 @@ function mainVerb(tokens: readonly Token[]): string {
 }
 
 /** Whether a schema statement says TEMP behind its verb, or names something in the schema of that name. */
-function concernsTemporary(tokens: readonly Token[]): boolean {
+function isAboutTempSchema(tokens: readonly Token[]): boolean {
   return tokens.some(
     (token, i) => isTemporary(token) && (i === 1 || isPunctuation(tokens[i + 1], '.')),
   );

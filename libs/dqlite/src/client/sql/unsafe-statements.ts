@@ -3,16 +3,16 @@ import { pragmaOf } from './pragma.js';
 import { isWord, type Token } from './sql-tokens.js';
 
 const BREAKS_SNAPSHOTS = 'it would leave the data directory unable to start again';
-const KILLS = 'it would stop the database server';
+const CRASHES_SERVER = 'it would stop the database server';
 const NO_EFFECT = 'it has no effect on a replicated database';
 
 /** Pragmas that are refused when they are given a value. */
-const REFUSED_SETTERS: ReadonlyMap<string, string> = new Map([
-  ['JOURNAL_MODE', KILLS],
-  ['PAGE_SIZE', KILLS],
-  ['SYNCHRONOUS', KILLS],
-  ['WAL_AUTOCHECKPOINT', KILLS],
-  ['LOCKING_MODE', KILLS],
+const UNSAFE_SETTERS: ReadonlyMap<string, string> = new Map([
+  ['JOURNAL_MODE', CRASHES_SERVER],
+  ['PAGE_SIZE', CRASHES_SERVER],
+  ['SYNCHRONOUS', CRASHES_SERVER],
+  ['WAL_AUTOCHECKPOINT', CRASHES_SERVER],
+  ['LOCKING_MODE', CRASHES_SERVER],
   ['BUSY_TIMEOUT', `${NO_EFFECT}; writers queue on the client instead`],
   ['AUTO_VACUUM', NO_EFFECT],
 ]);
@@ -21,25 +21,25 @@ const REFUSED_SETTERS: ReadonlyMap<string, string> = new Map([
 const OFF = /^(?:0|off|no|false)\b/i;
 
 /** Why the statement must not be sent, as parameters of STATEMENT_REFUSED; undefined when it may. */
-export function refusalOf(
+export function findUnsafe(
   tokens: readonly Token[],
 ): { statement: string; reason: string } | undefined {
   const inner = withoutExplain(tokens);
   const verb = inner[0];
   if (isWord(verb, 'VACUUM')) return { statement: 'VACUUM', reason: BREAKS_SNAPSHOTS };
-  if (isWord(verb, 'ATTACH')) return { statement: 'ATTACH', reason: KILLS };
+  if (isWord(verb, 'ATTACH')) return { statement: 'ATTACH', reason: CRASHES_SERVER };
   if (isWord(verb, 'DETACH')) {
     return { statement: 'DETACH', reason: 'a connection has one database' };
   }
-  return isWord(verb, 'PRAGMA') ? refusedPragma(inner) : undefined;
+  return isWord(verb, 'PRAGMA') ? findUnsafePragma(inner) : undefined;
 }
 
-function refusedPragma(
+function findUnsafePragma(
   tokens: readonly Token[],
 ): { statement: string; reason: string } | undefined {
   const { name, argument, value } = pragmaOf(tokens);
   const statement = `PRAGMA ${name.toLowerCase()}`;
-  if (name === 'WAL_CHECKPOINT') return { statement, reason: KILLS };
+  if (name === 'WAL_CHECKPOINT') return { statement, reason: CRASHES_SERVER };
   if (name === 'DELETE_DATABASE') {
     return { statement, reason: 'it would delete the database on all members' };
   }
@@ -47,7 +47,7 @@ function refusedPragma(
   if (name === 'CACHE_SPILL' && !OFF.test(value)) {
     return { statement, reason: 'large transactions fail when pages spill' };
   }
-  const reason = REFUSED_SETTERS.get(name);
+  const reason = UNSAFE_SETTERS.get(name);
   return reason === undefined ? undefined : { statement: `${statement} with a value`, reason };
 }
 

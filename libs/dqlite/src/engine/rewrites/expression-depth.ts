@@ -7,7 +7,7 @@
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 
 /** Operands that are left side by side. */
-const LENGTH = 100;
+const MAX_CHAIN_LENGTH = 100;
 
 /** Behind these, and behind most punctuation, SQLite expects an operand, and takes most keywords for names. */
 const OPERAND_FOLLOWS =
@@ -36,7 +36,7 @@ interface Expression {
 }
 
 /** @param length how long a chain may be; a text without a longer one is returned as it is */
-export function limitExpressionDepth(sql: string, length = LENGTH): string {
+export function limitExpressionDepth(sql: string, length = MAX_CHAIN_LENGTH): string {
   if (!hasOperators(sql, length)) return sql;
   const reader = new ChainReader(length);
   for (const token of tokens(sql)) reader.read(token);
@@ -65,7 +65,7 @@ class ChainReader {
     if (isPunctuation(token, '(') || isWord(token, 'CASE')) {
       if (expression) expression.start ??= token.start;
       this.open.push(newExpression());
-    } else if (isPunctuation(token, ')') || (isWord(token, 'END') && this.isBehindOperand)) {
+    } else if (isPunctuation(token, ')') || (isWord(token, 'END') && this.isAfterOperand)) {
       this.finish(undefined);
       if (this.open.length > 1) this.open.pop();
     } else if (isPunctuation(token, ',') || isPunctuation(token, ';')) {
@@ -85,7 +85,7 @@ class ChainReader {
     return this.groups;
   }
 
-  private get isBehindOperand(): boolean {
+  private get isAfterOperand(): boolean {
     const { previous } = this;
     if (previous === undefined) return false;
     if (previous.kind === 'word') return !OPERAND_FOLLOWS.test(previous.text);
@@ -93,7 +93,7 @@ class ChainReader {
   }
 
   private endsExpression({ kind, text }: Token): boolean {
-    const isKeyword = this.isBehindOperand || isWord(this.previous, 'CASE');
+    const isKeyword = this.isAfterOperand || isWord(this.previous, 'CASE');
     return kind === 'word' && isKeyword && EXPRESSION_ENDS.test(text);
   }
 

@@ -27,11 +27,11 @@ import type { SqliteHandle } from './sqlite-handle.js';
 export interface SqliteLease {
   readonly handle: SqliteHandle;
   /** The write ticket of the database. */
-  readonly ticket: FifoLock;
+  readonly writeLock: FifoLock;
   /** Whether the holder has the ticket for the whole lease. */
-  readonly holdsTicket: boolean;
+  readonly holdsWriteLock: boolean;
   /** Takes the handle back; `broken` when it must not be used again. */
-  giveBack(broken: boolean): Promise<void>;
+  returnToPool(broken: boolean): Promise<void>;
 }
 
 const BEGIN = new BoundStatement('BEGIN');
@@ -52,9 +52,9 @@ export class SqliteConnection implements SqlConnection {
   /** Whether settings, temporary tables or an unknown state were left on the connection. */
   private tainted = false;
   /** Whether a transaction of this connection has the ticket. */
-  private hasTicket = false;
+  private acquiredWriteLock = false;
   /** One statement, with what belongs to it, or one row of a stream at a time. */
-  private readonly turn = new FifoLock('A statement');
+  private readonly statementLock = new FifoLock('A statement');
   /** How many transactions were rolled back: what was given before one of these must not run after it. */
   private rollbacks = 0;
   /** Those that were not read to their end. */
@@ -74,15 +74,17 @@ export class SqliteConnection implements SqlConnection {
     const statement = new BoundStatement(sql, parameters);
     const { kind, beginMode } = statement.parsed;
     const steps = options.followedBy && sequenceOf({ sql, parameters }, options.followedBy);
-    if (this.state !== 'ended' || kind !== 'rollback') this.refuseUnusable();
+    if (this.state !== 'ended' || kind !== 'rollback') this.assertUsable();
     if (kind === 'begin')
       await this.begin(beginMode === 'deferred' ? beginMode : 'immediate', options);
     else if (kind === 'commit') await this.commit(options);
     else if (kind === 'rollback') await this.rollback();
     else {
-      const run = (left: SqlCallOptions): Promise<SqlResult> =>
-        steps ? this.runSequence(steps, left) : this.lease.handle.run(statement, left);
-      return this.inTransactionsTurn(options, (left) => this.runNow(statement.parsed, left, run));
+      const run = (remaining: SqlCallOptions): Promise<SqlResult> =>
+        steps ? this.runSequence(steps, remaining) : this.lease.handle.run(statement, remaining);
+      return this.withinTransaction(options, (remaining) =>
+        this.runNow(statement.parsed, remaining, run),
+      );
     }
     return NO_RESULT;
   }
@@ -95,11 +97,12 @@ export class SqliteConnection implements SqlConnection {
   ): AsyncGenerator<SqlRow, void, undefined> {
     const { rollbacks } = this;
     const rows = this.lease.handle.stream(new BoundStatement(sql, parameters), options);
-    const step = (): Promise<IteratorResult<SqlRow, void>> => this.noticingEnd(() => rows.next());
+    const step = (): Promise<IteratorResult<SqlRow, void>> =>
+      this.detectingRollback(() => rows.next());
     this.streams.add(rows);
     try {
       for (;;) {
-        const next = await this.inTransactionsTurn(options, step, rollbacks);
+        const next = await this.withinTransaction(options, step, rollbacks);
         if (next.done) return;
         yield next.value;
       }
@@ -110,29 +113,29 @@ export class SqliteConnection implements SqlConnection {
   }
 
   async begin(mode: TransactionMode, options: SqlCallOptions = {}): Promise<void> {
-    await this.inTurn(options, (left) => this.beginNow(mode, left));
+    await this.withStatementLock(options, (remaining) => this.beginNow(mode, remaining));
   }
 
   async commit(options: SqlCallOptions = {}): Promise<void> {
-    await this.inTransactionsTurn(options, (left) => this.commitNow(left));
+    await this.withinTransaction(options, (remaining) => this.commitNow(remaining));
   }
 
   /** Not cancellable: an open transaction holds the ticket. */
   async rollback(): Promise<void> {
     if (this.released) return;
-    await this.inTurn({ deadlineMs: ROLLBACK_WAIT_MS }, () => this.rollbackNow());
+    await this.withStatementLock({ deadlineMs: ROLLBACK_WAIT_MS }, () => this.rollbackNow());
   }
 
   /** Behind what was given before; what is given later is refused. */
   release(error?: Error): Promise<void> {
-    this.releasing ??= this.retire(error !== undefined);
+    this.releasing ??= this.releaseNow(error !== undefined);
     return this.releasing;
   }
 
-  private async retire(failed: boolean): Promise<void> {
+  private async releaseNow(failed: boolean): Promise<void> {
     let broken = failed;
     try {
-      await this.inTurn({ deadlineMs: ROLLBACK_WAIT_MS }, async () => {
+      await this.withStatementLock({ deadlineMs: ROLLBACK_WAIT_MS }, async () => {
         this.released = true;
         await this.endStreams();
         await this.rollbackNow();
@@ -142,49 +145,49 @@ export class SqliteConnection implements SqlConnection {
     } finally {
       this.released = true;
       try {
-        await this.lease.giveBack(broken || this.tainted);
+        await this.lease.returnToPool(broken || this.tainted);
       } finally {
-        this.leaveTicket();
+        this.releaseWriteLock();
       }
     }
   }
 
   /** Runs what belongs together while no other statement can come in between. */
-  private async inTurn<T>(
+  private async withStatementLock<T>(
     options: SqlCallOptions,
-    use: (left: SqlCallOptions) => Promise<T>,
+    use: (remaining: SqlCallOptions) => Promise<T>,
   ): Promise<T> {
-    return this.holding(this.turn, options, use);
+    return this.withLock(this.statementLock, options, use);
   }
 
   /**
-   * As {@link inTurn}, for what must not run once the transaction in which it was given was rolled back.
+   * As {@link withStatementLock}, for what must not run once the transaction in which it was given was rolled back.
    *
    * @param rollbacks how many there had been when it was given
    */
-  private async inTransactionsTurn<T>(
+  private async withinTransaction<T>(
     options: SqlCallOptions,
-    use: (left: SqlCallOptions) => Promise<T>,
+    use: (remaining: SqlCallOptions) => Promise<T>,
     rollbacks = this.rollbacks,
   ): Promise<T> {
-    this.refuseUnusable();
-    return this.inTurn(options, async (left) => {
-      this.refuseUnusable();
+    this.assertUsable();
+    return this.withStatementLock(options, async (remaining) => {
+      this.assertUsable();
       if (this.rollbacks !== rollbacks) throw transactionEnded();
-      return use(left);
+      return use(remaining);
     });
   }
 
   /** Waits for a lock; what happens while it is held has the time that is left. */
-  private async holding<T>(
+  private async withLock<T>(
     lock: FifoLock,
     options: SqlCallOptions,
-    use: (left: SqlCallOptions) => Promise<T>,
+    use: (remaining: SqlCallOptions) => Promise<T>,
   ): Promise<T> {
     const deadline = this.deadlineOf(options);
     await lock.acquire(deadline);
     try {
-      return await use(leftOf(deadline, options));
+      return await use(withRemainingTime(deadline, options));
     } finally {
       lock.release();
     }
@@ -197,7 +200,7 @@ export class SqliteConnection implements SqlConnection {
   private async runNow(
     { kind, taints, writes }: Statement,
     options: SqlCallOptions,
-    run: (left: SqlCallOptions) => Promise<SqlResult>,
+    run: (remaining: SqlCallOptions) => Promise<SqlResult>,
   ): Promise<SqlResult> {
     if (kind === 'savepoint' && this.state === 'idle') {
       throw new DqliteError('STATEMENT_REFUSED', {
@@ -206,12 +209,13 @@ export class SqliteConnection implements SqlConnection {
       });
     }
     if (taints) this.tainted = true;
-    if (this.state === 'open') return this.noticingEnd(() => run(options));
+    if (this.state === 'open') return this.detectingRollback(() => run(options));
     if (!writes) return run(options);
-    const commit = (left: SqlCallOptions): Promise<SqlResult> => run(left).catch(failCommit);
-    return this.lease.holdsTicket
+    const commit = (remaining: SqlCallOptions): Promise<SqlResult> =>
+      run(remaining).catch(failCommit);
+    return this.lease.holdsWriteLock
       ? commit(options)
-      : this.holding(this.lease.ticket, options, commit);
+      : this.withLock(this.lease.writeLock, options, commit);
   }
 
   /** Outside a transaction, the savepoint is the transaction. */
@@ -219,7 +223,7 @@ export class SqliteConnection implements SqlConnection {
     const { handle } = this.lease;
     const deadline = this.deadlineOf(options);
     const run = (sql: string, parameters: readonly SqlParameter[] = []): Promise<SqlResult> =>
-      handle.run(new BoundStatement(sql, parameters), leftOf(deadline, options));
+      handle.run(new BoundStatement(sql, parameters), withRemainingTime(deadline, options));
     const work = (): Promise<SqlResult> =>
       runSteps(steps, ({ statement, parameters }) => run(statement.sql, parameters));
     if (this.state === 'open' && !hasSeveralWrites(steps)) return work();
@@ -242,7 +246,7 @@ export class SqliteConnection implements SqlConnection {
   }
 
   private async beginNow(mode: TransactionMode, options: SqlCallOptions): Promise<void> {
-    this.refuseUnusable();
+    this.assertUsable();
     if (this.state === 'open') {
       throw new DqliteError('MISUSE', {
         what: 'BEGIN',
@@ -250,16 +254,16 @@ export class SqliteConnection implements SqlConnection {
       });
     }
     const deadline = this.deadlineOf(options);
-    if (mode === 'immediate' && !this.lease.holdsTicket) {
-      await this.lease.ticket.acquire(deadline);
-      this.hasTicket = true;
+    if (mode === 'immediate' && !this.lease.holdsWriteLock) {
+      await this.lease.writeLock.acquire(deadline);
+      this.acquiredWriteLock = true;
     }
     try {
-      const left = leftOf(deadline, options);
-      await this.lease.handle.run(mode === 'immediate' ? BEGIN_IMMEDIATE : BEGIN, left);
+      const remaining = withRemainingTime(deadline, options);
+      await this.lease.handle.run(mode === 'immediate' ? BEGIN_IMMEDIATE : BEGIN, remaining);
       this.state = 'open';
     } catch (error) {
-      this.leaveTicket();
+      this.releaseWriteLock();
       throw error;
     }
   }
@@ -268,9 +272,9 @@ export class SqliteConnection implements SqlConnection {
     if (this.state === 'idle') {
       throw new DqliteError('MISUSE', { what: 'COMMIT', reason: 'no transaction is open' });
     }
-    await this.noticingEnd(() => this.lease.handle.run(COMMIT, options)).catch(failCommit);
+    await this.detectingRollback(() => this.lease.handle.run(COMMIT, options)).catch(failCommit);
     this.state = 'idle';
-    this.leaveTicket();
+    this.releaseWriteLock();
   }
 
   /** When it fails, the transaction may still be open: the connection keeps the ticket, and is not used again. */
@@ -284,7 +288,7 @@ export class SqliteConnection implements SqlConnection {
       if (this.noteFailedRollback(error)) throw error;
     }
     this.state = 'idle';
-    this.leaveTicket();
+    this.releaseWriteLock();
   }
 
   /** An interrupt would last while one of them is open, and stop the rollback as well. */
@@ -292,7 +296,7 @@ export class SqliteConnection implements SqlConnection {
     await Promise.all([...this.streams].map((rows) => rows.return()));
   }
 
-  private async noticingEnd<T>(use: () => Promise<T>): Promise<T> {
+  private async detectingRollback<T>(use: () => Promise<T>): Promise<T> {
     try {
       return await use();
     } catch (error) {
@@ -317,20 +321,20 @@ export class SqliteConnection implements SqlConnection {
     return false;
   }
 
-  private leaveTicket(): void {
-    if (!this.hasTicket) return;
-    this.hasTicket = false;
-    this.lease.ticket.release();
+  private releaseWriteLock(): void {
+    if (!this.acquiredWriteLock) return;
+    this.acquiredWriteLock = false;
+    this.lease.writeLock.release();
   }
 
-  private refuseUnusable(): void {
+  private assertUsable(): void {
     if (this.released) throw new DqliteError('CLOSED', { what: 'The connection' });
     if (this.state === 'ended') throw transactionEnded();
   }
 }
 
 /** The options of a call, with what is left of its time. */
-function leftOf(deadline: Deadline, options: SqlCallOptions): SqlCallOptions {
+function withRemainingTime(deadline: Deadline, options: SqlCallOptions): SqlCallOptions {
   return { ...options, deadlineMs: Math.max(0, Math.round(deadline.remainingMs)) };
 }
 

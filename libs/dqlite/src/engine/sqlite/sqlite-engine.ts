@@ -39,7 +39,7 @@ interface OpenDatabase {
   /** Reserved for calls that are `internal`. */
   readonly internalSlots: FifoLock;
   /** The right to write. */
-  readonly ticket: FifoLock;
+  readonly writeLock: FifoLock;
   /** All connections that are not closed yet. */
   readonly handles: Set<SqliteHandle>;
   readonly idle: SqliteHandle[];
@@ -79,7 +79,7 @@ export class SqliteEngine implements SqlEngine {
       idleConnections: database?.idle.length ?? 0,
       usedConnections: database?.inUse.size ?? 0,
       waitingForConnection: database?.slots.waiting ?? 0,
-      waitingWriters: database?.ticket.waiting ?? 0,
+      waitingWriters: database?.writeLock.waiting ?? 0,
       retries: 0,
       busy: 0,
       unknownOutcomes: 0,
@@ -138,7 +138,7 @@ export class SqliteEngine implements SqlEngine {
     const closed = new DqliteError('CLOSED', { what: 'The database' });
     database.slots.close(closed);
     database.internalSlots.close(closed);
-    database.ticket.close(closed);
+    database.writeLock.close(closed);
     await Promise.all([...database.inUse].map((handle) => handle.abort()));
     // Those see that it is closed, and close again.
     await Promise.allSettled(database.opening);
@@ -157,9 +157,9 @@ export class SqliteEngine implements SqlEngine {
       database.inUse.add(handle);
       return new SqliteConnection({
         handle,
-        ticket: database.ticket,
-        holdsTicket: false,
-        giveBack: async (broken) => {
+        writeLock: database.writeLock,
+        holdsWriteLock: false,
+        returnToPool: async (broken) => {
           database.inUse.delete(handle);
           if (broken) await closeHandle(database, handle);
           else database.idle.push(handle);
@@ -176,25 +176,25 @@ export class SqliteEngine implements SqlEngine {
     database: OpenDatabase,
     options: SqlAcquireOptions,
   ): Promise<SqliteConnection> {
-    await database.ticket.acquire(new Deadline(options, this.deadlineMs));
+    await database.writeLock.acquire(new Deadline(options, this.deadlineMs));
     try {
       const handle = (database.writer ??= await this.openHandle(database));
       database.inUse.add(handle);
       return new SqliteConnection({
         handle,
-        ticket: database.ticket,
-        holdsTicket: true,
-        giveBack: async (broken) => {
+        writeLock: database.writeLock,
+        holdsWriteLock: true,
+        returnToPool: async (broken) => {
           database.inUse.delete(handle);
           if (broken) {
             database.writer = undefined;
             await closeHandle(database, handle);
           }
-          database.ticket.release();
+          database.writeLock.release();
         },
       });
     } catch (error) {
-      database.ticket.release();
+      database.writeLock.release();
       throw error;
     }
   }
@@ -231,7 +231,7 @@ export class SqliteEngine implements SqlEngine {
         'Waiting for an internal database connection',
         INTERNAL_CONNECTIONS,
       ),
-      ticket: new FifoLock('Waiting for other writers'),
+      writeLock: new FifoLock('Waiting for other writers'),
       handles: new Set(),
       idle: [],
       inUse: new Set(),

@@ -9,7 +9,7 @@ const INPUT_OUTPUT = 10;
 const CONSTRAINT = 19;
 const BUSY_SNAPSHOT = 517;
 /** SQLite has no codes for these two. */
-const BEGUN_ALREADY = 'cannot start a transaction within a transaction';
+const ALREADY_IN_TRANSACTION = 'cannot start a transaction within a transaction';
 const NOTHING_TO_ROLL_BACK = 'cannot rollback - no transaction is active';
 
 /** sqlite3 reports primary codes only; the text tells which constraint it was. */
@@ -27,7 +27,7 @@ export function isInterrupted(error: Sqlite3Error): boolean {
 
 /** Whether a BEGIN failed because a transaction is open. */
 export function isWithinTransaction(error: unknown): boolean {
-  return isDqliteError(error, 'SQL') && error.serverMessage === BEGUN_ALREADY;
+  return isDqliteError(error, 'SQL') && error.serverMessage === ALREADY_IN_TRANSACTION;
 }
 
 /** Whether a ROLLBACK failed because no transaction is open. */

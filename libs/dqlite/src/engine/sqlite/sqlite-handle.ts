@@ -159,7 +159,7 @@ export class SqliteHandle {
     try {
       const rows = await this.rows(statement, options);
       const exact = rows.some(mayBeRounded)
-        ? await this.repeatExactly(statement, Object.keys(rows[0] ?? {}), options)
+        ? await this.rerunWithExactIntegers(statement, Object.keys(rows[0] ?? {}), options)
         : rows;
       await this.rows(new BoundStatement('RELEASE microcluster_returning'), options);
       return exact;
@@ -170,7 +170,7 @@ export class SqliteHandle {
     }
   }
 
-  private async repeatExactly(
+  private async rerunWithExactIntegers(
     statement: BoundStatement,
     columns: readonly string[],
     options: SqlCallOptions,
@@ -222,20 +222,20 @@ export class SqliteHandle {
   /** Runs one call of the binding in turn; when the limit ends it, it is interrupted and its own outcome awaited. */
   private call<T>(options: SqlCallOptions, start: (finish: Finish<T>) => void): Promise<T> {
     const deadline = new Deadline(options, this.deadlineMs);
-    const turn = this.last.then(() => this.limited(deadline, start));
-    this.last = turn.catch(() => undefined);
-    return turn;
+    const result = this.last.then(() => this.callWithDeadline(deadline, start));
+    this.last = result.catch(() => undefined);
+    return result;
   }
 
-  private limited<T>(deadline: Deadline, start: (finish: Finish<T>) => void): Promise<T> {
+  private callWithDeadline<T>(deadline: Deadline, start: (finish: Finish<T>) => void): Promise<T> {
     // What would be interrupted at once is not started: an interrupted write ends its transaction.
     deadline.check('A statement');
     if (this.aborted) throw new DqliteError('ABORTED', { what: 'A statement' });
     return new Promise<T>((resolve, reject) => {
-      let limit: DqliteError | undefined;
+      let deadlineError: DqliteError | undefined;
       let interrupting: NodeJS.Timeout | undefined;
       const disarm = deadline.onOver(() => {
-        limit = deadline.error('A statement');
+        deadlineError = deadline.error('A statement');
         this.db.interrupt();
         interrupting = setInterval(() => this.db.interrupt(), INTERRUPT_EVERY_MS);
       });
@@ -244,7 +244,9 @@ export class SqliteHandle {
         clearInterval(interrupting);
         if (!error && value !== undefined) resolve(value);
         else if (error && isInterrupted(error)) {
-          reject(limit ?? new DqliteError('ABORTED', { what: 'A statement' }, { cause: error }));
+          reject(
+            deadlineError ?? new DqliteError('ABORTED', { what: 'A statement' }, { cause: error }),
+          );
         } else if (error) reject(fromSqlite3Error(error, this.file));
         else reject(new DqliteError('MISUSE', { what: 'sqlite3', reason: 'it gave no result' }));
       });

@@ -214,7 +214,7 @@ export class MemberRuntime {
       serving: { certificate: cluster.certificate, privateKey: cluster.privateKey },
       trustedServers: [...this.deps.identity.trustedCluster],
       trustedPeers: this.deps.trust.certificates(),
-      strangers: this.deps.trust
+      blockedAddresses: this.deps.trust
         .list()
         .filter(isLost)
         .map(({ address }) => address),

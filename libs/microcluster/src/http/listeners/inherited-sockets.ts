@@ -3,7 +3,7 @@ import type { LoggerService } from '@nestjs/common';
 import {
   duplicateDescriptor,
   inspectListener,
-  keepFromChildren,
+  setCloseOnExec,
 } from '@microcluster/dqlite/internal';
 
 /** The first descriptor that is passed on. */
@@ -75,7 +75,7 @@ export function inheritSockets(
       logger.warn({ event: 'inherited-socket-unusable', name, descriptor });
       continue;
     }
-    keepFromChildren(descriptor);
+    setCloseOnExec(descriptor);
     logger.log({ event: 'inherited-socket', name, address });
     sockets.push({ name, address, descriptor });
   }
