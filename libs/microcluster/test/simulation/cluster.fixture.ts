@@ -1,4 +1,7 @@
-/** A cluster of simulated members with one database: driven by a history of events, then left alone, then examined. */
+/**
+ * Simulated members that share one database. A test applies a history of events, lets the cluster settle, and examines
+ * it.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { applySchemaUpdates } from '../../src/database/schema/schema-updates.js';
 import type { FixtureSession } from '../../src/database/sql/sqlite-session.fixture.js';
@@ -15,9 +18,9 @@ import { SimulatedMember, type World } from './member.fixture.js';
 import { SimulatedReplication } from './replication.fixture.js';
 import { Scheduler, type Outcome } from './scheduler.fixture.js';
 
-/** Something that happens. Members are counted from 0. */
+/** An event in a history. Members are numbered from 0. */
 export type Event =
-  /** One waiting effect takes place. */
+  /** One pending effect runs. */
   | { readonly kind: 'step'; readonly pick: number; readonly outcome: Outcome }
   | { readonly kind: 'join' | 'crash' | 'start' | 'elect'; readonly who: number }
   | {
@@ -26,17 +29,17 @@ export type Event =
       readonly asked: number;
       readonly force: boolean;
     }
-  /** Time passes, and every member's background loop goes round. */
+  /** Time passes, and every member's background loop runs once. */
   | { readonly kind: 'tick' };
 
-/** Longer than the limits of the reaper in a few ticks, milliseconds. */
+/** In milliseconds. A few ticks exceed the reaper's grace periods. */
 const TICK = 20_000;
 const TICKS_UNTIL_QUIET = 10;
-/** Real time, milliseconds. */
+/** In milliseconds of real time. */
 const PAUSE = 20;
 const PAUSES_LIMIT = 15_000;
 
-/** Key pairs of each name, made once, since they are costly. */
+/** The key pairs for each name. They are generated once, because that is slow. */
 export type KeyPairs = ReadonlyMap<string, readonly KeyPair[]>;
 
 export const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'] as const;
@@ -78,7 +81,7 @@ export class SimulatedCluster {
     );
   }
 
-  /** A cluster of the first `size` members, all settled. */
+  /** Forms a settled cluster of the first `size` members. */
   static async form(
     session: FixtureSession,
     keyPairs: KeyPairs,
@@ -100,7 +103,7 @@ export class SimulatedCluster {
     };
   }
 
-  /** One event, after which everybody has gone on as far as they can. */
+  /** Applies one event, and lets every operation run until its next effect. */
   async apply(event: Event): Promise<void> {
     await this.happen(event);
     await this.scheduler.settled();
@@ -130,7 +133,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Everybody runs, everything that was begun ends, and time passes. */
+  /** Starts all members, completes all operations, and lets time pass. */
   async rest(): Promise<void> {
     await this.pass();
     if (this.unfinished === 0) return;
@@ -138,7 +141,7 @@ export class SimulatedCluster {
     await this.pass();
   }
 
-  /** Some operations look again after a pause of real time, for who leads now; each has a limit, which this is beyond. */
+  /** Some operations poll for the leader in real time. This waits longer than any of their timeouts. */
   private async finished(): Promise<void> {
     const deadline = performance.now() + PAUSES_LIMIT;
     while (this.unfinished > 0 && performance.now() < deadline) {
@@ -156,7 +159,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** What the three records say, and who takes itself for a member. */
+  /** Returns the three membership records, and the daemons that consider themselves members. */
   async records() {
     const rows = await this.tables.members.list();
     const byAddress = new Map(this.members.map(({ address, name }) => [address, name]));
@@ -182,7 +185,7 @@ export class SimulatedCluster {
     };
   }
 
-  /** Operations that have not ended although their member lives. */
+  /** The number of unfinished operations on running members. */
   get unfinished(): number {
     return this.running.size;
   }
@@ -212,7 +215,7 @@ export class SimulatedCluster {
     });
   }
 
-  /** A token that names all members, as the cluster's operator issues it. */
+  /** Issues a token that lists the addresses of all members, as an operator would. */
   private async token(name: string): Promise<JoinToken> {
     const secret = String((this.tokens += 1)).padStart(64, '0');
     const now = new Date(this.time);
@@ -244,7 +247,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Failures are what the history is about; that an operation never ends is not. */
+  /** Tracks an operation. It may fail, but it must finish. */
   private follow({ life }: SimulatedMember, operation: Promise<void>): void {
     const settled = Promise.race([operation.catch(() => undefined), life.over]);
     this.running.add(settled);

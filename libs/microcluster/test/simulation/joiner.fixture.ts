@@ -1,4 +1,4 @@
-/** What a simulated joiner does: the steps of `join.ts`, in its order, run and undone by the real loop. */
+/** A simulated joiner. It has the steps of `join.ts` in the same order, and the real `StepRun` runs and undoes them. */
 import { isClientError } from '../../src/errors/client-error.js';
 import type { JoinToken } from '../../src/protocol/join-token.js';
 import { parseValue } from '../../src/protocol/parse-body.js';
@@ -12,9 +12,9 @@ import { StepRun, type Step } from '../../src/cluster/member/steps.js';
 import type { ClusterRecords } from '../../src/cluster/records/cluster-records.js';
 import { RELEASE, type SimulatedMember, type World } from './member.fixture.js';
 
-const FAILED = 'nobody admits us';
+const FAILED = 'no member admitted the joiner';
 
-/** Joins; when a step fails, undoes everything. */
+/** Joins the cluster, and rolls back if a step fails. */
 export async function join(world: World, member: SimulatedMember, token: JoinToken): Promise<void> {
   if (member.phase !== 'none' || !member.isUp) return;
   member.phase = 'joining';
@@ -68,7 +68,7 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
   ];
 }
 
-/** What a process does first: undo a join that was cut short, or come back as a member. */
+/** Imitates startup: rolls back an interrupted join, or restarts as a member. */
 export async function start(world: World, member: SimulatedMember): Promise<void> {
   if (member.isNoted) {
     const known = [...member.asked, ...member.trust.list().map(({ address }) => address)];

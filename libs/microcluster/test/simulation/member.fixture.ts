@@ -1,4 +1,4 @@
-/** One simulated member: what is on its disk, the life of its process, and the real services that run in it. */
+/** One simulated member: its disk, its process, and the real services that run in it. */
 import type { ReplicationMembers } from '../../src/database/engine/engine-runtime.js';
 import { MicroclusterError } from '../../src/errors/microcluster-error.js';
 import { parseValue, encodeValue } from '../../src/protocol/parse-body.js';
@@ -30,10 +30,10 @@ import type { SimulatedReplication } from './replication.fixture.js';
 import { Life, type Scheduler } from './scheduler.fixture.js';
 import { SimulatedTrust } from './trusted.fixture.js';
 
-/** Time between two rounds, milliseconds. */
+/** The heartbeat interval, in milliseconds. */
 export const INTERVAL = 1_000;
 
-/** What every simulated member runs. */
+/** The release of every simulated member. */
 export const RELEASE = { versions: { internal: 6, external: 0 }, extensions: [] };
 const OPEN = { open: true, transactions: true, text: 'Database is online' };
 const TIMEOUTS = {
@@ -45,7 +45,7 @@ const TIMEOUTS = {
   handover: 10_000,
 };
 
-/** What all members share. */
+/** The environment that all members share. */
 export interface World {
   readonly scheduler: Scheduler;
   readonly replication: SimulatedReplication;
@@ -53,12 +53,12 @@ export interface World {
   readonly transaction: <T>(work: (tables: Tables) => Promise<T>) => Promise<T>;
   readonly memberAt: (address: string) => SimulatedMember | undefined;
   readonly now: () => number;
-  /** Key pairs are costly to make; each is used once. */
+  /** Returns the next pregenerated key pair for a name. */
   readonly keyPair: (name: string) => KeyPair;
   readonly cluster: KeyPair;
 }
 
-/** What its process is. */
+/** The state of a member's process. */
 export type MemberPhase = 'none' | 'joining' | 'member';
 
 /** The real services of one process. */
@@ -67,11 +67,11 @@ type Services = ReturnType<SimulatedMember['assemble']>;
 export class SimulatedMember {
   readonly trust = new SimulatedTrust();
   identity: MemberIdentity;
-  /** On disk: a join has begun. */
+  /** On disk: whether the journal records a join in progress. */
   isNoted = false;
-  /** On disk, with the note: whom it asked. */
+  /** On disk, in the journal: the addresses that it contacted. */
   asked: readonly string[] = [];
-  /** On disk: there is a database. */
+  /** On disk: whether there is a database. */
   hasDatabase = false;
   phase: MemberPhase = 'none';
   life = new Life();
@@ -99,14 +99,14 @@ export class SimulatedMember {
     this.life.end();
   }
 
-  /** A new process on the same disk. */
+  /** Starts a new process on the same disk. */
   boot(): void {
     this.life = new Life();
     this.services = this.assemble();
     this.phase = 'none';
   }
 
-  /** As `forgetMember`. */
+  /** Imitates `forgetMember`. */
   forget(): Promise<void> {
     return this.world.scheduler.effect(this.life, `${this.name} forgets`, () => {
       this.trust.clear();
@@ -131,7 +131,7 @@ export class SimulatedMember {
     });
   }
 
-  /** Answers a request as the Core API does: trust first. */
+  /** Handles a request as the Core API does, checking trust first. */
   async handle({ call, query, body, isNotification, certificate }: SimulatedRequest) {
     if (call === 'GET /core/1.0') return { ...EMPTY_INFO, name: this.name, address: this.address };
     const signal = new AbortController().signal;
@@ -180,7 +180,7 @@ export class SimulatedMember {
     });
   }
 
-  /** One look of the background loop. */
+  /** Runs one iteration of the background loop. */
   async round(): Promise<void> {
     const { replication } = this.world;
     if (this.phase !== 'member') return;
@@ -264,7 +264,7 @@ export class SimulatedMember {
       leader: async () => replication.leader(),
       members: async () => replication.members(),
       removeMember: (id) =>
-        scheduler.effect(life, `node ${id} goes`, () => {
+        scheduler.effect(life, `node ${id} is removed`, () => {
           replication.remove(id);
         }),
       transferLeadership: () =>
@@ -274,7 +274,7 @@ export class SimulatedMember {
     };
   }
 
-  /** As `ConsistencyCheck`, but looking once. */
+  /** Imitates `ConsistencyCheck`, without polling. */
   private async requireConsistency(): Promise<void> {
     const nodes = this.world.replication.members();
     const rows = await this.write(({ members }) => members.list());

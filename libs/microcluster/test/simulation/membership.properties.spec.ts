@@ -6,7 +6,7 @@ import { generateKeyPair, type KeyPair } from '../../src/state/certificates/gene
 import { NAMES, SimulatedCluster, type Event, type KeyPairs } from './cluster.fixture.js';
 import type { Outcome } from './scheduler.fixture.js';
 
-/** More than any history uses; after that, they are used again. */
+/** More than a history normally needs. Beyond that, key pairs are reused. */
 const PAIRS = 12;
 /** `MEMBERSHIP_RUNS` sets how many histories are tried. */
 const numRuns = Number(process.env['MEMBERSHIP_RUNS'] ?? 30);
@@ -51,7 +51,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
 );
 const history = fc.array(event, { maxLength: 80 });
 
-/** The cluster after a history, once things are quiet. */
+/** Applies a history to a new cluster, lets it settle, and examines it. */
 async function after(
   size: number,
   events: readonly Event[],
@@ -68,7 +68,7 @@ async function after(
   }
 }
 
-/** All three records name the same members, each of which knows itself, and enough of them vote. */
+/** Expects that all three records list the same members, that each considers itself one, and that enough are voters. */
 async function expectAgreement(cluster: SimulatedCluster): Promise<readonly string[]> {
   const { table, nodes, members, trusting, reserved, voters } = await cluster.records();
   expect({ nodes, members, trusting }).toEqual({
@@ -76,14 +76,14 @@ async function expectAgreement(cluster: SimulatedCluster): Promise<readonly stri
     members: table,
     trusting: Object.fromEntries(table.map((name) => [name, table])),
   });
-  expect(reserved, 'tokens that nobody uses any more').toEqual([]);
+  expect(reserved, 'orphaned token reservations').toEqual([]);
   expect(voters).toBe(table.length < 3 ? 1 : 3);
   expect(cluster.unfinished, 'operations that never end').toBe(0);
   return table;
 }
 
 describe('membership, through random histories', () => {
-  it('comes to agree in all three records, with as many voters as its size allows', async () => {
+  it('converges in all three records, with as many voters as its size allows', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 4 }), history, (size, events) =>
         after(size, events, async (cluster) => {
@@ -94,7 +94,7 @@ describe('membership, through random histories', () => {
     );
   });
 
-  it('can be joined and left afterwards, whatever has happened', async () => {
+  it('allows joins and removals after any history', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 2, max: 4 }), history, (size, events) =>
         after(size, events, async (cluster) => {
@@ -116,10 +116,10 @@ describe('membership, through random histories', () => {
   });
 });
 
-describe('a history that once went wrong', () => {
+describe('a fixed history', () => {
   const step: Event = { kind: 'step', pick: 0, outcome: 'done' };
 
-  it('the leader is removed twice at once, and the second request has to look who leads', async () => {
+  it('the leader is removed twice concurrently, and the second request must find the new leader', async () => {
     const twice: Event[] = [
       { kind: 'elect', who: 1 },
       { kind: 'remove', who: 1, asked: 0, force: false },
@@ -130,7 +130,7 @@ describe('a history that once went wrong', () => {
     });
   });
 
-  it('the leader that is to go becomes leader again before its successor has acted', async () => {
+  it('the leader that is being removed is re-elected before its successor acts', async () => {
     const handOver: Event[] = [
       { kind: 'remove', who: 0, asked: 0, force: false },
       step,

@@ -1,39 +1,39 @@
-/** The calls of simulated members to each other: the real client, whose requests go through the scheduler. */
+/** The network between simulated members: the real client, whose requests pass through the scheduler. */
 import { MicroclusterClient } from '../../src/client/microcluster-client.js';
 import { MicroclusterClientError } from '../../src/errors/client-error.js';
 import { isMicroclusterError } from '../../src/errors/microcluster-error.js';
 import { EffectFailed, type Life, type Scheduler } from './scheduler.fixture.js';
 
-/** A request as it arrives. */
+/** A request as the listener receives it. */
 export interface SimulatedRequest {
-  /** Method and path. */
+  /** The method and path. */
   readonly call: string;
   readonly query: Readonly<Record<string, unknown>>;
   readonly body: unknown;
   readonly isNotification: boolean;
-  /** Certificate of the caller. */
+  /** The caller's certificate. */
   readonly certificate: string;
 }
 
-/** Somebody who answers. */
+/** A member that handles requests. */
 export interface Listener {
   readonly life: Life;
-  /** @throws MicroclusterError that the caller is answered */
+  /** @throws MicroclusterError which becomes the error response */
   handle(request: SimulatedRequest): Promise<unknown>;
 }
 
-/** Who calls, and through what. */
+/** The calling member and its environment. */
 export interface Caller {
   readonly scheduler: Scheduler;
   readonly life: Life;
   readonly identity: { readonly certificate: string; readonly privateKey: string };
-  /** Who listens at an address, if anybody does. */
+  /** Returns the listener at an address, if there is one. */
   readonly listenerAt: (address: string) => Listener | undefined;
 }
 
 type Answer = { readonly metadata: unknown } | { readonly error: unknown };
 
-/** A client whose requests and answers may be lost, and whose server may die before it answers. */
+/** A client whose requests and responses may be lost, and whose server may die before it responds. */
 export class SimulatedClient extends MicroclusterClient {
   readonly #caller: Caller;
   readonly #address: string;
@@ -63,7 +63,7 @@ export class SimulatedClient extends MicroclusterClient {
         return { answer: answerOf(listener, request) };
       });
       const answer = await begun.answer;
-      await scheduler.effect(life, `the answer to ${call}`, () => undefined);
+      await scheduler.effect(life, `the response to ${call}`, () => undefined);
       if ('error' in answer) throw answer.error;
       return answer.metadata;
     } catch (error) {

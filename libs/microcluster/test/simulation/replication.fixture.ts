@@ -1,4 +1,4 @@
-/** The replication of a simulated cluster: it obeys the real role decisions, and checks that a majority remains. */
+/** A simulated Raft configuration. It applies the real role decisions, and checks that a quorum remains. */
 import assert from 'node:assert/strict';
 import type { NodeRole } from '@microcluster/dqlite';
 import {
@@ -19,18 +19,18 @@ export class SimulatedReplication {
   /** @param isUp whether the engine of the member at an address runs */
   constructor(private readonly isUp: (address: string) => boolean) {}
 
-  /** The nodes as they are now. @throws Error without a majority */
+  /** The current nodes. @throws Error if there is no quorum */
   members(): readonly MemberState[] {
     this.requireLeader();
     return this.states();
   }
 
-  /** All nodes, whether there is a majority or not. */
+  /** All nodes, with or without a quorum. */
   get configuration(): readonly MemberState[] {
     return this.states();
   }
 
-  /** Address of the leader. */
+  /** The leader's address. */
   leader(): string | undefined {
     const voters = this.states().filter(({ role }) => role === 'voter');
     const online = voters.filter((voter) => voter.online);
@@ -39,7 +39,7 @@ export class SimulatedReplication {
     return this.nodes.find(({ id }) => id === this.leading)?.address;
   }
 
-  /** Another voter leads from now on, if it can. */
+  /** Makes the node at `address` the leader, if it is an online voter and there is a quorum. */
   elect(address: string): void {
     const node = this.states().find((candidate) => candidate.address === address);
     if (this.leader() !== undefined && node?.role === 'voter' && node.online)
@@ -58,7 +58,7 @@ export class SimulatedReplication {
     this.leading = heir.id;
   }
 
-  /** Adds a node, as a joiner does; again with the same address, it is there already. */
+  /** Adds a node, as a joiner does. Idempotent for the same address. */
   join(address: string): void {
     const isFirst = this.nodes.length === 0;
     if (!isFirst) this.requireLeader();
@@ -100,7 +100,7 @@ export class SimulatedReplication {
     }
   }
 
-  /** What the leader's loop does about roles. */
+  /** Adjusts roles as the leader's role loop does. */
   adjust(): void {
     for (let changes = 0; changes < 4 * this.nodes.length; changes += 1) {
       const leader = this.nodes.find(({ address }) => address === this.leader());
@@ -127,7 +127,7 @@ export class SimulatedReplication {
     return leader;
   }
 
-  /** No change of ours may cost the cluster its majority. */
+  /** A membership change must never cost the cluster its quorum. */
   private checkMajority(): void {
     const voters = this.states().filter(({ role }) => role === 'voter');
     const online = voters.filter((voter) => voter.online);

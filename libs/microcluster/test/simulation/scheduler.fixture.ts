@@ -1,15 +1,15 @@
-/** Decides in which order what members do to the world takes place, and what comes of it. */
+/** Controls the order and the outcome of the members' effects. */
 import { setImmediate as turn } from 'node:timers/promises';
 
-/** What comes of an effect: it happens; it does not and its caller hears so; it does and its caller hears the same. */
+/** The outcome of an effect. `failed`: it does not happen. `lost`: it happens, but its caller gets an error. */
 export type Outcome = 'done' | 'failed' | 'lost';
 
-/** One run of a member's process. When it has ended, nothing that it began goes on. */
+/** One run of a member's process. After it ends, none of its operations continue. */
 export class Life {
   isOver = false;
   private readonly listeners: (() => void)[] = [];
 
-  /** Resolves when it ends. */
+  /** Resolves when the process exits. */
   readonly over = new Promise<void>((resolve) => this.listeners.push(resolve));
 
   end(): void {
@@ -18,7 +18,7 @@ export class Life {
   }
 }
 
-/** An effect that did not succeed, as far as its caller knows. */
+/** The error for an effect that failed, or whose response was lost. */
 export class EffectFailed extends Error {
   override readonly name = 'EffectFailed';
 
@@ -26,7 +26,7 @@ export class EffectFailed extends Error {
     readonly effect: string,
     readonly outcome: Exclude<Outcome, 'done'>,
   ) {
-    super(`${effect}: ${outcome === 'failed' ? 'it failed' : 'its answer was lost'}`);
+    super(`${effect}: ${outcome === 'failed' ? 'it failed' : 'its response was lost'}`);
   }
 }
 
@@ -35,7 +35,7 @@ interface Pending {
   readonly settle: (outcome: Outcome) => Promise<void>;
 }
 
-/** Effects wait here until the test lets them happen, one at a time. */
+/** Holds effects until the test runs them, one at a time. */
 export class Scheduler {
   private pending: Pending[] = [];
 
@@ -44,7 +44,7 @@ export class Scheduler {
     return this.pending.length === 0;
   }
 
-  /** Happens when the test says so; never settles once `life` is over. */
+  /** Queues an effect. The promise never settles once `life` has ended. */
   effect<T>(life: Life, what: string, work: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const settle = async (outcome: Outcome) => {
@@ -62,7 +62,7 @@ export class Scheduler {
     });
   }
 
-  /** Lets one waiting effect happen, and everybody go on to their next. */
+  /** Runs one pending effect, and lets every operation run until its next effect. */
   async step(pick: number, outcome: Outcome): Promise<void> {
     if (!this.isIdle) {
       const [next] = this.pending.splice(pick % this.pending.length, 1);
@@ -71,16 +71,16 @@ export class Scheduler {
     await this.settled();
   }
 
-  /** Lets all effects happen in their order, also those that follow from them. */
+  /** Runs all effects in order, including those that they cause. */
   async drain(): Promise<void> {
     await this.settled();
     for (let steps = 0; !this.isIdle; steps += 1) {
-      if (steps > 5_000) throw new Error('The members never come to rest');
+      if (steps > 5_000) throw new Error('The members never settle');
       await this.step(0, 'done');
     }
   }
 
-  /** Everybody has gone on as far as they can without another effect. */
+  /** Resolves when every operation is blocked on an effect. */
   async settled(): Promise<void> {
     await turn();
     await turn();

@@ -1,4 +1,4 @@
-/** A trust store in memory, which survives the end of a process as files do. */
+/** An in-memory trust store. Like files, it survives a restart. */
 import { MicroclusterError } from '../../src/errors/microcluster-error.js';
 import {
   trustEntry,

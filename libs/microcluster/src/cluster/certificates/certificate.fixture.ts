@@ -1,4 +1,4 @@
-/** Test support: certificates as other programs make them, by the command line of OpenSSL. */
+/** Generates certificates with the OpenSSL command line, as an operator would. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { KeyPair } from '../../state/certificates/generate.js';
 
-/** @param options of `openssl req -x509`: the kind of the key, its extensions */
+/** @param options for `openssl req -x509`, such as the key type and extensions */
 export async function opensslKeyPair(...options: readonly string[]): Promise<KeyPair> {
   const directory = await mkdtemp(path.join(tmpdir(), 'openssl-'));
   const [crt, key] = ['crt', 'key'].map((name) => path.join(directory, name));
@@ -24,7 +24,7 @@ export async function opensslKeyPair(...options: readonly string[]): Promise<Key
   }
 }
 
-/** Options for a key on a curve. */
+/** The options for a key on an elliptic curve. */
 export function onCurve(name: string): readonly string[] {
   return ['-newkey', 'ec', '-pkeyopt', `ec_paramgen_curve:${name}`];
 }

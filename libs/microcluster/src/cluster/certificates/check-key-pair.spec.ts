@@ -8,14 +8,14 @@ const now = new Date('2026-06-01T00:00:00Z');
 const demands = { names: 'dns', now } as const;
 
 describe('checkKeyPair', () => {
-  it('accepts a pair that can be used, and drops an empty CA', async () => {
+  it('accepts a valid key pair, and drops an empty CA', async () => {
     const pair = await generateKeyPair({ commonName: 'c1', now });
     expect(checkKeyPair('cluster', wireOf(pair), demands)).toEqual(pair);
     const withCa = { ...wireOf(pair), ca: pair.certificate };
     expect(checkKeyPair('cluster', withCa, demands).ca).toBe(pair.certificate);
   });
 
-  it('accepts lines with blanks at their ends, as a start does', async () => {
+  it('accepts trailing whitespace in PEM lines, as startup does', async () => {
     const { cert, key, ca } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     const blanks = (text: string) => text.replaceAll('\n', ' \r\n');
     expect(() =>
@@ -23,7 +23,7 @@ describe('checkKeyPair', () => {
     ).not.toThrow();
   });
 
-  it('says what was given for a certificate', async () => {
+  it('names the PEM type that was supplied by mistake', async () => {
     const { cert, key } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     const pkcs7 = cert.replaceAll('CERTIFICATE', 'PKCS7');
     for (const [wire, fault] of [
@@ -39,7 +39,7 @@ describe('checkKeyPair', () => {
     }
   });
 
-  it('refuses what is not in force, by the same clock', async () => {
+  it('rejects a certificate outside its validity period', async () => {
     const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     for (const moment of ['2026-03-02T23:59:00Z', '2036-06-01T00:00:00Z']) {
       const then = { ...demands, now: new Date(moment) };
@@ -49,7 +49,7 @@ describe('checkKeyPair', () => {
     }
   });
 
-  it('never quotes the key', async () => {
+  it('never includes the key in an error message', async () => {
     const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     const { privateKey } = generateKeyPairSync('rsa', {
       modulusLength: 2048,

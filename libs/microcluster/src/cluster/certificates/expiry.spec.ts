@@ -5,7 +5,7 @@ import { dateFaults, expiryWarnings, logExpiry } from './expiry.js';
 
 const now = new Date('2026-06-01T00:00:00Z');
 const DAY_MS = 86_400_000;
-/** When a certificate that was made at {@link now} ends. */
+/** The expiry date of a certificate that was generated at {@link now}. */
 const end = new Date(now.getTime() - 60_000 + 3650 * DAY_MS);
 const daysBefore = (days: number): Date => new Date(end.getTime() - days * DAY_MS);
 
@@ -29,7 +29,7 @@ describe('expiryWarnings', () => {
 });
 
 describe('dateFaults', () => {
-  it('tells for each certificate that is not in force its file, its date, the time here and the way out', async () => {
+  it('reports the file, the date, the local time and a remedy for each invalid certificate', async () => {
     const { certificate } = await generateKeyPair({ commonName: 'c1', now });
     const shown = ['server', 'cluster', 'metrics'].map((name) => ({
       name,
@@ -60,8 +60,8 @@ describe('dateFaults', () => {
   });
 });
 
-describe('the log', () => {
-  it('has an error for one that is not in force, and a warning for one that soon will not be', async () => {
+describe('logExpiry', () => {
+  it('logs an error for an expired certificate, and a warning for one that expires soon', async () => {
     const old = await generateKeyPair({ commonName: 'c1', now });
     const younger = await generateKeyPair({
       commonName: 'c1',

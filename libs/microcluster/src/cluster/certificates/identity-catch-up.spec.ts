@@ -1,4 +1,4 @@
-/** How long a member keeps the key pair that it has replaced. Who is told by it: `test/failpoints/renewal-missed.e2e-spec.ts`. */
+/** Tests how long a member keeps its previous key pair. `test/failpoints/renewal-missed.e2e-spec.ts` tests its use. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -14,14 +14,14 @@ import { keepPreviousIdentity } from './previous-identities.js';
 
 const MINUTE = 60_000;
 
-it('is until all others have accepted the new one for ten minutes', async () => {
+it('keeps the previous key pair until all peers have accepted the new one for ten minutes', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'identities-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const [before, server] = await Promise.all([generateKeyPair(), generateKeyPair()]);
   await keepPreviousIdentity(directory, before);
   const other: TrustedMember = { name: 'c2', address: '127.0.0.1:2', certificate: '' };
   const logger = new ConsoleLogger({ logLevels: ['fatal'] });
-  // Says so to members alone.
+  // Only trusted members get this response.
   const notReady = MicroclusterClientError.replied(503, 'Database is still starting');
   let time = 0;
   let isAway = false;
@@ -31,7 +31,8 @@ it('is until all others have accepted the new one for ten minutes', async () => 
     identity: new MemberIdentity({ name: 'c1', address: '', server, cluster: server }),
     peers: {
       others: () => [other],
-      ask: () => Promise.resolve([{ member: other, error: isAway ? new Error('away') : notReady }]),
+      ask: () =>
+        Promise.resolve([{ member: other, error: isAway ? new Error('offline') : notReady }]),
     },
     logger,
     now: () => time,

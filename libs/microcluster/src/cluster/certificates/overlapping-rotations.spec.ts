@@ -1,4 +1,6 @@
-/** The cluster certificate is replaced again while members still catch up with the replacement before. */
+/**
+ * Tests a rotation of the cluster certificate that starts while members are still catching up with the previous one.
+ */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:https';
@@ -24,7 +26,7 @@ import { loadPreviousCertificates } from './previous-certificates.js';
 const pair = () => generateKeyPair({ commonName: 'cluster' });
 const [first, second, third, own] = await Promise.all([pair(), pair(), pair(), pair()]);
 
-/** Another member, which notes what it is sent. */
+/** Starts a peer that presents this certificate and records its requests. */
 async function otherShowing({ certificate: cert, privateKey: key }: KeyPair) {
   const other = { address: '', sent: [] as string[] };
   const server = createServer({ cert, key }, (request, response) => {
@@ -37,7 +39,7 @@ async function otherShowing({ certificate: cert, privateKey: key }: KeyPair) {
   return other;
 }
 
-/** A member without listeners that has the first certificate. */
+/** Creates a member that has the first certificate and no listeners, and a peer that presents `presented`. */
 async function memberBeside(shown: KeyPair) {
   const other = await otherShowing(shown);
   const directory = await mkdtemp(path.join(tmpdir(), 'rotations-'));
@@ -71,8 +73,8 @@ async function memberBeside(shown: KeyPair) {
   return { other, directory, identity, local, at, round };
 }
 
-describe('what was replaced', () => {
-  it('is forgotten when all were seen twice with the present certificate', async () => {
+describe('a previous certificate', () => {
+  it('is dropped once all members have presented the current one twice', async () => {
     const { identity, local, round } = await memberBeside(second);
     await local.replace('cluster', second);
     await round();
@@ -81,7 +83,7 @@ describe('what was replaced', () => {
     expect(identity.trustedCluster).toEqual([second.certificate]);
   });
 
-  it('is kept on disk when the second look falls into the next replacement', async () => {
+  it('stays on disk if the second check happens during the next rotation', async () => {
     const { directory, local, at, round } = await memberBeside(second);
     await local.replace('cluster', second);
     await round();
@@ -92,7 +94,7 @@ describe('what was replaced', () => {
     expect(await loadPreviousCertificates(directory)).toContain(second.certificate);
   });
 
-  it('is still accepted when the next replacement falls into the second look', async () => {
+  it('is still accepted if the next rotation happens during the second check', async () => {
     const { other, identity, local, round } = await memberBeside(second);
     await local.replace('cluster', second);
     await local.replace('cluster', third);
@@ -107,23 +109,26 @@ describe('what was replaced', () => {
   });
 });
 
-describe('a member that is early with the announced certificate', () => {
+describe('a member that already presents the announced certificate', () => {
   it.each([
     ['late', first, fingerprintOf(first.certificate)],
-    ['once more', second, undefined],
-  ])('is left alone by one that gets the one before %s', async (_, present, replaces) => {
-    const { other, identity, local, round } = await memberBeside(third);
-    await local.replace('cluster', present);
-    await local.announce('cluster', wireOf(third));
+    ['again', second, undefined],
+  ])(
+    'is not reverted by a peer that receives the preceding certificate %s',
+    async (_, present, replaces) => {
+      const { other, identity, local, round } = await memberBeside(third);
+      await local.replace('cluster', present);
+      await local.announce('cluster', wireOf(third));
 
-    await local.replace('cluster', second, replaces);
-    await round();
+      await local.replace('cluster', second, replaces);
+      await round();
 
-    expect(other.sent).toEqual([]);
-    expect(identity.trustedCluster).toEqual([second, third, first].map((one) => one.certificate));
-  });
+      expect(other.sent).toEqual([]);
+      expect(identity.trustedCluster).toEqual([second, third, first].map((one) => one.certificate));
+    },
+  );
 
-  it('is left alone when the cluster goes back to the one before', async () => {
+  it('is not reverted when the cluster returns to a previous certificate', async () => {
     const { other, local, round } = await memberBeside(first);
     await local.replace('cluster', second);
     await local.announce('cluster', wireOf(first));

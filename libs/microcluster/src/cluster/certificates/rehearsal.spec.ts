@@ -8,15 +8,15 @@ describe('a new key pair', () => {
     ['Ed25519', ['-newkey', 'ed25519']],
     ['RSA', ['-newkey', 'rsa:2048']],
     ['P-521', onCurve('P-521')],
-    ['P-256, for servers alone', [...onCurve('P-256'), '-addext', 'extendedKeyUsage=serverAuth']],
-  ])('may be of the kind %s', async (_kind, options) => {
+    ['P-256, for servers only', [...onCurve('P-256'), '-addext', 'extendedKeyUsage=serverAuth']],
+  ])('may be of type %s', async (_kind, options) => {
     const pair = await opensslKeyPair(...options);
     expect(await handshakeFault(pair, 'server')).toBeUndefined();
     expect(await handshakeFault(pair, 'client')).toBeUndefined();
   });
 
   it.each(['secp256k1', 'brainpoolP256r1', 'secp224r1'])(
-    'is refused on the curve %s, by which nobody could recognise who shows it',
+    'is rejected on the curve %s, which TLS 1.3 does not support',
     async (curve) => {
       const pair = await opensslKeyPair(...onCurve(curve));
       for (const role of ['server', 'client'] as const) {
@@ -25,7 +25,7 @@ describe('a new key pair', () => {
     },
   );
 
-  it('is refused for the cluster when it is made for clients or authorities alone', async () => {
+  it('is rejected as the cluster certificate if it is issued only for clients or as a CA', async () => {
     for (const extension of ['extendedKeyUsage=clientAuth', 'keyUsage=critical,keyCertSign']) {
       const pair = await opensslKeyPair(...onCurve('P-256'), '-addext', extension);
       const demands = { names: 'dns', now: new Date() } as const;

@@ -1,4 +1,4 @@
-/** A member that was interrupted while it replaced its own key pair. */
+/** Tests a member that crashed while it rotated its key pair. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
-it('goes on with the pair that the table has, although the others were slow to accept it', async () => {
+it('uses the key pair in the member table, even if peers were slow to accept it', async () => {
   const [present, next] = await Promise.all([generateKeyPair(), generateKeyPair()]);
   await writeKeyPair(directory, 'server', present);
   await writePendingIdentity(directory, next);

@@ -14,7 +14,7 @@ async function temporaryDirectory(): Promise<string> {
   return directory;
 }
 
-it('knows a key again in another certificate', async () => {
+it('recognizes the same key in a different certificate', async () => {
   const member = await generateKeyPair();
   const key = path.join(await temporaryDirectory(), 'member.key');
   const pkcs8 = createPrivateKey(member.privateKey).export({ type: 'pkcs8', format: 'pem' });
@@ -31,7 +31,7 @@ it('knows a key again in another certificate', async () => {
   );
 });
 
-it('refuses to make a machine a member by a key that all members will have', async () => {
+it('rejects a member key that will be shared with all members', async () => {
   const directory = await temporaryDirectory();
   const state = { path: directory, certificatesPath: directory };
   const [server, cluster] = [await generateKeyPair(), await generateKeyPair()];
@@ -43,7 +43,7 @@ it('refuses to make a machine a member by a key that all members will have', asy
   await expect(requireOwnKey(state, { server, cluster })).rejects.toThrow('the server "reports"');
 });
 
-it('lets a machine be a member beside a pair that nobody can use', async () => {
+it('ignores an invalid key pair of an additional server', async () => {
   const directory = await temporaryDirectory();
   const state = { path: directory, certificatesPath: directory };
   const [server, cluster] = [await generateKeyPair(), await generateKeyPair()];

@@ -4,7 +4,7 @@ import { dnsNamesOf, publicKeyIdOf } from '../../state/certificates/inspect.js';
 import { checkKeyPair, wireOf } from './check-key-pair.js';
 import { successorOf } from './successor.js';
 
-it('has the names of the certificate that it replaces, and another key', async () => {
+it('keeps the names of the previous certificate, with a new key', async () => {
   const present = await generateKeyPair({ commonName: 'items', alternatives: ['items.example'] });
   const next = await successorOf(present.certificate);
   expect(dnsNamesOf(next.certificate)).toEqual(dnsNamesOf(present.certificate));

@@ -48,28 +48,28 @@ describe('a heartbeat', () => {
   });
 
   it.each<[string, Partial<ReceiveInput>, string]>([
-    ['a stranger', { sender: { kind: 'stranger' } }, 'not-authorized'],
+    ['an untrusted client', { sender: { kind: 'stranger' } }, 'not-authorized'],
     ['the control socket', { sender: { kind: 'local' } }, 'not-authorized'],
-    [
-      'a trusted member that does not lead',
-      { sender: { kind: 'member', name: 'm3' } },
-      'not-leader',
-    ],
+    ['a trusted follower', { sender: { kind: 'member', name: 'm3' } }, 'not-leader'],
     [
       'a trusted member that is not in the table',
       { sender: { kind: 'member', name: 'm9' } },
       'not-leader',
     ],
-    ['anybody while there is no leader', { leader: undefined }, 'no-leader'],
+    ['any member while there is no leader', { leader: undefined }, 'no-leader'],
     ['a leader with an empty list', { info: infoFor([]) }, 'no-members'],
-    ['a leader whose list lacks us', { info: infoFor(['m1', 'm3']) }, 'self-missing'],
+    ['a leader whose list lacks this member', { info: infoFor(['m1', 'm3']) }, 'self-missing'],
     ['a leader whose list lacks itself', { info: infoFor(['m2', 'm3']) }, 'sender-missing'],
-    ['a leader when our row is gone', { rows: [rowOf('m1'), rowOf('m3')] }, 'own-row-missing'],
-  ])('from %s is refused', (_who, difference, reason) => {
+    [
+      'a leader when this member has no row',
+      { rows: [rowOf('m1'), rowOf('m3')] },
+      'own-row-missing',
+    ],
+  ])('from %s is rejected', (_who, difference, reason) => {
     expect(decideReceive(input(difference))).toEqual({ kind: 'refuse', reason });
   });
 
-  it('does not drop a member that was admitted after the list was made', () => {
+  it('does not drop a member that was admitted after the list was built', () => {
     const decision = decideReceive(
       input({
         rows: [...ROWS, rowOf('m4', { role: 'PENDING' })],
@@ -79,7 +79,7 @@ describe('a heartbeat', () => {
     expect(decision).toEqual({ kind: 'accept', trust: ['m1', 'm2', 'm3', 'm4'].map(trustOf) });
   });
 
-  it('does not bring back a member that was removed after the list was made', () => {
+  it('does not restore a member that was removed after the list was built', () => {
     const decision = decideReceive(input({ rows: [rowOf('m1'), rowOf('m2')] }));
     expect(decision).toEqual({ kind: 'accept', trust: ['m1', 'm2'].map(trustOf) });
   });
@@ -96,12 +96,12 @@ describe('a heartbeat', () => {
     expect(decision).toEqual({ kind: 'accept', trust: ['m1', 'm2', 'm3'].map(trustOf) });
   });
 
-  it('tells when the cluster runs a newer schema', () => {
+  it('reports that the cluster runs a newer schema', () => {
     const info = { ...infoFor(['m1', 'm2']), max_schema_internal: 7 };
     expect(decideReceive(input({ info }))).toMatchObject({ newer: { internal: 7, external: 1 } });
   });
 
-  it('never yields a trust store without us or the sender, and only members of the table', () => {
+  it('always yields a subset of the table that includes this member and the sender', () => {
     const some = fc.subarray(['m1', 'm2', 'm3', 'm4', 'm5']);
     fc.assert(
       fc.property(

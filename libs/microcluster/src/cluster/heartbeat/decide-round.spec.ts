@@ -24,19 +24,19 @@ function ago(milliseconds: number): Date {
 
 function roundOf(differences: Partial<RoundInput>) {
   const decision = decideRound(input(differences));
-  if (decision.kind !== 'round') throw new Error(`no round but ${decision.kind}`);
+  if (decision.kind !== 'round') throw new Error(`expected a round, got ${decision.kind}`);
   return decision;
 }
 
 describe('beginning a round', () => {
-  it('is refused when the leader is another member', () => {
+  it('is rejected if the leader is another member', () => {
     expect(decideRound(input({ leaderAddress: addressOf('m2') }))).toEqual({
       kind: 'refuse',
       reason: 'not-leader',
     });
   });
 
-  it('knows its own address in another spelling', () => {
+  it('recognizes its own address in a different notation', () => {
     const decision = decideRound(
       input({
         self: { name: 'm1', address: '[fe80::1%eth0]:8443' },
@@ -46,7 +46,7 @@ describe('beginning a round', () => {
     expect(decision.kind).toBe('round');
   });
 
-  it('is refused when the table does not name this member, so that it never loses trust in itself', () => {
+  it('is rejected if this member has no row, so that it never drops itself from its trust store', () => {
     expect(decideRound(input({ rows: [rowOf('m2')] }))).toEqual({
       kind: 'refuse',
       reason: 'self-missing',
@@ -66,13 +66,13 @@ describe('beginning a round', () => {
     [10_000, 'round'],
     [-1, 'round'],
     [-3_600_000, 'round'],
-  ])('with an own heartbeat of %i ms ago: %s', (age, kind) => {
+  ])("with the leader's last heartbeat %i ms ago: %s", (age, kind) => {
     expect(decideRound(input({ rows: [rowOf('m1', { heartbeat: ago(age) })] })).kind).toBe(kind);
   });
 });
 
 describe('a round', () => {
-  it('trusts every row and leaves out only PENDING members that the replication does not know', () => {
+  it('trusts every row, and skips only PENDING members that are not in the Raft configuration', () => {
     const round = roundOf({
       rows: [
         rowOf('m1'),
@@ -95,7 +95,7 @@ describe('a round', () => {
     expect(round.absent.map((row) => row.name)).toEqual(['m4']);
   });
 
-  it('sends to the others whose heartbeat is old', () => {
+  it('sends to the peers whose last heartbeat is old', () => {
     const round = roundOf({
       rows: [rowOf('m1'), rowOf('m2', { heartbeat: ago(5_000) }), rowOf('m3')],
     });
@@ -103,7 +103,7 @@ describe('a round', () => {
     expect(round.recipients.map(({ row }) => row.name)).toEqual(['m3']);
   });
 
-  it('tells the highest versions and all members by address, with our own heartbeat of now', () => {
+  it("reports the highest versions and all members by address, with the current time as the leader's heartbeat", () => {
     const round = roundOf({
       rows: [
         rowOf('m1', { schemaInternal: 6, schemaExternal: 3 }),

@@ -32,7 +32,7 @@ async function heartbeats(): Promise<Record<string, [string, number]>> {
 }
 
 describe('a round', () => {
-  it('gives every member all the others’ trust, its role and a heartbeat', async () => {
+  it("updates every member's trust store, role and heartbeat time", async () => {
     expect(await cluster.round(VOTERS)).toBe('done');
 
     for (const name of NAMES) expect(namesTrustedBy(name)).toEqual(NAMES);
@@ -43,7 +43,7 @@ describe('a round', () => {
     });
   });
 
-  it('keeps the old heartbeat of a member that does not answer, and says so', async () => {
+  it('keeps the old heartbeat of an unresponsive member, and logs a warning', async () => {
     await cluster.round(VOTERS);
     const first = cluster.time;
     cluster.member('m3').up = false;
@@ -61,7 +61,7 @@ describe('a round', () => {
     ]);
   });
 
-  it('leaves the heartbeat alone that a joiner writes while it cannot answer yet', async () => {
+  it('keeps the heartbeat that a joiner writes before it can respond', async () => {
     const completed = new Date(cluster.time + 1);
     const joiner = (await cluster.tables.members.byName('m3'))?.id ?? 0;
     cluster.join('m1', cluster.member('m1').trusted, {
@@ -85,7 +85,7 @@ describe('a round', () => {
     expect(await cluster.round(VOTERS)).toBe('too-early');
   });
 
-  it('lets a new leader trust whom the former one has admitted, however early it is', async () => {
+  it('makes a new leader trust the members that its predecessor admitted, even before the interval is over', async () => {
     await cluster.round(VOTERS);
     await cluster.admit('m4');
     expect(namesTrustedBy('m2')).toEqual(NAMES);
@@ -96,7 +96,7 @@ describe('a round', () => {
     expect(namesTrustedBy('m2')).toEqual([...NAMES, 'm4']);
   });
 
-  it('is refused on a member that does not lead, and changes nothing', async () => {
+  it('is rejected on a follower, and changes nothing', async () => {
     const before = await heartbeats();
     const trigger = {
       leaderAddress: addressOf('m1'),
@@ -112,14 +112,14 @@ describe('a round', () => {
     expect(await heartbeats()).toEqual(before);
   });
 
-  it('runs once at a time', async () => {
+  it('does not overlap with another round', async () => {
     expect(await Promise.all([cluster.round(VOTERS), cluster.round(VOTERS)])).toEqual([
       'done',
       'running',
     ]);
   });
 
-  it('tells all who are behind of a newer schema, the leader too', async () => {
+  it('reports a newer schema to all outdated members, including the leader', async () => {
     await cluster.round(VOTERS);
     expect(NAMES.map((name) => cluster.member(name).newer)).toEqual([[], [], []]);
 
@@ -130,7 +130,7 @@ describe('a round', () => {
     expect(NAMES.map((name) => cluster.member(name).newer)).toEqual([[versions], [versions], []]);
   });
 
-  it('is not needed to tell a member of a newer schema whose leader waits for the upgrade', async () => {
+  it('is not needed for a follower to detect a newer schema while its leader waits for the upgrade', async () => {
     await cluster.round(VOTERS);
     const versions = { internal: 6, external: 1 };
     await cluster.tables.members.updateRelease('m1', versions, []);
@@ -160,7 +160,7 @@ describe('a round', () => {
     expect(await session.query('SELECT name FROM core_token_reservations')).toEqual([]);
   });
 
-  it('tells the hook every role before and after', async () => {
+  it("passes each member's old and new role to the hook", async () => {
     const seen: unknown[] = [];
     cluster.join('m1', cluster.member('m1').trusted, {
       onRound: async (roles) => {
@@ -175,7 +175,7 @@ describe('a round', () => {
     ]);
   });
 
-  it('waits for a hook that hangs no longer than two intervals, and says which', async () => {
+  it('abandons a hung hook after two intervals, and logs its name', async () => {
     const signals: AbortSignal[] = [];
     cluster.join('m1', cluster.member('m1').trusted, {
       intervalMs: 50,
@@ -200,7 +200,7 @@ describe('a round', () => {
     expect(cluster.warnings).toEqual([abandoned, abandoned]);
   });
 
-  it('fails with the hook', async () => {
+  it('fails if the hook fails', async () => {
     cluster.join('m1', cluster.member('m1').trusted, {
       onRound: () => Promise.reject(new Error('not today')),
     });
@@ -232,7 +232,7 @@ describe('a round', () => {
     expect(namesTrustedBy('m1')).toEqual(['m1', 'm2', 'm3', 'm4']);
   });
 
-  it('does not wait for a silent member longer than it may', async () => {
+  it('times out on an unresponsive member', async () => {
     cluster.join('m1', cluster.member('m1').trusted, {
       sendTimeoutMs: 20,
       send: (_address, _info, signal) =>
@@ -245,7 +245,7 @@ describe('a round', () => {
     expect((await heartbeats())['m2']?.[0]).toBe('voter');
   });
 
-  it('ends when the service closes, and none begins after that', async () => {
+  it('is aborted when the service closes, and no further round starts', async () => {
     let started: () => void;
     const sending = new Promise<void>((resolve) => {
       started = resolve;
@@ -268,7 +268,7 @@ describe('a round', () => {
     expect((await heartbeats())['m1']?.[0]).toBe('PENDING');
   });
 
-  it('ends when the service closes, although its hook hangs and looks at no signal', async () => {
+  it('is aborted when the service closes, even if its hook hangs and ignores the signal', async () => {
     let started = (): void => undefined;
     const hooked = new Promise<void>((resolve) => {
       started = resolve;
@@ -295,7 +295,7 @@ describe.each([
   ['forward', DAY_MS],
   ['back', -DAY_MS],
 ])('when the clocks jump %s by a day', (_direction, jump) => {
-  it('the leader goes on with its rounds, each at its time', async () => {
+  it('the leader continues its rounds on schedule', async () => {
     await cluster.round(VOTERS);
     cluster.time += jump;
 
@@ -306,7 +306,7 @@ describe.each([
     expect(await cluster.round(VOTERS)).toBe('done');
   });
 
-  it('a member takes trust from the table after three intervals without a heartbeat, not sooner and not later', async () => {
+  it('a follower reads the member table after exactly three intervals without a heartbeat', async () => {
     await cluster.round(VOTERS);
     await cluster.admit('m4');
     const { service } = cluster.member('m2');
@@ -340,9 +340,9 @@ describe('the endpoint', () => {
   });
 
   it.each([
-    ['a stranger', { kind: 'stranger' } as const],
+    ['an untrusted client', { kind: 'stranger' } as const],
     ['a trusted member', { kind: 'member', name: 'm2' } as const],
-  ])('lets %s begin no round', async (_who, sender) => {
+  ])('does not let %s begin a round', async (_who, sender) => {
     const trusted = cluster.member('m1').trusted;
 
     await expect(
@@ -354,8 +354,8 @@ describe('the endpoint', () => {
   });
 
   it.each([
-    ['a stranger', { kind: 'stranger' } as const, 403],
-    ['a trusted member that does not lead', { kind: 'member', name: 'm3' } as const, 403],
+    ['an untrusted client', { kind: 'stranger' } as const, 403],
+    ['a trusted follower', { kind: 'member', name: 'm3' } as const, 403],
     ['the leader, but without any members', { kind: 'member', name: 'm1' } as const, 400],
   ])('keeps the trust store when %s sends a heartbeat', async (_who, sender, status) => {
     const trusted = cluster.member('m2').trusted;
@@ -367,7 +367,7 @@ describe('the endpoint', () => {
   });
 });
 
-it('keeps every member trusting exactly the table after any history, one round later', async () => {
+it('converges every trust store to the member table after any history', async () => {
   const names = ['m1', 'm2', 'm3', 'm4', 'm5'];
   const event = fc.oneof(
     fc.record({
@@ -417,7 +417,7 @@ async function apply(virtual: VirtualCluster, kind: string, name: string): Promi
     await virtual.tables.members.remove(name);
     virtual.members.delete(name);
   } else if (kind === 'lead' && table.includes(name)) {
-    // A member that leads knows the table at least since it was last told; the others must know it too.
+    // A leader is necessarily online.
     virtual.leader = name;
     virtual.member(name).up = true;
   } else if (

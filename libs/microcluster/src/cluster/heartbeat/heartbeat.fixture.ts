@@ -1,4 +1,4 @@
-/** Test support: member rows, and a whole cluster of heartbeat services over one database and a virtual clock. */
+/** Member rows, and a cluster of heartbeat services that share one database and a virtual clock. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
 import type { SqlSession } from '../../database/sql/sql-session.js';
@@ -32,7 +32,7 @@ export function rowOf(name: string, differences: Partial<MemberRow> = {}): Membe
   };
 }
 
-/** What the trust store keeps of the member called `name`. */
+/** The trust store entry of the member `name`. */
 export function trustOf(name: string): TrustedMember {
   return { name, address: addressOf(name), certificate: `cert-${name}` };
 }
@@ -42,7 +42,7 @@ export interface VirtualMember {
   readonly name: string;
   readonly service: HeartbeatService;
   trusted: readonly TrustedMember[];
-  /** Answers nothing while false. */
+  /** While `false`, the member does not respond. */
   up: boolean;
   readonly newer: object[];
 }
@@ -52,9 +52,9 @@ export class VirtualCluster {
   readonly members = new Map<string, VirtualMember>();
   readonly warnings: object[] = [];
   leader = 'm1';
-  /** What the machines' clocks say, milliseconds; a test may set it as an operator might. */
+  /** The wall clock of all members, in milliseconds. A test may change it, as an operator might. */
   time = new Date('2024-10-22T11:22:33.000Z').getTime();
-  /** Milliseconds that have passed, whatever the clocks say. */
+  /** The monotonic clock, in milliseconds. */
   elapsedMs = 0;
 
   private constructor(private readonly session: SqlSession) {}
@@ -70,7 +70,7 @@ export class VirtualCluster {
     return { members: new MembersTable(this.session), tokens: new TokensTable(this.session) };
   }
 
-  /** Adds a member's `PENDING` row, and lets it and the leader trust what the protocol says. */
+  /** Adds a member's `PENDING` row, and updates its trust store and the leader's as an admission does. */
   async admit(name: string): Promise<void> {
     await this.session.transaction(() =>
       this.tables.members.insertPending({
@@ -124,7 +124,7 @@ export class VirtualCluster {
     return member;
   }
 
-  /** Triggers a round on the leader, in which the members named have their roles. */
+  /** Triggers a round on the leader with the given roles. */
   async round(roles: Readonly<Record<string, string>>, on: string = this.leader) {
     const byAddress = Object.entries(roles).map(([name, role]): [string, string] => [
       addressOf(name),
@@ -143,7 +143,7 @@ export class VirtualCluster {
     signal: AbortSignal,
   ): Promise<void> {
     const to = [...this.members.values()].find((member) => addressOf(member.name) === address);
-    if (to === undefined || !to.up) throw new Error(`Nobody listens at ${address}`);
+    if (to === undefined || !to.up) throw new Error(`Nothing is listening at ${address}`);
     const known = to.trusted.some((member) => member.name === from);
     const sender: HeartbeatSender = known ? { kind: 'member', name: from } : { kind: 'stranger' };
     await to.service.handle(info, sender, signal);

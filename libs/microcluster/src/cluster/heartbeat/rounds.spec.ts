@@ -11,7 +11,7 @@ let state: LifeCycleState;
 let refusal: Error | undefined;
 let round: (round: EngineRound) => Promise<void>;
 
-/** Notes that it was called, and fails where the test wants it. */
+/** Returns a function that records its call, and rejects if the test has set `failure`. */
 function step<Result>(name: string, result: Result): () => Promise<Result> {
   return () => {
     happened.push(name);
@@ -59,17 +59,17 @@ beforeEach(() => {
 const run = (isLeader: boolean) => round({ isLeader, leader: ADDRESS, members: [] });
 
 describe('a round of role checks', () => {
-  it('makes the leader send heartbeats, then look for joiners that never came', async () => {
+  it('makes the leader send heartbeats, then reap failed joins', async () => {
     await run(true);
     expect(happened).toEqual(['note roles', 'send heartbeats', 'report events', 'reap']);
   });
 
-  it('makes the others see to it that heartbeats come', async () => {
+  it('makes followers check for missed heartbeats', async () => {
     await run(false);
     expect(happened).toEqual(['note roles', 'miss heartbeats', 'report events']);
   });
 
-  it('leaves the tables of a member alone that waits for an upgrade', async () => {
+  it('does not touch the tables while the member waits for an upgrade', async () => {
     state = { name: 'waiting', blockedBy: ['c2'] };
     await run(true);
     expect(happened).toEqual(['note roles', 'report events']);
@@ -78,14 +78,14 @@ describe('a round of role checks', () => {
   it.each([
     [true, 'heartbeat-round-failed'],
     [false, 'trust-not-refreshed'],
-  ])('goes on when the heartbeats fail; leader: %s', async (isLeader, event) => {
+  ])('continues if the heartbeats fail; leader: %s', async (isLeader, event) => {
     refusal = new Error('no leader');
     await run(isLeader);
     expect(warnings).toEqual([{ event, error: refusal }]);
     expect(happened).toContain('report events');
   });
 
-  it('says nothing of a round that the end of the daemon has cut off', async () => {
+  it('does not log a round that a shutdown interrupted', async () => {
     refusal = new Error('closing');
     const running = run(true);
     state = { name: 'stopping' };

@@ -35,7 +35,7 @@ function heartbeatOf(leader: string): HeartbeatInfo {
 }
 
 describe('sendHeartbeat', () => {
-  it('sends every member what a client would, and each round its own', async () => {
+  it('sends the same request as the client, and encodes each round separately', async () => {
     const peers = {
       with: <T>(_address: string, ask: (to: typeof client) => Promise<T>) => ask(client),
     };

@@ -1,4 +1,4 @@
-/** Who asks to be admitted, and what it costs the members that it is not. */
+/** Tests admission, and how little work an unauthenticated request causes. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DqliteError } from '@microcluster/dqlite';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -21,7 +21,7 @@ let database: FixtureTables;
 let tables: Tables;
 let deps: AdmissionDeps;
 let looks: number;
-/** Whom all members were told to trust. */
+/** The members that were propagated to all trust stores. */
 let trusted: string[];
 
 beforeEach(async () => {
@@ -32,7 +32,7 @@ beforeEach(async () => {
   trusted = [];
   deps = {
     runtime: { opened: { leader: async () => ADDRESS } },
-    peers: { with: () => Promise.reject(new Error('nobody else is asked')) },
+    peers: { with: () => Promise.reject(new Error('unexpected call to a peer')) },
     propagation: { add: async (member) => void trusted.push(member.name) },
     queue: new MembershipQueue(0),
     additionalKeyPairs: async () => new Map(),
@@ -46,7 +46,7 @@ beforeEach(async () => {
     schema: { versions: { internal: 6, external: 0 }, extensions: ['items'] },
     records: database.records,
     consistency: {
-      // The text of a failure names all members.
+      // The error message names all members.
       require: async () => {
         looks += 1;
         throw new MicroclusterError('FAILED', { reason: 'c1, c2 and c3 disagree' });
@@ -75,23 +75,23 @@ async function joiner(more: Partial<ClusterMember> = {}): Promise<ClusterMember>
   };
 }
 
-describe('a stranger that asks to be admitted', () => {
+describe('a join request with an invalid secret', () => {
   it.each(['', 'cd'.repeat(32), 'c2', "' OR 1=1 --"])(
-    'costs the members nothing but a look for its secret: %j',
+    'costs only a token lookup: %j',
     async (secret) => {
       await expect(admit(deps, await joiner({ secret }), signal)).rejects.toMatchObject(NOT_FOUND);
       expect(looks).toBe(0);
     },
   );
 
-  it('sets off no search for the leader and no request to it, whichever member it asks', async () => {
+  it('causes no leader discovery and is not forwarded', async () => {
     const asked: string[] = [];
     deps = {
       ...deps,
       runtime: {
         opened: {
           leader: async () => {
-            asked.push('who leads');
+            asked.push('leader lookup');
             return '10.0.0.9:8443';
           },
         },
@@ -107,12 +107,12 @@ describe('a stranger that asks to be admitted', () => {
     await expect(admit(deps, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
     expect(asked).toEqual([]);
     await expect(admit(deps, await joiner(), signal)).rejects.toThrow('the leader has decided');
-    expect(asked).toEqual(['who leads', '10.0.0.9:8443']);
+    expect(asked).toEqual(['leader lookup', '10.0.0.9:8443']);
   });
 
-  it('hears without the names of members that nobody leads', async () => {
+  it('gets a no-leader error that does not reveal the members', async () => {
     const servers = '10.0.0.1:8443, 10.0.0.2:8443';
-    const lost = new DqliteError('NO_LEADER', { servers, reason: 'no server answered' });
+    const lost = new DqliteError('NO_LEADER', { servers, reason: 'no server responded' });
     deps = { ...deps, records: { ...deps.records, read: () => Promise.reject(lost) } };
     await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       status: 503,
@@ -120,12 +120,12 @@ describe('a stranger that asks to be admitted', () => {
     });
   });
 
-  it('learns no versions and no members', async () => {
+  it('reveals no versions and no members', async () => {
     const other = await joiner({ secret: 'cd'.repeat(32), schema_internal_version: 1 });
     await expect(admit(deps, other, signal)).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('is answered while joiners wait for their turn, and lengthens no queue', async () => {
+  it('is rejected without entering the membership queue', async () => {
     let end: (() => void) | undefined;
     const busy = deps.queue.run(
       () =>
@@ -141,8 +141,8 @@ describe('a stranger that asks to be admitted', () => {
   });
 });
 
-describe('the holder of a token', () => {
-  it('hears at once that its clock is ahead, or far behind', async () => {
+describe('a join request with a valid token', () => {
+  it("is rejected immediately if the joiner's clock is ahead or far behind", async () => {
     for (const years of [1, -11]) {
       const now = new Date(Date.now() + years * 365 * 24 * 3_600_000);
       const { certificate } = await generateKeyPair({ commonName: 'c2', now });
@@ -155,14 +155,14 @@ describe('the holder of a token', () => {
     expect(looks).toBe(0);
   });
 
-  it('is told why it cannot be admitted now', async () => {
+  it('gets the reason why it cannot be admitted now', async () => {
     await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       message: 'c1, c2 and c3 disagree',
     });
     expect(looks).toBe(1);
   });
 
-  it('is admitted, and trusted by all members before it hears of that', async () => {
+  it('is admitted, and all members trust the joiner before it gets the response', async () => {
     deps = { ...deps, consistency: { require: async () => undefined } };
     const answer = await admit(deps, await joiner(), signal);
     expect(answer.trusted_member.name).toBe('c1');

@@ -5,11 +5,11 @@ const bound = { name: 'c2', anyName: false };
 const free = { name: 'label', anyName: true };
 
 describe('the name of a joiner', () => {
-  it('is that of its token and of its certificate', () => {
+  it('must match its token and its certificate', () => {
     expect(() => requireTokenName(bound, 'c2', ['c2'])).not.toThrow();
   });
 
-  it('is refused with both names, whatever its certificate says', () => {
+  it('is rejected if it differs from the token, with both names in the message', () => {
     for (const names of [['c3'], ['c2', 'c3']]) {
       expect(() => requireTokenName(bound, 'c3', names)).toThrow(
         expect.objectContaining({
@@ -22,13 +22,13 @@ describe('the name of a joiner', () => {
     }
   });
 
-  it('is refused where the certificate is for another one', () => {
+  it('is rejected if the certificate has a different name', () => {
     expect(() => requireTokenName(bound, 'c2', ['host'])).toThrow(
       'Joining server certificate SAN does not contain join token name',
     );
   });
 
-  it('must differ from that of a member in more than case', () => {
+  it('must differ from existing member names in more than case', () => {
     const members = [{ name: 'Lab-Box' }];
     expect(() => requireDistinctName('lab-box', members)).toThrow(
       expect.objectContaining({ status: 409, message: expect.stringContaining('"Lab-Box"') }),
@@ -36,12 +36,12 @@ describe('the name of a joiner', () => {
     expect(() => requireDistinctName('lab-box2', members)).not.toThrow();
   });
 
-  it('is not compared with others when it has a row already', () => {
+  it('is not compared with other names if it already has a row', () => {
     const members = [{ name: 'Lab-Box' }, { name: 'lab-box' }];
     for (const { name } of members) expect(() => requireDistinctName(name, members)).not.toThrow();
   });
 
-  it('is its own choice with a token for any name, as long as its certificate bears it', () => {
+  it('is free with a token for any name, but must be in the certificate', () => {
     expect(() => requireTokenName(free, 'c7', ['c7'])).not.toThrow();
     expect(() => requireTokenName(free, 'c7', ['label'])).toThrow(
       'The certificate of the joining member does not name "c7"',

@@ -1,4 +1,4 @@
-/** What a joiner asks of the members, on real connections. */
+/** Tests a joiner's announcement over real connections. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NOTIFIER_USER_AGENT } from '../../client/exchange.js';
 import {
@@ -37,7 +37,7 @@ beforeEach(async () => {
 });
 afterEach(() => Promise.all(members.map((member) => member.close())));
 
-/** By member: whether each request it had was for itself alone, or to be passed on to the others. */
+/** For each member, whether each of its requests was for that member alone or to be passed on to the others. */
 function requests(): readonly (readonly string[])[] {
   return members.map((member) =>
     member.requests.map(({ headers }) =>
@@ -51,19 +51,19 @@ function refuse(member: RecordingServer | undefined): void {
 }
 
 describe('a joiner', () => {
-  it('asks nobody to pass it on where all trust it', async () => {
+  it('requests no propagation if all members trust it', async () => {
     expect(await announce(peers, self)).toHaveLength(3);
     expect(requests()).toEqual([['alone'], ['alone'], ['alone']]);
   });
 
-  it('asks one member to tell the others where some do not trust it yet', async () => {
+  it('asks one member to notify the others if some do not trust it yet', async () => {
     refuse(members[0]);
     refuse(members[2]);
     expect(await announce(peers, self)).toHaveLength(3);
     expect(requests()).toEqual([['alone'], ['alone', 'pass on'], ['alone']]);
   });
 
-  it('fails where nobody trusts it', async () => {
+  it('fails if no member trusts it', async () => {
     members.forEach(refuse);
     await expect(announce(peers, self)).rejects.toThrow(
       'Failed to confirm new member "c4" on any existing system (3): not authorized',

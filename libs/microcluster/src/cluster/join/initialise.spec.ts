@@ -1,4 +1,4 @@
-/** What an operator's Ctrl-C leaves behind: the daemon as it was, ready to be asked again. */
+/** Tests that a canceled or failed bootstrap leaves the daemon as it was, ready for a retry. */
 import { mkdir, mkdtemp, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -34,7 +34,7 @@ const bootstrap = {
   config: {},
 };
 
-/** Waits until `signal` aborts, as a hook does that minds it. */
+/** Rejects when `signal` aborts, like a hook that honors its signal. */
 function aborted(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
@@ -50,7 +50,7 @@ it.each<[string, (began: () => void) => LifecycleHooks]>([
       postBootstrap: ({ signal }) => (began(), aborted(signal).catch(() => undefined)),
     }),
   ],
-])('takes a bootstrap back whose client goes away during %s', async (_step, hooks) => {
+])('rolls back a bootstrap whose client disconnects during %s', async (_step, hooks) => {
   const began = vi.fn<() => void>();
   const client = await start(hooks(began));
   const interrupted = new AbortController();
@@ -68,7 +68,7 @@ it.each<[string, (began: () => void) => LifecycleHooks]>([
   await client.close();
 });
 
-it('undoes by the hook preRemove what hooks have done before the client went away', async () => {
+it('runs preRemove to undo the hooks that ran before the client disconnected', async () => {
   const began = vi.fn<() => void>();
   const undone = vi.fn<(force: boolean) => void>();
   const client = await start({
@@ -85,10 +85,10 @@ it('undoes by the hook preRemove what hooks have done before the client went awa
   await client.close();
 });
 
-it('ends the process where the state cannot be wiped, and leaves the rest to the next start', async () => {
+it('exits if the state cannot be wiped, and finishes the rollback at the next start', async () => {
   const client = await start({
     preInit: async () => {
-      // Where the decision to wipe is to be written.
+      // A directory at the path of the wipe journal makes the wipe fail.
       await mkdir(path.join(directory, '.wipe'));
       throw new Error('not today');
     },
@@ -111,7 +111,7 @@ it('ends the process where the state cannot be wiped, and leaves the rest to the
   await again.close();
 });
 
-it('leaves the key pairs alone that were there before an operation that fails', async () => {
+it("keeps the operator's key pairs when a bootstrap fails", async () => {
   const client = await start({
     postBootstrap: () => {
       throw new Error('not today');
@@ -124,7 +124,7 @@ it('leaves the key pairs alone that were there before an operation that fails', 
   const files = {
     'certificates/web.crt': certificate,
     'certificates/web.key': privateKey,
-    // Its certificate is still to be signed.
+    // A key whose certificate has not been issued yet.
     'certificates/later.key': privateKey,
     'cluster.crt': certificate,
     'cluster.key': privateKey,
@@ -142,7 +142,7 @@ it('leaves the key pairs alone that were there before an operation that fails', 
   await client.close();
 });
 
-it('refuses a certificate for the cluster that no member could accept, and leaves its files', async () => {
+it('rejects an unusable cluster certificate, and keeps its files', async () => {
   const { certificate, privateKey } = await opensslKeyPair(...onCurve('secp256k1'));
   const client = await start({});
   await writeFile(path.join(directory, 'cluster.crt'), certificate);

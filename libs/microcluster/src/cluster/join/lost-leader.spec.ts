@@ -1,4 +1,4 @@
-/** The transactions of a join, on a database that loses its leader at any of their statements, the commit included. */
+/** Tests the transactions of a join on a database that loses its leader at each statement, including the commit. */
 import { X509Certificate } from 'node:crypto';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -28,7 +28,7 @@ let records: ClusterRecords;
 beforeEach(open);
 afterEach(() => dataSource.destroy());
 
-/** A cluster of nobody that has issued a token for the joiner. */
+/** Creates an empty cluster that has issued a token for the joiner. */
 async function open(): Promise<void> {
   engine = new LosingEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = new DqliteDataSource({ engine, entities: [] });
@@ -50,7 +50,7 @@ function admission(): Promise<unknown> {
   const request: ClusterMember = {
     name: 'c2',
     address: '127.0.0.1:2',
-    // As the leader reads it from the request.
+    // In the form in which the leader parses it from the request.
     certificate: new X509Certificate(joiner.certificate).toString(),
     role: '',
     schema_internal_version: VERSIONS.internal,
@@ -88,7 +88,7 @@ async function statementsOf(work: () => Promise<unknown>): Promise<number> {
   return engine.sent - before;
 }
 
-/** Does it again in new clusters, with the leader lost at each of its statements in turn. */
+/** Repeats `work` on fresh clusters, losing the leader at each of its statements in turn. */
 async function losingLeaders(
   prepare: () => Promise<unknown>,
   work: () => Promise<unknown>,
@@ -132,10 +132,10 @@ it('the last step of a join succeeds, and spends the token', async () => {
 
 it.each([
   ['without its last newline', joiner.certificate.trimEnd()],
-  ['with line ends of another system', joiner.certificate.replaceAll('\n', '\r\n')],
+  ['with CRLF line endings', joiner.certificate.replaceAll('\n', '\r\n')],
   ['with the certificate of its issuer', joiner.certificate + leader.certificate],
   ['with text before it', `subject=CN = c2\n${joiner.certificate}`],
-])('a join succeeds with a certificate of an operator %s', async (_, certificate) => {
+])("a join succeeds with an operator's certificate %s", async (_, certificate) => {
   await admission();
   await completion(certificate);
   expect(await reservations()).toEqual([]);

@@ -1,4 +1,4 @@
-/** A joiner and the members that its token names, each of which gives one answer. */
+/** Tests a join request against members with scripted responses. */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -21,7 +21,7 @@ interface Answer {
   readonly error: string;
 }
 
-/** A member that gives these answers, the last one for ever. @returns its address, and how often it was asked */
+/** Starts a member that sends these responses in turn, and repeats the last. @returns its address and request count */
 async function member(...answers: readonly Answer[]) {
   let asked = 0;
   const server = createServer(
@@ -64,23 +64,23 @@ function join(joinAddresses: readonly string[]): Promise<unknown> {
   return askForAdmission(deps, token, request, new AbortController().signal, watch);
 }
 
-it('takes a no for the answer of the cluster, though another member has lost its leader', async () => {
+it('stops at a rejection, even if another member has no leader', async () => {
   const members = [await member(REFUSAL), await member(NO_LEADER)];
   await expect(join(members.map(({ address }) => address))).rejects.toThrow(REFUSAL.error);
   expect(members.map(({ asked }) => asked())).toEqual([1, 1]);
 });
 
-it('asks again while there is no leader', async () => {
+it('retries while there is no leader', async () => {
   const one = await member(NO_LEADER, NO_LEADER, REFUSAL);
   await expect(join([one.address])).rejects.toThrow(`3 join attempts were unsuccessful`);
 });
 
-it('says what a token is that no member knows', async () => {
+it('explains an unknown token', async () => {
   const one = await member({ status: 404, error: 'CoreTokenRecord not found' });
   await expect(join([one.address])).rejects.toThrow('create a new one with "tokens add"');
 });
 
-it('says that a cluster on loopback cannot be joined from another machine', async () => {
+it('explains that a cluster on loopback cannot be joined from another machine', async () => {
   await expect(join([await freeAddress()])).rejects.toThrow(
     /nothing listens there; .*; the token lists only loopback addresses/,
   );

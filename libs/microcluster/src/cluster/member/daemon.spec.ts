@@ -10,10 +10,10 @@ const never = () => undefined;
 const none = () => Promise.resolve(0);
 
 /**
- * A member that starts by `restart`, with nothing real around it.
+ * Creates a daemon that starts a member with `restart`. All its other dependencies are stubs.
  *
- * @param happened is filled with its hooks
- * @param deps what is not as everywhere
+ * @param happened receives the names of the hooks that run
+ * @param deps overrides the stubs
  */
 function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps> = {}): Daemon {
   const hooks = {
@@ -48,7 +48,7 @@ describe('a member that waits for an upgrade', () => {
     throw signal.reason;
   };
 
-  it('goes on as an uninitialised daemon when it is removed meanwhile', async () => {
+  it('continues as an uninitialized daemon if it is removed', async () => {
     const happened: string[] = [];
     const daemon = daemonOf(waitForEver, happened);
     const started = daemon.start();
@@ -62,7 +62,7 @@ describe('a member that waits for an upgrade', () => {
     expect(happened).toEqual(['start']);
   });
 
-  it('ends its start with the reason when it is stopped meanwhile', async () => {
+  it('fails its start with the reason if it is stopped', async () => {
     const daemon = daemonOf(waitForEver, []);
     const started = daemon.start();
     await expect.poll(() => daemon.databaseStatus().transactions).toBe(true);
@@ -74,13 +74,13 @@ describe('a member that waits for an upgrade', () => {
   });
 });
 
-it('takes a bootstrap or a join of whoever finds its control socket, once it knows that it is no member', async () => {
+it('opens its control socket only once it knows that it is not a member and can bootstrap or join', async () => {
   let answer: (isMember: boolean) => void = never;
   const looking = new Promise<boolean>((resolve) => {
     answer = resolve;
   });
   const whenOpened: boolean[] = [];
-  const daemon: Daemon = daemonOf(() => Promise.reject(new Error('it is none')), [], {
+  const daemon: Daemon = daemonOf(() => Promise.reject(new Error('not a member')), [], {
     isInitialised: () => looking,
     listeners: {
       openUnix: () => Promise.resolve(void whenOpened.push(daemon.accepts({ type: 'start' }))),
@@ -100,12 +100,12 @@ it('takes a bootstrap or a join of whoever finds its control socket, once it kno
 });
 
 describe('a member that stops', () => {
-  /** A started member, and what its parts do when it stops, in order. */
+  /** Starts a member, and records the steps of its shutdown in order. */
   async function started(drainConnectionsTimeout: number) {
     const steps: string[] = [];
     let daemon: Daemon | undefined;
     const step = (name: string) => {
-      steps.push(`${name}, work ${daemon?.drained.aborted === true ? 'aborted' : 'goes on'}`);
+      steps.push(`${name}, work ${daemon?.drained.aborted === true ? 'aborted' : 'continues'}`);
       return Promise.resolve();
     };
     daemon = daemonOf(() => Promise.resolve('member'), [], {
@@ -116,7 +116,7 @@ describe('a member that stops', () => {
         closeAll: none,
       },
       runtime: {
-        handOver: () => step('hand over'),
+        handOver: () => step('transfer roles'),
         closeListeners: ({ drainMs }) => step(`drain the network for ${drainMs} ms`),
         closeDatabase: () => step('close the database'),
       },
@@ -125,22 +125,22 @@ describe('a member that stops', () => {
     return { daemon, steps };
   }
 
-  it('closes the database after requests on network and control socket, whose work goes on until then', async () => {
+  it('lets requests on the network and the control socket finish before it closes the database', async () => {
     const { daemon, steps } = await started(30_000);
     await daemon.stop();
     expect(steps).toEqual([
-      'hand over, work goes on',
-      'drain the network for 30000 ms, work goes on',
-      'wait 30000 ms for unix, work goes on',
+      'transfer roles, work continues',
+      'drain the network for 30000 ms, work continues',
+      'wait 30000 ms for unix, work continues',
       'close the database, work aborted',
     ]);
   });
 
-  it('aborts the work of requests at once when it does not drain', async () => {
+  it('aborts requests immediately if the drain timeout is 0', async () => {
     const { daemon, steps } = await started(0);
     await daemon.stop();
     expect(steps).toEqual([
-      'hand over, work aborted',
+      'transfer roles, work aborted',
       'drain the network for 0 ms, work aborted',
       'wait 0 ms for unix, work aborted',
       'close the database, work aborted',

@@ -7,7 +7,7 @@ describe('failpoints', () => {
     for (const point of FAILPOINTS) await expect(points.reach(point)).resolves.toBeUndefined();
   });
 
-  it('do what the test wants, by name', async () => {
+  it('pass their name to the action, and propagate its error', async () => {
     const reached: Failpoint[] = [];
     const points = new Failpoints((point) => {
       reached.push(point);
@@ -18,7 +18,7 @@ describe('failpoints', () => {
     expect(reached).toEqual(['join:noted', 'join:admitted']);
   });
 
-  it('are named once each, after their operation', () => {
+  it('have unique names that begin with their operation', () => {
     expect(new Set(FAILPOINTS).size).toBe(FAILPOINTS.length);
     for (const [operation, points] of Object.entries(FAILPOINTS_BY_OPERATION)) {
       for (const point of points) expect(point).toMatch(new RegExp(`^${operation}:[a-z-]+$`));

@@ -33,8 +33,8 @@ function follow(events: readonly LifeCycleEvent[]): LifeCycleState[] {
   return states;
 }
 
-describe('the life cycle', () => {
-  it('leads from a fresh start through bootstrap to ready and a clean stop', () => {
+describe('the lifecycle', () => {
+  it('leads from a fresh start through bootstrap to ready and a graceful stop', () => {
     const names = follow([
       { type: 'start' },
       { type: 'opened' },
@@ -55,12 +55,12 @@ describe('the life cycle', () => {
     expect(names.at(-1)).toBe('starting');
   });
 
-  it('refuses a second bootstrap while one is under way or done', () => {
+  it('rejects a second bootstrap during or after the first', () => {
     expect(nextState({ name: 'starting' }, { type: 'start' })).toBeUndefined();
     expect(nextState({ name: 'ready' }, { type: 'start' })).toBeUndefined();
   });
 
-  it('opens the database only in the state ready, whatever the history', () => {
+  it('reports the database as open only in the ready state, after any history', () => {
     fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         for (const state of follow(events)) {
@@ -83,7 +83,7 @@ describe('the life cycle', () => {
     );
   });
 
-  it('tells how many members an upgrade still waits for', () => {
+  it('reports how many members an upgrade still waits for', () => {
     expect(databaseStatus({ name: 'waiting', blockedBy: ['c2', 'c3'] }).text).toBe(
       'Database is waiting for an upgrade: 2 cluster members have not yet received the update',
     );

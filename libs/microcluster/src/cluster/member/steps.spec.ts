@@ -17,7 +17,7 @@ function operation(failpoints = new Failpoints()) {
 }
 
 describe('the steps of an operation', () => {
-  it('run in order, and are logged with the time that they took', async () => {
+  it('run in order, and are logged with their duration', async () => {
     const { seen, logger, step, run } = operation();
     await run.run(NAMES.map((name) => step(name)));
     expect(seen).toEqual(NAMES.map((name) => `do ${name}`));
@@ -27,7 +27,7 @@ describe('the steps of an operation', () => {
     expect(run.isDone('join:admitted')).toBe(true);
   });
 
-  it('are undone from the last that had begun, each once', async () => {
+  it('are undone once each, in reverse order, starting with the one that failed', async () => {
     const { seen, step, run } = operation();
     const failing = step('join:prepared', { run: () => Promise.reject(new Error('no')) });
     const steps = [step('join:noted'), failing, step('join:admitted')];
@@ -38,7 +38,7 @@ describe('the steps of an operation', () => {
     expect(seen).toEqual(['do join:noted', 'undo join:prepared', 'undo join:noted']);
   });
 
-  it('end where a test stops them', async () => {
+  it('stop at a failpoint that throws', async () => {
     const { seen, step, run } = operation(
       new Failpoints((point) => {
         if (point === 'join:prepared') throw new Error('stopped');
@@ -48,7 +48,7 @@ describe('the steps of an operation', () => {
     expect(seen).toEqual(['do join:noted', 'do join:prepared']);
   });
 
-  it('are undone although one of them cannot be', async () => {
+  it('are all undone even if one undo fails', async () => {
     const { seen, logger, step, run } = operation();
     const undo = () => Promise.reject(new Error('disk is gone'));
     await run.run([step('join:noted'), step('join:prepared', { undo })]);

@@ -3,7 +3,7 @@ import { PeerLines } from './peer-lines.js';
 
 const members = new Set(['10.0.0.1:1', '10.0.0.2:1']);
 
-it('keeps a connection to each member while nothing about the handshake changes', () => {
+it('reuses the connection to each member while the credentials are unchanged', () => {
   const lines = new PeerLines();
   const line = lines.to('10.0.0.1:1', ['mine', 'cluster'], members);
   expect(line).toBeDefined();
@@ -13,8 +13,8 @@ it('keeps a connection to each member while nothing about the handshake changes'
 
 it.each([
   ['our certificate', ['new', 'cluster']],
-  ['the certificate of the cluster', ['mine', 'next', 'cluster']],
-])('opens another connection once %s was replaced', (_what, credentials) => {
+  ['the cluster certificate', ['mine', 'next', 'cluster']],
+])('opens a new connection after %s was rotated', (_what, credentials) => {
   const lines = new PeerLines();
   const line = lines.to('10.0.0.1:1', ['mine', 'cluster'], members);
   const other = lines.to('10.0.0.1:1', credentials, members);
@@ -22,7 +22,7 @@ it.each([
   expect(other).not.toBe(line);
 });
 
-it('keeps none to a member that was removed, also when it comes back', () => {
+it('drops the connection to a removed member, and does not reuse it if the member returns', () => {
   const lines = new PeerLines();
   const line = lines.to('10.0.0.1:1', [], members);
   lines.to('10.0.0.2:1', [], new Set(['10.0.0.2:1']));
@@ -30,7 +30,7 @@ it('keeps none to a member that was removed, also when it comes back', () => {
   expect(lines.to('10.0.0.3:1', [], members)).toBeUndefined();
 });
 
-it('keeps none after it was closed', () => {
+it('keeps no connections after it is closed', () => {
   const lines = new PeerLines();
   lines.close();
   expect(lines.to('10.0.0.1:1', [], members)).toBeUndefined();

@@ -1,4 +1,4 @@
-/** The connections of a member to another one, which is a real server. */
+/** Tests a member's connections to a peer, which is a real server. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -41,13 +41,13 @@ async function ended(socket: Socket | undefined): Promise<void> {
   if (socket?.destroyed === false) await once(socket, 'close');
 }
 
-it('asks one question after the other over one connection', async () => {
+it('sends consecutive requests over one connection', async () => {
   await ask();
   await ask();
   expect(server.connections).toHaveLength(1);
 });
 
-it('shows its new certificate at once, and ends the connection that showed the old one', async () => {
+it('presents a rotated certificate immediately, and closes the connection that used the old one', async () => {
   await ask();
   identity.server = await generateKeyPair({ commonName: 'c1' });
   await ask();
@@ -57,7 +57,7 @@ it('shows its new certificate at once, and ends the connection that showed the o
   await ended(server.connections[0]);
 });
 
-it('believes no connection once the cluster has another certificate', async () => {
+it('does not reuse a connection after the cluster certificate is rotated', async () => {
   await ask();
   identity.cluster = await generateKeyPair({ commonName: 'cluster' });
   await expect(ask()).rejects.toMatchObject({ code: 'UNTRUSTED' });
@@ -65,7 +65,7 @@ it('believes no connection once the cluster has another certificate', async () =
   await ended(server.connections[0]);
 });
 
-it('keeps no connection to who is no member any more', async () => {
+it('keeps no connection to a removed member', async () => {
   await ask();
   members = [];
   await ask();
@@ -74,7 +74,7 @@ it('keeps no connection to who is no member any more', async () => {
   expect(server.connections).toHaveLength(2);
 });
 
-it('ends its connections when the application does', async () => {
+it('closes its connections when the application shuts down', async () => {
   await ask();
   peers.onApplicationShutdown();
   await ended(server.connections[0]);

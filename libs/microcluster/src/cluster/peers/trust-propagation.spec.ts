@@ -1,4 +1,4 @@
-/** Changes of trust that a heartbeat has made already, on real trust stores and a real peer. */
+/** Tests trust changes that race with heartbeats, on a real trust store and a real peer. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -57,8 +57,8 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-describe('ending the trust in a member', () => {
-  it('is done where a peer has ended it before', async () => {
+describe('removing a trusted member', () => {
+  it('succeeds if a peer has already removed it', async () => {
     peer.answer = () => ({
       status: 500,
       text: failure(500, 'No truststore entry found for node with name "c3"'),
@@ -70,14 +70,14 @@ describe('ending the trust in a member', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('is a warning where a peer cannot do it', async () => {
+  it('logs a warning if a peer fails', async () => {
     peer.answer = () => ({ status: 500, text: failure(500, 'The disk is full') });
     await propagation.forget('c3');
     expect(warnings).toMatchObject([{ event: 'truststore-remove-failed', member: 'c2' }]);
   });
 });
 
-it('trusts a joiner that a heartbeat brings in the same moment', async () => {
+it('trusts a joiner that a concurrent heartbeat also adds', async () => {
   const joiner = { name: 'c3', address: '127.0.0.1:3', certificate: pair.certificate };
   await Promise.all([
     trust.replace([...members, joiner]),

@@ -1,4 +1,4 @@
-/** How long the writes of a bootstrap and a join wait, on a database that somebody else keeps busy. */
+/** Tests the timeout of the writes of a bootstrap or join, on a database that another transaction has locked. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { ClusterRecords } from './cluster-records.js';
@@ -31,8 +31,8 @@ afterEach(async () => {
   await dataSource.destroy();
 });
 
-describe('the first row of a member', () => {
-  it('is waited for as long as the database may take to be ready', async () => {
+describe("a member's first write", () => {
+  it('times out after the ready timeout', async () => {
     const records = new ClusterRecords(dataSource, () => ONLINE, 40);
     await expect(records.writeEarly(async () => undefined)).rejects.toMatchObject({
       code: 'TIMEOUT',
@@ -40,7 +40,7 @@ describe('the first row of a member', () => {
     });
   });
 
-  it('is written when a longer limit allows it', async () => {
+  it('succeeds if the lock is released within that timeout', async () => {
     const records = new ClusterRecords(dataSource, () => ONLINE, 60_000);
     const written = records.writeEarly(async () => 'written');
     letGo();

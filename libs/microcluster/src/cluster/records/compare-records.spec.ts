@@ -5,7 +5,7 @@ const at = (...hosts: number[]) => hosts.map((host) => ({ address: `10.0.0.${hos
 const rows = (...hosts: number[]) => at(...hosts).map((row) => ({ ...row, role: 'voter' }));
 
 describe('the comparison of the membership records', () => {
-  it('finds equal ones consistent, in whatever order and spelling', () => {
+  it('finds equal records consistent, in any order and address notation', () => {
     const records = {
       rows: [...rows(2, 1), { address: '[::1]:8443', role: 'spare' }],
       trusted: [...at(1, 2), { address: '[0:0::1]:8443' }],
@@ -14,7 +14,7 @@ describe('the comparison of the membership records', () => {
     expect(compareRecords(records)).toEqual({ kind: 'consistent' });
   });
 
-  it('leaves members out that are still joining, wherever they are', () => {
+  it('ignores members that are still joining, in every record', () => {
     const joining = [...rows(1), { address: '10.0.0.2:8443', role: 'PENDING' }];
     for (const trusted of [at(1), at(1, 2)]) {
       for (const nodes of [at(1), at(1, 2)]) {
@@ -23,7 +23,7 @@ describe('the comparison of the membership records', () => {
     }
   });
 
-  it('tells a trust store that lags from records that contradict each other', () => {
+  it('distinguishes an outdated trust store from contradictory records', () => {
     expect(compareRecords({ rows: rows(1, 2), trusted: at(1), nodes: at(1, 2) }).kind).toBe(
       'trust-lags',
     );
@@ -33,7 +33,7 @@ describe('the comparison of the membership records', () => {
     });
   });
 
-  it('lets no trust store lag that lacks the member that is to be removed', () => {
+  it('counts a trust store that lacks the member to be removed as inconsistent', () => {
     const records = { rows: rows(1, 2, 3), trusted: at(1, 3), nodes: at(1, 2, 3) };
     expect(compareRecords(records, '10.0.0.2:8443').kind).toBe('inconsistent');
     expect(compareRecords(records, '10.0.0.3:8443').kind).toBe('trust-lags');

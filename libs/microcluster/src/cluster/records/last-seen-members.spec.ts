@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { LastSeenMembers } from './last-seen-members.js';
 
-/** A database with one member, which can be lost. */
+/** A database with one member. It fails once `isLost` is set. */
 function databaseOf(name: string): SqlExecutor & { isLost: boolean } {
   const row = {
     id: 1,
@@ -18,26 +18,26 @@ function databaseOf(name: string): SqlExecutor & { isLost: boolean } {
   return {
     isLost: false,
     async query() {
-      if (this.isLost) throw new Error('nobody leads it');
+      if (this.isLost) throw new Error('no leader');
       return [row];
     },
-    execute: () => Promise.reject(new Error('nothing is written here')),
+    execute: () => Promise.reject(new Error('unexpected write')),
   };
 }
 
-describe('the members that were seen last', () => {
-  it('are those of the last list that was complete', async () => {
+describe('the cached member list', () => {
+  it('is the last list that was read successfully', async () => {
     const seen = new LastSeenMembers();
     const database = databaseOf('n1');
     const table = seen.watch(database, database);
     expect(seen.of(database)).toBeUndefined();
     await table.list();
     database.isLost = true;
-    await expect(table.list()).rejects.toThrow('nobody leads it');
+    await expect(table.list()).rejects.toThrow('no leader');
     expect(seen.of(database)?.rows.map(({ name }) => name)).toEqual(['n1']);
   });
 
-  it('of one database are not shown for another', async () => {
+  it('is not returned for a different database', async () => {
     const seen = new LastSeenMembers();
     const [left, joined] = [databaseOf('n1'), databaseOf('n2')];
     await seen.watch(left, left).list();

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MembershipQueue } from './membership-queue.js';
 
-/** Of those who wait as long as it takes. */
+/** A signal that never aborts. */
 const { signal } = new AbortController();
 
-/** Something that an operation waits for until the test opens it. */
+/** A promise that an operation waits for until the test opens the gate. */
 function closedDoor(): { readonly door: Promise<void>; readonly open: () => void } {
   let open = (): void => undefined;
   const door = new Promise<void>((resolve) => {
@@ -15,8 +15,8 @@ function closedDoor(): { readonly door: Promise<void>; readonly open: () => void
   return { door, open };
 }
 
-describe('a queue', () => {
-  it('lets one operation through at a time, in the order of arrival, whatever becomes of it', async () => {
+describe('MembershipQueue', () => {
+  it('runs one operation at a time in arrival order, even after a failure', async () => {
     const queue = new MembershipQueue(10);
     const events: string[] = [];
     const operation = (name: string, fails: boolean) => async () => {
@@ -34,7 +34,7 @@ describe('a queue', () => {
     expect(events).toEqual(['a begins', 'a ends', 'b begins', 'b ends', 'c begins', 'c ends']);
   });
 
-  it('turns away what does not fit in the queue, and takes more when it is shorter', async () => {
+  it('rejects operations while it is full, and accepts them again afterwards', async () => {
     const queue = new MembershipQueue(1);
     const { door, open } = closedDoor();
     const inside = [queue.run(() => door, signal), queue.run(() => door, signal)];
@@ -48,8 +48,8 @@ describe('a queue', () => {
   });
 });
 
-describe('who waits at a queue', () => {
-  it('leaves as soon as it gives up, and its operation never begins', async () => {
+describe('a queued operation', () => {
+  it('leaves the queue when it is aborted, and never starts', async () => {
     const queue = new MembershipQueue(10);
     const { door, open } = closedDoor();
     const first = queue.run(() => door, signal);
@@ -58,15 +58,15 @@ describe('who waits at a queue', () => {
     const second = queue.run(async () => {
       hasRun = true;
     }, gone.signal);
-    gone.abort(new Error('the client went away'));
-    await expect(second).rejects.toThrow('the client went away');
+    gone.abort(new Error('the client disconnected'));
+    await expect(second).rejects.toThrow('the client disconnected');
     open();
     await first;
     await queue.run(() => Promise.resolve(), signal);
     expect(hasRun).toBe(false);
   });
 
-  it('is told at its limit that the cluster is unavailable, as with a full queue', async () => {
+  it('fails with 503 on timeout, as with a full queue', async () => {
     const queue = new MembershipQueue(10);
     const { door, open } = closedDoor();
     const first = queue.run(() => door, signal);
@@ -79,14 +79,14 @@ describe('who waits at a queue', () => {
     await first;
   });
 
-  it('gives its place to another when it leaves', async () => {
+  it('frees its slot when it leaves', async () => {
     const queue = new MembershipQueue(1);
     const { door, open } = closedDoor();
     const first = queue.run(() => door, signal);
     const gone = new AbortController();
     const second = queue.run(() => door, gone.signal);
-    gone.abort(new Error('the client went away'));
-    await expect(second).rejects.toThrow('the client went away');
+    gone.abort(new Error('the client disconnected'));
+    await expect(second).rejects.toThrow('the client disconnected');
     const third = queue.run(() => Promise.resolve('in'), signal);
     await expect(queue.run(() => door, signal)).rejects.toMatchObject({
       code: 'BUSY_MEMBERSHIP',
@@ -96,7 +96,7 @@ describe('who waits at a queue', () => {
     await expect(third).resolves.toBe('in');
   });
 
-  it('keeps its turn when others leave before it and behind it, and overtakes nobody', async () => {
+  it('keeps its position when operations before and after it leave', async () => {
     const queue = new MembershipQueue(10);
     const { door, open } = closedDoor();
     const events: string[] = [];
@@ -111,7 +111,7 @@ describe('who waits at a queue', () => {
     staying.push(queue.run(operation('c'), signal));
     leaving.push(queue.run(operation('d'), gone.signal));
     staying.push(queue.run(operation('e'), signal));
-    gone.abort(new Error('the clients went away'));
+    gone.abort(new Error('the clients disconnected'));
     await Promise.allSettled(leaving);
     expect(events).toEqual(['a begins']);
     open();
@@ -119,7 +119,7 @@ describe('who waits at a queue', () => {
     expect(events).toEqual(['a begins', 'a ends', 'c begins', 'c ends', 'e begins', 'e ends']);
   });
 
-  it('is not cut once it has begun', async () => {
+  it('is not aborted once it has started', async () => {
     const queue = new MembershipQueue(10);
     const { door, open } = closedDoor();
     const begun = closedDoor();
@@ -130,7 +130,7 @@ describe('who waits at a queue', () => {
       return 'done';
     }, gone.signal);
     await begun.door;
-    gone.abort(new Error('the client went away'));
+    gone.abort(new Error('the client disconnected'));
     const second = queue.run(() => Promise.resolve('in'), signal);
     open();
     await expect(first).resolves.toBe('done');

@@ -1,4 +1,4 @@
-/** Test support: the framework's tables of a cluster, in a database of their own. */
+/** The framework's tables in a separate test database. */
 import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
 import {
   openFixtureSession,
@@ -20,7 +20,7 @@ export interface FixtureTables {
   readonly close: FixtureSession['close'];
 }
 
-/** Empty tables of a release with these extensions. */
+/** Creates empty tables for a release with these extensions. */
 export async function openTables(extensions: readonly string[] = []): Promise<FixtureTables> {
   const session = await openFixtureSession();
   await applySchemaUpdates(session, { extensions, external: [] });

@@ -25,7 +25,7 @@ describe('reaping', () => {
   const joiner = { id: 2, name: 'c2', address: '10.0.0.2:8443', heartbeat: zeroTime() };
   const node = { id: 22n, address: '10.0.0.2:8443' };
 
-  it('takes a joiner that never reached dqlite after the shorter time', () => {
+  it('removes a joiner that never reached dqlite after the shorter grace period', () => {
     const input = { rows: [leader, joiner], nodes: [leaderNode] };
     expect(dueAfter(59_999, input)).toEqual([]);
     expect(dueAfter(60_000, input)).toEqual([
@@ -33,7 +33,7 @@ describe('reaping', () => {
     ]);
   });
 
-  it('takes a joiner that reached dqlite but never finished after the longer time', () => {
+  it('removes a joiner that reached dqlite but never finished after the longer grace period', () => {
     const input = { rows: [leader, joiner], nodes: [leaderNode, node] };
     expect(dueAfter(299_999, input)).toEqual([]);
     expect(dueAfter(300_000, input)).toEqual([
@@ -41,17 +41,17 @@ describe('reaping', () => {
     ]);
   });
 
-  it('takes a node that is in no row', () => {
+  it('removes a node that has no row', () => {
     expect(dueAfter(60_000, { rows: [leader], nodes: [leaderNode, node] })).toEqual([
       { key: 'node 22', name: undefined, address: node.address, nodeId: 22n },
     ]);
   });
 
-  it('takes nobody by a table that somebody has emptied', () => {
+  it('removes nothing if the member table was emptied', () => {
     expect(dueAfter(1_000_000, { rows: [], nodes: [leaderNode, node] })).toEqual([]);
   });
 
-  it('compares addresses, not their spelling', () => {
+  it('compares addresses regardless of notation', () => {
     const row = { ...leader, id: 3, name: 'c3', address: '[fe80:0:0::1]:8443' };
     const input = {
       rows: [leader, row],
@@ -60,7 +60,7 @@ describe('reaping', () => {
     expect(dueAfter(1_000_000, input)).toEqual([]);
   });
 
-  it('begins anew for a suspect that was none in between', () => {
+  it('restarts the grace period of a suspect that was healthy in between', () => {
     const suspect = { rows: [leader, joiner], nodes: [leaderNode] };
     const base = { self: leader.address, limits };
     const first = decideReaping({ ...suspect, ...base, since: new Map(), now: 0 });
@@ -75,7 +75,7 @@ describe('reaping', () => {
     expect(again.due).toEqual([]);
   });
 
-  it('never takes the leader, nor a member that was heard of and is in both records', () => {
+  it('never removes the leader, or a member that has a heartbeat and is in both records', () => {
     const address = fc.integer({ min: 2, max: 6 }).map((host) => `10.0.0.${host}:8443`);
     fc.assert(
       fc.property(

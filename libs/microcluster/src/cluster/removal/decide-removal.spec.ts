@@ -17,12 +17,12 @@ const three: Omit<RemovalInput, 'name'> = {
 };
 const target = { name: 'c3', address: at(3), nodeId: 3n, isRepeated: false };
 
-describe('the decision on a removal', () => {
-  it('takes a member that all records know', () => {
+describe('decideRemoval', () => {
+  it('removes a member that is in all records', () => {
     expect(decideRemoval({ ...three, name: 'c3' })).toEqual({ kind: 'remove', target });
   });
 
-  it('makes the leader step down first, also one of two', () => {
+  it('makes the leader step down first, even in a cluster of two', () => {
     expect(decideRemoval({ ...three, name: 'c1' })).toEqual({ kind: 'step-down' });
     const two = { ...three, rows: [row(1), row(2)], nodes: [node(1), node(2)] };
     expect(decideRemoval({ ...two, name: 'c1' })).toEqual({ kind: 'step-down' });
@@ -32,14 +32,14 @@ describe('the decision on a removal', () => {
     ['the table', { trusted: [], nodes: [node(1), node(2)] }, undefined],
     ['the trust store', { rows: [row(1), row(2)], nodes: [node(1), node(2)] }, undefined],
     ['dqlite, by address', { rows: [row(1), row(2)], trusted: [], address: at(3) }, 3n],
-  ])('takes a member that only %s knows', (_record, known, nodeId) => {
+  ])('removes a member that is only in %s', (_record, known, nodeId) => {
     expect(decideRemoval({ ...three, ...known, name: 'c3' })).toEqual({
       kind: 'remove',
       target: { ...target, nodeId },
     });
   });
 
-  it('asks for an address where no record has the name', () => {
+  it('requires an address if no record has the name', () => {
     expect(decideRemoval({ ...three, name: 'c9' })).toEqual({
       kind: 'refuse',
       status: 404,
@@ -48,7 +48,7 @@ describe('the decision on a removal', () => {
     });
   });
 
-  it('refuses an address that is unknown, another than the known one, or of another member', () => {
+  it('rejects an address that is unknown, differs from the recorded one, or belongs to another member', () => {
     const reasonOf = (name: string, address: string) => {
       const decision = decideRemoval({ ...three, name, address });
       return decision.kind === 'refuse' ? `${decision.status} ${decision.reason}` : decision.kind;
@@ -64,7 +64,7 @@ describe('the decision on a removal', () => {
     );
   });
 
-  it('refuses to take the last node, but not a joiner that never became one', () => {
+  it('rejects removing the last node, but allows removing a joiner that never became a node', () => {
     const one = { ...three, rows: [row(1)], trusted: [row(1)], nodes: [node(1)] };
     expect(decideRemoval({ ...one, name: 'c1' })).toMatchObject({
       status: 500,
@@ -74,14 +74,14 @@ describe('the decision on a removal', () => {
     expect(decideRemoval({ ...joining, name: 'c2' })).toMatchObject({ kind: 'remove' });
   });
 
-  it('refuses while nobody is more than pending', () => {
+  it('rejects a removal while all members are pending', () => {
     const pending = { ...three, rows: [row(2, 'PENDING')], nodes: [node(1), node(3)] };
     expect(decideRemoval({ ...pending, name: 'c2' })).toMatchObject({
       reason: 'Cannot remove cluster members, there are no remaining non-pending members',
     });
   });
 
-  it('goes on where an interrupted removal stopped, and is content with one that is complete', () => {
+  it('resumes an interrupted removal, and treats a completed one as done', () => {
     const record = { name: 'c3', address: at(3), nodeId: 3n, isDone: false };
     const gone = { ...three, rows: [row(1), row(2)], trusted: [row(1), row(2)] };
     expect(decideRemoval({ ...gone, record, name: 'c3' })).toEqual({
@@ -92,12 +92,12 @@ describe('the decision on a removal', () => {
     expect(decideRemoval({ ...done, name: 'c3' })).toEqual({ kind: 'done' });
   });
 
-  it('takes a member that has come back under a name whose earlier removal is complete', () => {
+  it('removes a member that rejoined under a previously removed name', () => {
     const record = { name: 'c3', address: at(8), nodeId: 8n, isDone: true };
     expect(decideRemoval({ ...three, record, name: 'c3' })).toEqual({ kind: 'remove', target });
   });
 
-  it('never means another address than the one that a record gives the name', () => {
+  it('never targets an address other than the one recorded for the name', () => {
     const host = fc.integer({ min: 1, max: 5 });
     const some = fc.uniqueArray(host);
     fc.assert(

@@ -1,4 +1,4 @@
-/** Test support: the member `c1`, which leads a cluster, with what removals use of it. */
+/** The removal dependencies of the leader `c1`. */
 import { silentLogger, timeoutsOf } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -7,17 +7,17 @@ import { MembershipQueue } from '../records/membership-queue.js';
 import { at, type FixtureTables } from '../records/tables.fixture.js';
 import { NetworkEffects, type NetworkEffectsDeps } from './removal-effects.js';
 
-/** What differs from test to test. */
+/** The options that differ between tests. */
 type Surroundings = Pick<NetworkEffectsDeps, 'peers' | 'hooks'> & {
-  /** The members `c<host>` that are nodes. */
+  /** The members `c<host>` that are in the Raft configuration. */
   readonly hosts: readonly number[];
-  /** Limit of a request, milliseconds. */
+  /** The request timeout, in milliseconds. */
   readonly requestMs?: number;
 };
 
 const server = await generateKeyPair();
 
-/** Its parts. The replication does as it is told, and one removal at a time may wait for another. */
+/** Creates the dependencies. Every Raft operation succeeds, and the queue has room for one waiting removal. */
 export function leaderOf(
   { records }: Pick<FixtureTables, 'records'>,
   { hosts, peers, hooks, requestMs = 1_000 }: Surroundings,

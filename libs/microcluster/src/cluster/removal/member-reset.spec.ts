@@ -1,4 +1,4 @@
-/** A member that finds itself removed, with real files: what becomes of its state, and when. */
+/** Tests when a removed member resets, and what happens to its state files. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -17,10 +17,10 @@ let state: StateDirectory;
 let trust: TrustStore;
 let answers: PendingAnswers;
 let reset: MemberReset;
-/** What the replication calls when it has dropped this member. */
+/** The callback for this member's removal from the Raft configuration. */
 let dropped: () => void;
 let isClosed: boolean;
-/** Resolves when everything is forgotten. */
+/** Resolves when the reset is complete. */
 let forgotten: Promise<void>;
 
 beforeEach(async () => {
@@ -66,13 +66,13 @@ async function keptStates(): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => name.startsWith('removed.'));
 }
 
-it('keeps its state when nobody has told it to forget it', async () => {
+it('keeps its state if the cluster did not request the reset', async () => {
   dropped();
   await forgotten;
   expect(await keptStates()).toHaveLength(1);
 });
 
-it('that has asked for its removal stays until it is told and has answered, and forgets everything', async () => {
+it('delays the reset until it has responded to its own removal request, then deletes its state', async () => {
   const answered = answers.expect();
   dropped();
   const told = reset.run();

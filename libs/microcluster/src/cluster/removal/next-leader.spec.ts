@@ -1,4 +1,4 @@
-/** Who is asked for a removal: the leader, or its successor when it cannot. */
+/** Tests that a removal goes to the leader, or to its successor if the leader is unavailable. */
 import { describe, expect, it } from 'vitest';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { askWhoLeads, leaderAfter } from './next-leader.js';
@@ -8,7 +8,7 @@ const LIMIT_MS = 250;
 const never = new AbortController().signal;
 
 describe('the successor of a leader', () => {
-  it('is the first other member that leads', async () => {
+  it('is the first other member that becomes the leader', async () => {
     const seen = [FORMER, undefined, NEXT];
     await expect(leaderAfter(FORMER, () => Promise.resolve(seen.shift()), never)).resolves.toBe(
       NEXT,
@@ -16,10 +16,10 @@ describe('the successor of a leader', () => {
     expect(seen).toEqual([]);
   });
 
-  it('is looked for no longer than the limit, also when a look does not end by itself', async () => {
+  it('is awaited only until the timeout, even if a lookup hangs', async () => {
     const stuck = (signal: AbortSignal) =>
       new Promise<never>((_, reject) => {
-        signal.addEventListener('abort', () => reject(new Error('given up')));
+        signal.addEventListener('abort', () => reject(new Error('aborted')));
       });
     for (const findLeader of [() => Promise.resolve(FORMER), stuck]) {
       await expect(leaderAfter(FORMER, findLeader, never, LIMIT_MS)).rejects.toThrow(
@@ -28,7 +28,7 @@ describe('the successor of a leader', () => {
     }
   });
 
-  it('is not looked for by who gave up, or cannot look', async () => {
+  it('is not awaited after the caller aborts or the lookup fails', async () => {
     const given = AbortSignal.abort(new Error('the client left'));
     const look = () => Promise.resolve(FORMER);
     await expect(leaderAfter(FORMER, look, given)).rejects.toThrow('the client left');
@@ -37,10 +37,10 @@ describe('the successor of a leader', () => {
   });
 });
 
-describe('a removal that is passed on', () => {
-  const unavailable = MicroclusterClientError.replied(503, 'I lead no more');
+describe('a forwarded removal', () => {
+  const unavailable = MicroclusterClientError.replied(503, 'not the leader');
 
-  /** Passes it on where some refuse; resolves with who was asked. */
+  /** Forwards a removal, which the members in `rejections` reject. Resolves with the addresses that were called. */
   async function pass(
     refusals: Readonly<Record<string, Error>>,
     findLeader = async (): Promise<string | undefined> => NEXT,
@@ -63,7 +63,7 @@ describe('a removal that is passed on', () => {
     expect(await pass({ [FORMER]: unavailable })).toEqual([FORMER, NEXT]);
   });
 
-  it('fails as the leader says when it still leads, nobody else shows, or it has another reason', async () => {
+  it("fails with the leader's error if no other member is the leader, or if the error is not a 503", async () => {
     const looks = [
       () => Promise.resolve(FORMER),
       () => Promise.resolve(undefined),
@@ -78,7 +78,7 @@ describe('a removal that is passed on', () => {
     await expect(pass({ [FORMER]: lost })).rejects.toBe(lost);
   });
 
-  it('is not passed on for ever', async () => {
+  it('is retried only once', async () => {
     await expect(pass({ [FORMER]: unavailable, [NEXT]: unavailable })).rejects.toBe(unavailable);
   });
 });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { PendingAnswers } from './pending-answers.js';
 
-describe('the pending answers of a self-removal', () => {
-  it('does not hold anybody up while no such request is under way', async () => {
+describe('the pending responses of a self-removal', () => {
+  it('do not delay a reset while no request is in flight', async () => {
     await expect(new PendingAnswers().wait()).resolves.toBeUndefined();
   });
 
-  it('holds a reset until the last of several requests has its answer', async () => {
+  it('delay a reset until the last of several requests has its response', async () => {
     const answers = new PendingAnswers();
     const releases = [answers.expect(), answers.expect()];
     let isOver = false;
@@ -24,7 +24,7 @@ describe('the pending answers of a self-removal', () => {
     expect(isOver).toBe(true);
   });
 
-  it('lets a reset go on when an answer does not get out in time', async () => {
+  it('let a reset proceed on timeout', async () => {
     const answers = new PendingAnswers();
     answers.expect();
     await expect(answers.wait(10)).resolves.toBeUndefined();

@@ -1,4 +1,4 @@
-/** A reaper on the real tables, whose suspects change while it looks at them. */
+/** Tests the reaper on the real tables, with suspects that change while it checks them. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';
@@ -18,9 +18,10 @@ beforeEach(async () => {
 afterEach(() => database.close());
 
 /**
- * Looks at the suspects, and `looks` times more after an hour, or after `pauses`; `c2` is asked by `ask`.
+ * Runs one check, and then one more after each of `pauses`. By default, `checks` more follow after an hour. `probe`
+ * stands in for `c2`.
  *
- * @returns the certificates of those who are left
+ * @returns the certificates of the remaining members
  */
 async function reap(
   ask: () => Promise<never>,
@@ -46,22 +47,22 @@ async function reap(
 }
 
 const nobody = async (): Promise<never> => {
-  throw MicroclusterClientError.local('UNREACHABLE', 'nobody is there');
+  throw MicroclusterClientError.local('UNREACHABLE', 'connection refused');
 };
 const silence = async (): Promise<never> => {
-  throw MicroclusterClientError.local('TIMEOUT', 'no answer in time');
+  throw MicroclusterClientError.local('TIMEOUT', 'timed out');
 };
 
-it('takes out a joiner that died', async () => {
+it('removes a joiner that has died', async () => {
   expect(await reap(nobody)).toEqual(['cert-1']);
 });
 
-it('takes out a joiner that is silent at three looks in a row, since a busy one answers late', async () => {
+it('removes an unresponsive joiner only after three consecutive timeouts', async () => {
   expect(await reap(silence, 2)).toEqual(['cert-1', 'cert-2']);
   expect(await reap(silence, 3)).toEqual(['cert-1']);
 });
 
-it('gives a joiner the time to come back that was alive a moment ago', async () => {
+it('restarts the grace period of a joiner that was alive recently', async () => {
   let asked = 0;
   const restarting = async () => {
     asked += 1;
@@ -72,11 +73,11 @@ it('gives a joiner the time to come back that was alive a moment ago', async () 
   expect(await reap(nobody, 2, [MINUTE - 1, 1])).toEqual(['cert-1']);
 });
 
-it('leaves a joiner alone that has begun anew, under the same name, while it was being asked', async () => {
+it('keeps a joiner that rejoined under the same name during the probe', async () => {
   const anew = async () => {
     await database.tables.members.remove('c2');
-    await addPending(database.tables, 2, 'cert-2-anew');
+    await addPending(database.tables, 2, 'cert-2-new');
     return nobody();
   };
-  expect(await reap(anew)).toEqual(['cert-1', 'cert-2-anew']);
+  expect(await reap(anew)).toEqual(['cert-1', 'cert-2-new']);
 });

@@ -14,14 +14,14 @@ describe('the reset of a removed member', () => {
   }
 
   it.each(['UNREACHABLE', 'DISCONNECTED'] as const)(
-    'is not missed when the member is %s: it has noticed by itself',
+    'is skipped if the member is %s, because it has reset itself',
     async (code) => {
       const error = MicroclusterClientError.local(code, 'nothing listens there');
       expect(await resetFailingWith(error)).toBe('nothing listens there');
     },
   );
 
-  it('fails when the member refuses', async () => {
+  it('fails if the member responds with an error', async () => {
     const error = MicroclusterClientError.replied(500, 'out of order');
     await expect(resetFailingWith(error)).rejects.toThrow('out of order');
   });

@@ -1,4 +1,4 @@
-/** Removals that fail at any of their steps, on the real tables and a cluster in memory, and are then repeated. */
+/** Tests removals that fail at each step and are retried, on the real tables and an in-memory cluster. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import { silentLogger } from '../../settings/settings.fixture.js';
@@ -23,14 +23,14 @@ beforeEach(async () => {
   database = await openTables(INTERNAL_EXTENSIONS);
   ({ tables } = database);
   for (const host of [1, 2]) await addPending(tables, host);
-  // The leader is past its first heartbeat; the other one has spent its token.
+  // The leader has had its first heartbeat, and the other member has spent its token.
   const [leader] = await tables.members.list();
   if (leader === undefined) throw new Error('no leader');
   await tables.members.recordRound([{ id: leader.id, role: 'voter', heartbeat: new Date() }]);
 });
 afterEach(() => database.close());
 
-/** A cluster of `c1`, which leads, and `c2`, whose effects fail on demand. */
+/** A cluster of the leader `c1` and `c2`, whose effects fail on demand. */
 class FakeCluster implements RemovalEffects {
   readonly nodes = new Set([1n, 2n]);
   readonly trusted = new Set(['c1', 'c2']);
@@ -38,10 +38,10 @@ class FakeCluster implements RemovalEffects {
   readonly preRemoved: string[] = [];
   failing: Effect | undefined;
   failpoints = new Failpoints();
-  /** A round of heartbeats follows a change in dqlite, and takes trust from the table before the removal gets there. */
+  /** Whether a heartbeat round follows the Raft change and updates the trust store before the removal does. */
   hasFastHeartbeats = false;
 
-  /** Fails instead of doing its work, as a crash before it would. */
+  /** Fails without doing the work, as a crash before it would. */
   private async effect<T>(name: Effect, work: () => T): Promise<T> {
     if (this.failing === name) throw new Error(`${name} failed`);
     return work();
@@ -109,7 +109,7 @@ class FakeCluster implements RemovalEffects {
 const gone = { rows: ['c1'], nodes: [1n], trusted: ['c1'] };
 
 describe('a removal', () => {
-  it('takes a member out of all records and resets it', async () => {
+  it('deletes a member from all records and resets it', async () => {
     const cluster = new FakeCluster();
     expect(await cluster.remove(false)).toEqual([]);
     expect(await cluster.records()).toEqual(gone);
@@ -117,14 +117,14 @@ describe('a removal', () => {
     expect(await cluster.remove(false)).toBe('done');
   });
 
-  it('has nothing to tell when heartbeats have ended the trust in the member first', async () => {
+  it('reports no skipped step if a heartbeat has updated the trust store first', async () => {
     const cluster = new FakeCluster();
     cluster.hasFastHeartbeats = true;
     expect(await cluster.remove(false)).toEqual([]);
     expect(await cluster.records()).toEqual(gone);
   });
 
-  it.each(EFFECTS)('that failed at %s completes when it is repeated', async (step) => {
+  it.each(EFFECTS)('that failed at %s completes when it is retried', async (step) => {
     const cluster = new FakeCluster();
     cluster.failing = step;
     await expect(cluster.remove(false)).rejects.toThrow(`${step} failed`);
@@ -136,13 +136,13 @@ describe('a removal', () => {
   });
 
   it.each(FAILPOINTS_BY_OPERATION.removal)(
-    'that was cut short at %s completes when it is repeated',
+    'that was interrupted at %s completes when it is retried',
     async (point) => {
       const cluster = new FakeCluster();
       cluster.failpoints = new Failpoints((reached) => {
-        if (reached === point) throw new Error('cut short');
+        if (reached === point) throw new Error('interrupted');
       });
-      await expect(cluster.remove(true)).rejects.toThrow('cut short');
+      await expect(cluster.remove(true)).rejects.toThrow('interrupted');
       cluster.failpoints = new Failpoints();
       await cluster.remove(false);
       expect(await cluster.records()).toEqual(gone);
@@ -151,7 +151,7 @@ describe('a removal', () => {
     },
   );
 
-  it.each(EFFECTS)('by force goes on when %s fails, and reports it', async (step) => {
+  it.each(EFFECTS)('with force continues when %s fails, and reports it', async (step) => {
     const cluster = new FakeCluster();
     cluster.failing = step;
     const skipped = await cluster.remove(true);
@@ -169,7 +169,7 @@ describe('a removal', () => {
     expect(await tables.removals.byName('c2')).toBeUndefined();
   });
 
-  it('by force does not wait for a member that cannot be reached', async () => {
+  it('with force does not wait for an unreachable member', async () => {
     const cluster = new FakeCluster();
     cluster.isMember = false;
     cluster.failing = 'runPreRemove';
@@ -185,17 +185,17 @@ describe('a removal', () => {
   const key = publicKeyIdOf(identity.cluster.certificate);
 
   it.each([
-    ['removed', false],
-    ['that leaves by itself', true],
+    ['that is removed', false],
+    ['that leaves', true],
   ])(
-    'notes that a member %s has had the key of the cluster, and has deleted it',
+    'records that a member %s had the cluster key and has deleted it',
     async (_how, isWithdrawal) => {
       await new FakeCluster().remove(false, isWithdrawal);
       expect(await tables.exposedKeys.list()).toEqual([{ key, how: 'left', member: 'c2' }]);
     },
   );
 
-  it('notes that a member which cannot be told still has the key of the cluster', async () => {
+  it('records that an unreachable member still has the cluster key', async () => {
     const cluster = new FakeCluster();
     cluster.isMember = false;
     await cluster.remove(true);
@@ -217,14 +217,14 @@ describe('a removal', () => {
       await new FakeCluster().removeTarget(target, true);
     }
 
-    it('gives the token back when it takes back its join', async () => {
+    it('releases the token if c3 withdraws its join', async () => {
       await removeThird(true);
       expect(await tables.tokens.list(new Date())).toEqual([token]);
       expect(await tables.exposedKeys.list()).toEqual([]);
     });
 
     it.each([undefined, false])(
-      'leaves the token spent when others remove it, finished or not',
+      'leaves the token spent if another member removes c3',
       async (isWithdrawal) => {
         await removeThird(isWithdrawal);
         expect(await tables.tokens.list(new Date())).toEqual([]);

@@ -1,4 +1,4 @@
-/** Removals at the leader, on the real tables, while the application's hook hangs and looks at no signal. */
+/** Tests removals on the leader, with the real tables and a hook that hangs and ignores its signal. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { statusOf } from '../../errors/error-mapping.js';
 import { addPending, openTables, type FixtureTables } from '../records/tables.fixture.js';
@@ -12,7 +12,7 @@ const HOSTS = [1, 2, 3];
 const never = new Promise<never>(() => undefined);
 
 let database: FixtureTables;
-/** Of the daemon that leads. */
+/** Stops the leader's daemon. */
 let stop: AbortController;
 
 beforeEach(async () => {
@@ -28,7 +28,7 @@ afterEach(async () => {
   await database.close();
 });
 
-/** The removals of `c1`, which leads, and whose hook never ends; every peer does as it is told. */
+/** Returns a function that removes a member on the leader `c1`, whose hook never finishes. Calls to peers succeed. */
 function removals(requestMs: number, onHook: (signal: AbortSignal) => void = () => undefined) {
   const peers = {
     with: async () => never,
@@ -69,11 +69,11 @@ async function names(): Promise<readonly string[]> {
   return (await database.tables.members.list()).map(({ name }) => name);
 }
 
-describe('a removal whose hook hangs at the leader', () => {
+describe('a removal whose hook hangs on the leader', () => {
   const failure =
     'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" did not finish within 50 ms and was abandoned';
 
-  it('fails at the limit of a request, and lets the next one pass', async () => {
+  it('fails after the request timeout, and unblocks the next removal', async () => {
     const told: AbortSignal[] = [];
     const remove = removals(50, (signal) => told.push(signal));
     const [first, second] = await Promise.allSettled([remove('c2'), remove('c3')]);
@@ -84,21 +84,21 @@ describe('a removal whose hook hangs at the leader', () => {
     expect(await names()).toEqual(['c1']);
   });
 
-  it('is completed by force', async () => {
+  it('completes with force', async () => {
     const remove = removals(50);
     const skipped = await remove('c2', { force: true });
     expect(skipped).toEqual([{ step: 'post-remove hook', reason: failure }]);
     expect(await remove('c2')).toEqual([]);
   });
 
-  it('ends when the daemon stops', async () => {
+  it('is aborted when the daemon stops', async () => {
     const remove = removals(LONG_MS, () => stop.abort(new Error('the daemon stops')));
     await expect(remove('c2')).rejects.toThrow('the daemon stops');
   });
 });
 
-describe('a removal that waits for its turn', () => {
-  it('ends with its request, while the one that has begun goes on', async () => {
+describe('a queued removal', () => {
+  it('is aborted with its request, while a removal that has started continues', async () => {
     let hooked = (): void => undefined;
     const busy = new Promise<void>((resolve) => {
       hooked = resolve;
@@ -121,7 +121,7 @@ describe('a removal that waits for its turn', () => {
 
     expect(reason).toBe(limit);
     expect(statusOf(reason)).toBe(503);
-    expect(await Promise.race([ended, Promise.resolve('goes on')])).toBe('goes on');
+    expect(await Promise.race([ended, Promise.resolve('continues')])).toBe('continues');
     expect(await names()).toEqual(['c1', 'c3']);
     stop.abort(new Error('the daemon stops'));
     await expect(first).rejects.toThrow('the daemon stops');

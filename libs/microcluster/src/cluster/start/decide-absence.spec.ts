@@ -19,7 +19,7 @@ describe('whether the cluster removed this member', () => {
     expect(isRemovedBy(verdicts)).toBe(expected);
   });
 
-  it('is denied as soon as one member accepts us, and never concluded without a refusal', () => {
+  it('is false if any member accepts this one, or if none rejects it', () => {
     fc.assert(
       fc.property(fc.array(verdict, { maxLength: 12 }), (verdicts) => {
         fc.pre(verdicts.includes('accepts') || !verdicts.includes('refuses'));
@@ -28,7 +28,7 @@ describe('whether the cluster removed this member', () => {
     );
   });
 
-  it('is concluded only with more refusals than a minority of the known members could give', () => {
+  it('is true only if more than half of the other members reject this one', () => {
     fc.assert(
       fc.property(fc.array(verdict, { minLength: 2, maxLength: 12 }), (verdicts) => {
         const refusals = verdicts.filter((one) => one === 'refuses').length;

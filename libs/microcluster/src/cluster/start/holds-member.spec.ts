@@ -19,10 +19,10 @@ const write = async (files: Readonly<Record<string, string>>): Promise<void> => 
 
 describe('a state directory', () => {
   it.each<[string, Record<string, string>, boolean]>([
-    ['none when nothing is there', {}, false],
-    ['none when only locks and notes are there', { 'database/node.lock': '' }, false],
-    ['a member by its info.yaml', { 'database/info.yaml': '' }, true],
-    ['a member by its engine', { 'database/engine': 'sqlite\n' }, true],
+    ['no member if it is empty', {}, false],
+    ['no member if it has only lock files', { 'database/node.lock': '' }, false],
+    ['a member if it has info.yaml', { 'database/info.yaml': '' }, true],
+    ['a member if it has an engine file', { 'database/engine': 'sqlite\n' }, true],
   ])('holds %s', async (_what, files, expected) => {
     await write(files);
     expect(await holdsMember(database)).toBe(expected);
@@ -32,14 +32,14 @@ describe('a state directory', () => {
     ['info.yaml', 'metadata1'],
     ['info.yaml', '0000000000000001-0000000000000002'],
     ['engine', 'embedded.db'],
-  ])('without %s beside %s is no new one', async (missing, present) => {
+  ])('without %s but with %s is not treated as new', async (missing, present) => {
     await write({ [`database/${present}`]: '' });
     await expect(holdsMember(database)).rejects.toThrow(
       `${path.join(database, missing)} cannot be read: it is missing although this member has a database; restore it`,
     );
   });
 
-  it('of a member whose database is not mounted is no new one', async () => {
+  it('of a member whose database is not mounted is not treated as new', async () => {
     const state = { databasePath: database, truststorePath: path.join(root, 'truststore') };
     await mkdir(state.truststorePath);
     expect(await isInitialised(state)).toBe(false);
@@ -52,7 +52,7 @@ describe('a state directory', () => {
   });
 
   it.each(['crt', 'key'])(
-    'of a member without its server.%s is refused by name',
+    'of a member without its server.%s is rejected, naming the file',
     async (suffix) => {
       await write({ 'server.crt': '', 'server.key': '' });
       await rm(path.join(root, `server.${suffix}`));

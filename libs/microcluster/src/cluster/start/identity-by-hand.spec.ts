@@ -25,25 +25,25 @@ const check = (trust: ReturnType<typeof trusting>) => () =>
 it.each([
   [{ name: 'c1', address: '' }, 'it has no address; add the line address: "10.0.0.1:9000"'],
   [{ name: '', address: '10.0.0.1:9000' }, 'it has no name; add the line name: "c1"'],
-])('an incomplete daemon.yaml is named, with the line that it lacks: %j', (config, reason) => {
+])('names an incomplete daemon.yaml and its missing line: %j', (config, reason) => {
   const trust = trusting({ name: 'c1', certificate: server.certificate });
   expect(() => requireCompleteConfig('/state/daemon.yaml', config, trust)).toThrow(
     `/state/daemon.yaml cannot be read: ${reason}`,
   );
 });
 
-describe('a member that its cluster does not find', () => {
-  it('was removed where its files are as they were, or know it no more', () => {
+describe('a member that its cluster does not recognize', () => {
+  it('counts as removed if its identity is unchanged or its trust store no longer lists it', () => {
     expect(check(trusting({ name: 'c1', certificate: server.certificate }))).not.toThrow();
     expect(check(trusting({ name: 'c2', certificate: other.certificate }))).not.toThrow();
   });
 
-  it('was not removed where somebody has renamed it', () => {
+  it('does not count as removed if it was renamed by hand', () => {
     const trust = trusting({ name: 'old', certificate: server.certificate });
     expect(check(trust)).toThrow(/^\/state\/daemon\.yaml .*"c1", .* as "old"/);
   });
 
-  it('was not removed where somebody has replaced its certificate', () => {
+  it('does not count as removed if its certificate was replaced by hand', () => {
     const trust = trusting({ name: 'c1', certificate: other.certificate });
     expect(check(trust)).toThrow(/^\/state\/server\.crt .*certificates renew/);
   });

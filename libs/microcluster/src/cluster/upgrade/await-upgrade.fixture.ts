@@ -1,4 +1,4 @@
-/** Test support: a cluster whose members run different releases, on a database in memory and the clock of the test. */
+/** A cluster whose members run different releases, with an in-memory database and the test's fake clock. */
 import {
   checkRelease,
   membersThatCount,
@@ -20,7 +20,7 @@ import { UpgradeNotices } from './upgrade-notices.js';
 
 const INTERNAL = 6;
 
-/** A running daemon of a release. */
+/** A running daemon. */
 interface Process {
   readonly release: number;
   readonly notices: UpgradeNotices;
@@ -28,21 +28,21 @@ interface Process {
   state: LifeCycleState;
 }
 
-/** What the test decides at each step that takes time or may be lost. */
+/** The test's choices for each step that takes time or may be lost. */
 export interface Chance {
-  /** Duration of the next step, milliseconds. */
+  /** The duration of the next step, in milliseconds. */
   delay(): number;
   /** Whether the next notice reaches its member. */
   arrives(): boolean;
 }
 
-/** Members by name; `release` is the number of the application's schema updates. */
+/** Members are identified by name. A `release` is the number of the application's migrations. */
 export class VirtualCluster {
-  /** The schema version that the database has. */
+  /** The database's schema version. */
   schema = 1;
-  /** The release whose updates fail. */
+  /** The release whose migrations fail. */
   broken: number | undefined;
-  /** Broken promises, in words; must stay empty. */
+  /** Descriptions of violated invariants. It must stay empty. */
   readonly violations: string[] = [];
   private rows = new Map<string, MemberRelease>();
   private readonly processes = new Map<string, Process>();
@@ -71,7 +71,7 @@ export class VirtualCluster {
     return this.processes.get(name)?.release;
   }
 
-  /** Starts a daemon that was initialised before; one that runs already is left alone. */
+  /** Starts an initialized daemon, unless it is already running. */
   start(name: string, release: number): void {
     if (this.processes.has(name)) return;
     const process = newProcess(release, { name: 'starting' });
@@ -79,7 +79,7 @@ export class VirtualCluster {
     void this.run(name, process, () => Promise.resolve());
   }
 
-  /** Begins the join of a new member; half-way it is a `PENDING` row that was never heard of. */
+  /** Starts the join of a new member. Until it completes, the member is a `PENDING` row without a heartbeat. */
   join(name: string, release: number): void {
     const leader = this.running().find(([, { state }]) => state.name === 'ready');
     if (leader === undefined || leader[1].release !== release) return;
@@ -99,13 +99,13 @@ export class VirtualCluster {
     );
   }
 
-  /** SIGKILL: what was not committed is gone, and the row stays. */
+  /** Imitates SIGKILL: uncommitted work is lost, and the row stays. */
   crash(name: string): void {
     this.processes.get(name)?.life.abort(new Error('killed'));
     this.processes.delete(name);
   }
 
-  /** `cluster remove --force`, decided by whoever leads. @returns whether the member is gone */
+  /** Imitates `cluster remove --force` on the leader. @returns whether the member was removed */
   removeByForce(name: string): boolean {
     const leading = this.running().find(([, { state }]) => databaseStatus(state).transactions);
     if (leading === undefined || leading[0] === name || this.processes.has(name)) return false;
@@ -136,7 +136,7 @@ export class VirtualCluster {
       await complete();
       life.signal.throwIfAborted();
     } catch {
-      // Its start failed, so that the process ended by itself; or it was killed.
+      // The process exited because its start failed, or it was killed.
       if (this.processes.get(name) === process) this.processes.delete(name);
       return;
     }
@@ -165,17 +165,17 @@ export class VirtualCluster {
         this.transaction(process, () => {
           if (this.schema > release) throw new Error('the schema is more recent');
           if (this.schema === release) return true;
-          // As the trigger does that a member leaves behind when it goes back.
+          // Imitates the trigger that a member installs when it returns to an older release.
           if (this.check('schema', release, name).kind === 'wait') return false;
           this.requireAgreement(name, release);
-          if (release === this.broken) throw new Error('the update fails');
+          if (release === this.broken) throw new Error('the migration fails');
           this.schema = release;
           return true;
         }),
     };
   }
 
-  /** The promise that everything is about: nobody who still works is left with another schema. */
+  /** The central invariant: a migration never changes the schema under a member that is serving another release. */
   private requireAgreement(name: string, release: number): void {
     for (const [other, { state, release: theirs }] of this.running()) {
       if (state.name === 'ready' && theirs !== release) {
@@ -196,7 +196,7 @@ export class VirtualCluster {
     );
   }
 
-  /** One writer at a time; takes a while, and does nothing when its process dies before the commit. */
+  /** Admits one writer at a time. It takes time, and has no effect if its process dies before the commit. */
   private async transaction<T>({ life }: Process, work: () => T): Promise<T> {
     const before = this.lock;
     let release = () => {};

@@ -22,7 +22,7 @@ async function upgrade(cluster: VirtualCluster, name: string, release: number): 
 }
 
 describe('a cluster of three', () => {
-  it('goes on with the new release as soon as its last member has it', async () => {
+  it('continues with the new release as soon as its last member is upgraded', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     await upgrade(cluster, 'c1', 2);
     await upgrade(cluster, 'c2', 2);
@@ -39,7 +39,7 @@ describe('a cluster of three', () => {
     expect(cluster.violations).toEqual([]);
   });
 
-  it('goes on when the notice is lost, one look later', async () => {
+  it('continues at the next check if the notice is lost', async () => {
     const cluster = new VirtualCluster(['c1', 'c2'], { ...prompt, arrives: () => false });
     await upgrade(cluster, 'c1', 2);
     await upgrade(cluster, 'c2', 2);
@@ -48,7 +48,7 @@ describe('a cluster of three', () => {
     expect(cluster.stateOf('c1')).toBe('ready');
   });
 
-  it('goes on when its last old member is lost and removed, although nobody is online', async () => {
+  it('continues when its last old member is lost and removed, although no member is serving', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     await upgrade(cluster, 'c1', 2);
     await upgrade(cluster, 'c2', 2);
@@ -59,7 +59,7 @@ describe('a cluster of three', () => {
     expect(cluster.members.map((name) => cluster.stateOf(name))).toEqual(['ready', 'ready']);
   });
 
-  it('refuses an old release without waiting for it ever after', async () => {
+  it('rejects an old release, and does not wait for it afterwards', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     for (const name of cluster.members) await upgrade(cluster, name, 2);
     await upgrade(cluster, 'c3', 1);
@@ -69,7 +69,7 @@ describe('a cluster of three', () => {
   });
 });
 
-describe('a member of the release whose schema the database has', () => {
+describe("a member whose release matches the database's schema", () => {
   it('starts and serves while others wait with a newer one', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     await upgrade(cluster, 'c1', 2);
@@ -78,13 +78,13 @@ describe('a member of the release whose schema the database has', () => {
     expect(cluster.members.map((name) => cluster.stateOf(name))).toEqual(Array(3).fill('ready'));
   });
 
-  it('is not overtaken by an update that another member was about to apply', async () => {
+  it('blocks a migration that another member was about to apply', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     await upgrade(cluster, 'c1', 2);
     await upgrade(cluster, 'c2', 2);
     cluster.crash('c3');
     cluster.start('c3', 2);
-    // While it compares, and finds that all have announced the new release.
+    // Meanwhile c3 compares, and finds that all members have recorded the new release.
     await pass(5);
     cluster.crash('c1');
     cluster.start('c1', 1);
@@ -97,7 +97,7 @@ describe('a member of the release whose schema the database has', () => {
     ]);
   });
 
-  it('starts and serves after updates that have failed on all', async () => {
+  it('starts and serves after the migrations have failed on all members', async () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     cluster.broken = 2;
     for (const name of cluster.members) await upgrade(cluster, name, 2);
@@ -114,8 +114,8 @@ describe('a member of the release whose schema the database has', () => {
   });
 });
 
-describe('a member that is told to look while it looks', () => {
-  it('looks again at once', async () => {
+describe('a member that gets a notice during a check', () => {
+  it('checks again immediately', async () => {
     const notices = new UpgradeNotices();
     const blockers = [['c2'], []];
     const compare = async () => {
@@ -145,7 +145,7 @@ describe('a joiner of the old release', () => {
     expect(cluster.violations).toEqual([]);
   });
 
-  it('holds up nobody while it is half-joined, and does not finish when it was overtaken', async () => {
+  it('does not block an upgrade while it is half-joined, and then fails its join', async () => {
     const cluster = new VirtualCluster(['c1', 'c2'], prompt);
     cluster.join('c3', 1);
     for (const name of ['c1', 'c2']) {
@@ -198,10 +198,10 @@ describe('any number of members with any releases, started, killed and removed i
   const history = fc.array(step, { maxLength: 40 });
   const delays = fc.array(fc.integer({ min: 0, max: 5_000 }), { minLength: 1, maxLength: 20 });
   const notices = fc.array(fc.boolean(), { minLength: 1, maxLength: 20 });
-  /** Which of the members are upgraded in the end; the others are lost. */
+  /** The members that are upgraded in the end. The others are lost. */
   const survivors = fc.subarray(NAMES, { minLength: 1 });
 
-  it('never work on a schema that one of them does not know, and are never stuck', async () => {
+  it('never serve on a schema that one of them does not know, and never get stuck', async () => {
     await fc.assert(
       fc.asyncProperty(history, delays, notices, survivors, async (steps, ms, arrive, kept) => {
         vi.clearAllTimers();
@@ -225,7 +225,7 @@ describe('any number of members with any releases, started, killed and removed i
     );
   });
 
-  it('can all go back to the release whose schema the database has', async () => {
+  it("can all return to the release that matches the database's schema", async () => {
     await fc.assert(
       fc.asyncProperty(history, delays, notices, async (steps, ms, arrive) => {
         vi.clearAllTimers();
@@ -247,7 +247,7 @@ describe('any number of members with any releases, started, killed and removed i
   });
 });
 
-/** The operator's way out: upgrade whoever can be upgraded, and remove the others by force. */
+/** The operator's remedy: upgrade the surviving members, and remove the others by force. */
 async function finish(cluster: VirtualCluster, kept: readonly string[]): Promise<void> {
   const [first] = cluster.members;
   const upgraded = cluster.members.filter((one) => kept.includes(one) || one === first);
@@ -262,7 +262,7 @@ async function finish(cluster: VirtualCluster, kept: readonly string[]): Promise
   await pass(2 * WAIT_LIMIT + 60_000);
 }
 
-/** Hands out the values one after another, again and again. */
+/** Returns the values in turn, and then starts over. */
 function cycle<T>(values: readonly T[]): () => T {
   let at = 0;
   return () => {

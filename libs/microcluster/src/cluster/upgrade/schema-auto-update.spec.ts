@@ -32,7 +32,7 @@ function happened(): (string | undefined)[] {
 }
 
 describe('a newer schema', () => {
-  it('only warns when there is no program, once for each version', () => {
+  it('only logs a warning if there is no program, once for each version', () => {
     const updates = new SchemaAutoUpdate({ program: undefined, logger, delayMs: () => 0 });
     updates.notice(NEWEST);
     updates.notice({ ...NEWEST });
@@ -44,7 +44,7 @@ describe('a newer schema', () => {
     ]);
   });
 
-  it('leaves a program alone that stops this daemon to start the next release', async () => {
+  it('does not kill a program that stops this daemon to start the next release', async () => {
     const [begun, go, done] = ['begun', 'go', 'done'].map((name) => path.join(directory, name));
     const program = await script(
       `touch "${begun}"; while [ ! -e "${go}" ]; do sleep 0.05; done; touch "${done}"`,
@@ -60,7 +60,7 @@ describe('a newer schema', () => {
     expect(happened()).toEqual(['schema-update-started']);
   });
 
-  it('runs the program once, without arguments, however often it is noticed', async () => {
+  it('runs the program once and without arguments, however often it is reported', async () => {
     const program = await script(`echo "run:$#" >> "${directory}/log"`);
     const updates = new SchemaAutoUpdate({ program, logger, delayMs: () => 0 });
     updates.notice(NEWEST);
@@ -71,7 +71,7 @@ describe('a newer schema', () => {
     await updates.close();
   });
 
-  it('says when the program fails, and may run it again', async () => {
+  it('logs a failure of the program, and allows another run', async () => {
     const updates = new SchemaAutoUpdate({
       program: await script('exit 3'),
       logger,
@@ -87,7 +87,7 @@ describe('a newer schema', () => {
     await updates.close();
   });
 
-  it('runs nothing once closed, also when it was waiting', async () => {
+  it('starts no program after it is closed, even during the delay', async () => {
     const program = await script('exit 0');
     const updates = new SchemaAutoUpdate({ program, logger, delayMs: () => 60_000 });
     updates.notice(NEWEST);
@@ -99,12 +99,12 @@ describe('a newer schema', () => {
   });
 });
 
-describe('the pause before an update', () => {
+describe('the delay before an update', () => {
   it.each([
     [10_000, 30_000],
     [60_000, 30_000],
     [500, 1_500],
-  ])('of members with a heartbeat each %i ms is spread over %i ms', (intervalMs, longest) => {
+  ])('with a heartbeat interval of %i ms is spread over %i ms', (intervalMs, longest) => {
     const pauses = Array.from({ length: 1_000 }, () => randomDelay(intervalMs));
     expect(Math.min(...pauses)).toBeGreaterThanOrEqual(0);
     expect(Math.max(...pauses)).toBeLessThan(longest);

@@ -1,4 +1,4 @@
-/** The gate of a start, on a database that loses its leader at any of the statements. */
+/** Tests the schema gate on a database that loses its leader at each statement. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -43,7 +43,7 @@ const secondUpdate: SchemaUpdate = async ({ execute }) => {
   await execute("INSERT INTO notes VALUES ('moved')");
 };
 
-/** The gate of a release with these updates. */
+/** Creates the gate of a release with these migrations. */
 function gateOf(extensionsSchema: readonly SchemaUpdate[]): SchemaGate {
   const logger = new ConsoleLogger({ logLevels: ['fatal'] });
   const args = parseDaemonArgs({ stateDir, version: '1', extensionsSchema, logger }, {});
@@ -51,7 +51,7 @@ function gateOf(extensionsSchema: readonly SchemaUpdate[]): SchemaGate {
   return new SchemaGate(args, dataSource, versions, [], new UpgradeNotices(), application);
 }
 
-/** A database of the release with one update, with one member. */
+/** Creates a database with one migration and one member. */
 async function prepare(): Promise<void> {
   await gateOf([firstUpdate]).apply();
   await dataSource.transaction((manager) =>
@@ -66,7 +66,7 @@ async function prepare(): Promise<void> {
   );
 }
 
-/** Another member, which has announced a release with one update more. @param extensions its API extensions */
+/** Adds a member that has recorded a release with a second migration. @param extensions its API extensions */
 async function addNewerMember(extensions: readonly string[] = []): Promise<void> {
   await engine.run(
     `INSERT INTO core_cluster_members (name, address, certificate, schema_internal, schema_external, heartbeat, role, api_extensions)
@@ -75,7 +75,7 @@ async function addNewerMember(extensions: readonly string[] = []): Promise<void>
   );
 }
 
-/** Lets the member pass with one update more, and returns how many statements that took. */
+/** Passes the gate with a second migration, and returns the number of statements that it took. */
 async function pass(): Promise<number> {
   const before = engine.sent;
   const never = new AbortController().signal;
@@ -83,12 +83,12 @@ async function pass(): Promise<number> {
   return engine.sent - before;
 }
 
-describe('a member of the release whose schema the database has', () => {
+describe("a member whose release matches the database's schema", () => {
   const never = new AbortController().signal;
   const passAs = (updates: readonly SchemaUpdate[]) =>
     gateOf(updates).pass(NAME, never, () => undefined);
 
-  it('passes while others have announced a newer one, also after it had announced that itself', async () => {
+  it('passes while others have recorded a newer release, even if it had recorded that release itself', async () => {
     await prepare();
     await addNewerMember(['more']);
     await passAs([firstUpdate]);
@@ -103,7 +103,7 @@ describe('a member of the release whose schema the database has', () => {
     ]);
   });
 
-  it('passes wherever a member was killed that came with a newer one, which then completes', async () => {
+  it('passes after an upgrade was killed at any statement, and the upgrade then completes', async () => {
     await prepare();
     await addNewerMember();
     const statements = await pass();
@@ -127,7 +127,7 @@ describe('a member of the release whose schema the database has', () => {
     expect(seen).toEqual(new Set([1, 2]));
   });
 
-  it('is refused once the updates are applied, and leaves no trace', async () => {
+  it('is rejected once the migrations are applied, and changes nothing', async () => {
     await prepare();
     await pass();
     await addNewerMember();
@@ -141,8 +141,8 @@ describe('a member of the release whose schema the database has', () => {
   });
 });
 
-describe('a member that comes with a new release', () => {
-  it('announces it only when its updates can be applied to a copy of the data', async () => {
+describe('a member that starts with a new release', () => {
+  it('records it only if its migrations succeed on a copy of the data', async () => {
     const failing: SchemaUpdate = async ({ execute }) => {
       await execute('INSERT INTO missing VALUES (1)');
     };
@@ -158,7 +158,7 @@ describe('a member that comes with a new release', () => {
     expect(versions).toEqual([{ schema_external: 1 }]);
   });
 
-  it('updates the schema once, whichever statement of its start loses the leader', async () => {
+  it('migrates the schema exactly once, whichever statement loses the leader', async () => {
     await prepare();
     const statements = await pass();
     expect(statements).toBeGreaterThan(15);

@@ -13,12 +13,12 @@ const failure = SchemaUpdateError.failed('external', 2, 'external, secret', new 
 
 let stateDir: string;
 beforeEach(async () => {
-  stateDir = await mkdtemp(path.join(tmpdir(), 'until-possible-'));
+  stateDir = await mkdtemp(path.join(tmpdir(), 'failed-migration-'));
   await mkdir(path.join(stateDir, 'database'));
 });
 afterEach(() => rm(stateDir, { recursive: true }));
 
-/** A start of the daemon whose first upgrades end with these errors. */
+/** Imitates a start of the daemon whose first upgrade attempts fail with these errors. */
 async function start(release: typeof NEW, ...errors: readonly Error[]) {
   const notices = new UpgradeNotices();
   const left = [...errors];
@@ -41,8 +41,8 @@ async function start(release: typeof NEW, ...errors: readonly Error[]) {
   return { knew, waits };
 }
 
-describe('a release whose update fails', () => {
-  it('ends its first start, and waits in the next until the update is possible', async () => {
+describe('a release whose migration fails', () => {
+  it('fails its first start, and waits in the next until the migration succeeds', async () => {
     await expect(start(NEW, failure)).rejects.toBe(failure);
     const why = 'update 2 cannot be applied, and the log of this member says why';
     expect(await start(NEW, failure, failure)).toEqual({
@@ -52,12 +52,12 @@ describe('a release whose update fails', () => {
     await expect(start(NEW, failure)).rejects.toBe(failure);
   });
 
-  it('says nothing about the next release', async () => {
+  it('does not affect the next release', async () => {
     await expect(start(NEW, failure)).rejects.toBe(failure);
     await expect(start(MENDED, failure)).rejects.toBe(failure);
   });
 
-  it('is not confused with one that is too old, or with a lost database', async () => {
+  it('is not confused with an outdated release or an unavailable database', async () => {
     const tooOld = SchemaUpdateError.tooNew('external', 3, 2);
     const lost = new Error('no leader');
     for (const error of [tooOld, tooOld, lost, lost]) {
