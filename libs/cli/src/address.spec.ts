@@ -20,7 +20,7 @@ describe('assertAddress', () => {
     '10.0.0.1:65536',
     '10.0.0.1:x',
     '300.0.0.1:1',
-  ])('refuses %j and names it', (address) => {
+  ])('rejects %j and quotes it', (address) => {
     expect(() => assertAddress(address)).toThrow(`Received invalid address "${address}": `);
   });
 
@@ -28,7 +28,7 @@ describe('assertAddress', () => {
     ['https://10.0.0.1:9000', 'it is a URL; give only the IP address and the port of it'],
     ['10.0.0.1:9000\r', '"10.0.0.1:9000\\r": it begins or ends with white space'],
     ['"10.0.0.1:9000"', 'it has quotes'],
-  ])('says what is wrong with %j', (address, reason) => {
+  ])('explains what is wrong with %j', (address, reason) => {
     expect(() => assertAddress(address)).toThrow(reason);
   });
 });

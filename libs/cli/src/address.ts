@@ -1,11 +1,11 @@
-/** Checks an address before it is sent, so that a typing mistake is answered at once. */
+/** Validates an address before it is sent, so that a typo fails immediately. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { quoted, wordFault } from '@microcluster/nest/operator-input';
 
 /**
  * Accepts `ip:port`, with IPv6 in brackets (`[fe80::1%eth0]:9000`).
  *
- * @throws Error that says what is wrong with it
+ * @throws Error that explains what is wrong with the address
  */
 export function assertAddress(text: string): void {
   const fault = wordFault(text);

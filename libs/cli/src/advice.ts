@@ -1,14 +1,14 @@
-/** What the command line is called in its advice: as the person has typed it, who may paste what he reads. */
+/** Rewrites the program name in suggested commands, so that the user can paste them. */
 
-/** Says a sentence with the right name. */
+/** Replaces `microctl` in a message with the name that the user typed. */
 export type Advise = (text: string) => string;
 
 /**
- * Sentences call the command line `microctl`, whether they are ours, the framework's or a daemon's: none of them knows by
- * which name an application offers it.
+ * Messages from the CLI, the framework and the daemon all say `microctl`, because their authors do not know what an
+ * application calls its CLI.
  *
- * @param name the program's, as the application calls it
- * @param environment tells whether npx has found the program, which the shell then does not
+ * @param name the application's name for the program
+ * @param environment shows whether npx started the program, in which case it is not on the shell's `PATH`
  */
 export function adviceFor(
   name: string,

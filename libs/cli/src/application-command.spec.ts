@@ -4,7 +4,7 @@ import { fakeDaemon, type Reply } from './daemon.fixture.js';
 import { run } from './program.js';
 import { recordingTerminal } from './terminal.fixture.js';
 
-/** Asks the daemon to greet, and prints what it was told to do and what came back. */
+/** Sends a greeting request, and prints its arguments, its options and the response. */
 const greet: ApplicationCommand = {
   usage: 'greet <name> [address]',
   description: 'Greet somebody',
@@ -26,8 +26,8 @@ async function notesctl(argv: readonly string[], ...replies: readonly Reply[]) {
   return { code, ...terminal.printed, asked };
 }
 
-describe('an application that offers the command line', () => {
-  it('has it under its own name and version', async () => {
+describe('an application that provides the CLI', () => {
+  it('uses its name and version', async () => {
     expect((await notesctl(['--version'])).out).toBe('7.8.9\n');
     const { out } = await notesctl(['init', '--help']);
     expect(out).toMatch(/^Usage: notesctl init /);
@@ -42,8 +42,8 @@ describe('an application that offers the command line', () => {
     [{}, 'notesctl'],
     [{ npm_lifecycle_event: 'npx', npm_lifecycle_script: "'notesctl'" }, 'npx notesctl'],
     [{ npm_lifecycle_event: 'npx', npm_lifecycle_script: 'vitest run' }, 'notesctl'],
-  ])('is advised to use it as it was typed, given %j', async (environment, typed) => {
-    // Each removal asks first who answers.
+  ])('suggests commands with the program name as typed, given %j', async (environment, typed) => {
+    // Each removal first requests the name of the local member.
     const noName = { status: 503, error: 'Database is offline' };
     const answers = [
       { metadata: { skipped: [{ step: 'hook', reason: 'see microctl doctor --help' }] } },
@@ -61,7 +61,7 @@ describe('an application that offers the command line', () => {
     expect(err).not.toMatch(/microctl [a-z-]/);
   });
 
-  it('adds a command, which is given its arguments and its options', async () => {
+  it('adds a command that receives its arguments and options', async () => {
     const argv = ['greet', 'Ada', '--dry-run', '-l', 'en', '-t', '5s'];
     const { code, out, asked } = await notesctl(argv, { metadata: 'hello' });
     expect(code).toBe(3);
@@ -73,7 +73,7 @@ describe('an application that offers the command line', () => {
     });
   });
 
-  it('has its commands in the help, and help for each', async () => {
+  it('lists its commands in the help, and has help for each', async () => {
     expect((await notesctl(['--help'])).out).toMatch(
       / greet \[options\] <name> \[address\] +Greet/,
     );
@@ -94,7 +94,7 @@ describe('an application that offers the command line', () => {
     expect({ code, ...terminal.printed }).toEqual({ code: 0, out: 'first\n', err: '' });
   });
 
-  it('reports a failure of one as it does its own', async () => {
+  it('reports a failure of its command like that of a built-in command', async () => {
     const { code, out, err } = await notesctl(['greet', 'Ada'], { status: 403, error: 'Not you' });
     expect({ code, out, err }).toEqual({ code: 1, out: '', err: 'Error: Not you\n' });
   });

@@ -4,7 +4,7 @@ import { askSecret } from './ask-secret.js';
 
 const { signal } = new AbortController();
 
-/** Asks, and lets a person type `keys`, each element at once. */
+/** Prompts and types `keys`. Each element arrives as one chunk. */
 async function answerWith(...keys: readonly string[]) {
   const [input, output] = [new PassThrough(), new PassThrough()];
   const answer = askSecret('Token: ', signal, input, output);
@@ -12,7 +12,7 @@ async function answerWith(...keys: readonly string[]) {
   return { answer: await answer, shown: String(output.read()) };
 }
 
-it('shows the question and nothing of the answer', async () => {
+it('shows the prompt but does not echo the input', async () => {
   expect(await answerWith('a', 'b', 'x', '\u007F', 'c', '\r')).toEqual({
     answer: 'abc',
     shown: 'Token: \n',
@@ -20,17 +20,17 @@ it('shows the question and nothing of the answer', async () => {
 });
 
 it.each([['ab\rcd\ref\r'], ['ab\rcd\ref', '\r']])(
-  'takes all lines of a paste, %j',
+  'reads all lines of pasted text, %j',
   async (...keys) => {
     expect((await answerWith(...keys)).answer).toBe('ab\ncd\nef');
   },
 );
 
-it('takes the end of the input for no answer', async () => {
+it('treats the end of input as an empty answer', async () => {
   expect((await answerWith('\u0004')).answer).toBe('');
 });
 
-it('ends with its signal, and leaves the terminal as it was', async () => {
+it('rejects when aborted, and restores the terminal', async () => {
   const over = new AbortController();
   const input = new PassThrough();
   const answer = askSecret('Token: ', over.signal, input, new PassThrough());

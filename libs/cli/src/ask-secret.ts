@@ -1,14 +1,14 @@
-/** Asks for a text that nobody may read over the shoulder, nor find in the scrollback. */
+/** Prompts for a secret without echoing it to the screen or the scrollback. */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 
-/** What was copied with its line ends arrives as several lines at once; a person is never this fast, milliseconds. */
+/** Lines that arrive within this many milliseconds belong to one paste. No user types that fast. */
 const PASTE_MS = 50;
 
 /**
- * Puts `question` on `output` and reads an answer from the terminal `input`, which shows none of it.
+ * Writes `question` to `output` and reads the reply from the terminal `input` without echoing it.
  *
- * @returns the answer, with the line ends that a paste had; the empty text when the input ends (Ctrl-D)
+ * @returns the input, including the line breaks of pasted text, or an empty string at the end of input (Ctrl-D)
  * @throws the reason of `signal`
  */
 export async function askSecret(
@@ -19,7 +19,7 @@ export async function askSecret(
 ): Promise<string> {
   signal.throwIfAborted();
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  // As for a terminal, so that it is told to show nothing, and keys like backspace work.
+  // `terminal: true` turns off the terminal's echo and makes keys such as backspace work.
   const reader = createInterface({ input, output: nowhere, terminal: true, historySize: 0 });
   const answer: string[] = [];
   let pasting: NodeJS.Timeout | undefined;
@@ -30,12 +30,12 @@ export async function askSecret(
         answer.push(line);
         clearTimeout(pasting);
         pasting = setTimeout(() => {
-          // Of a paste whose last line has no end, that line is still there, and Enter will follow.
+          // If the last pasted line has no line break, it is still in the buffer. Wait for the user to press Enter.
           if (reader.line === '') resolve(answer.join('\n'));
         }, PASTE_MS);
       });
       reader.once('close', () => resolve(answer.join('\n')));
-      // The terminal sends no signal while it shows nothing.
+      // In raw mode the terminal does not send SIGINT itself.
       reader.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });

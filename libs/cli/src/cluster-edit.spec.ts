@@ -1,4 +1,4 @@
-/** `microctl cluster edit` up to where the library takes over. */
+/** Tests `microctl cluster edit` up to the call into the recovery library. */
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ const edit = async (terminal: ReturnType<typeof recordingTerminal>, ...flags: st
   return code;
 };
 
-it('demands --yes for lost members where nobody can be asked', async () => {
+it('requires --yes with --lost if there is no terminal', async () => {
   const terminal = recordingTerminal({ input: LIST });
   expect(await edit(terminal, '--lost', 'c1')).toBe(1);
   expect(terminal.printed.err).toBe(
@@ -49,7 +49,7 @@ it.each(['no', 'y', ''])('changes nothing when the answer is %j instead of yes',
   expect(terminal.edited).toEqual([]);
 });
 
-it('shows a person the list, and says what is wrong with the text that was saved', async () => {
+it('opens the list in the editor, and reports what is wrong with the saved text', async () => {
   const terminal = recordingTerminal({
     answers: ['yes'],
     editor: (text) => text.replace('role: voter', 'role: spare'),
@@ -61,7 +61,7 @@ it('shows a person the list, and says what is wrong with the text that was saved
 });
 
 it.each([[[]], [['--yes']]])(
-  'takes a list on standard input as it is, as the original does, with the flags %j',
+  "reads a list from standard input without prompting, as Go's microctl does, with the flags %j",
   async (flags) => {
     const terminal = recordingTerminal({ input: LIST.replace('c1', 'c2') });
     expect(await edit(terminal, ...flags)).toBe(1);
@@ -77,7 +77,7 @@ it('changes nothing when the standard input has no list', async () => {
   );
 });
 
-it('asks for no list when the lost members are named', async () => {
+it('does not open the editor if --lost is given', async () => {
   const terminal = recordingTerminal({ answers: ['yes'] });
   expect(await edit(terminal, '--lost', 'c1')).toBe(1);
   expect(terminal.edited).toEqual([]);

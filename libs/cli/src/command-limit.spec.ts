@@ -6,7 +6,7 @@ import { fakeDaemon, type Reply } from './daemon.fixture.js';
 import { run } from './program.js';
 import { recordingTerminal } from './terminal.fixture.js';
 
-/** Of a daemon that takes the question and says nothing. */
+/** A daemon that accepts the request and never responds. */
 const frozen: Reply = { beginning: '' };
 const HINT = 'check that the daemon is alive, or give it longer with --timeout';
 const TOO_LATE = `Error: The command was not done within 200 ms; ${HINT}\n`;
@@ -22,8 +22,8 @@ async function emptyDirectory(): Promise<string> {
   return directory;
 }
 
-describe('a time limit that is given', () => {
-  it('ends a backup whose daemon freezes in the middle, and leaves no file', async () => {
+describe('an explicit --timeout', () => {
+  it('aborts a backup whose daemon hangs halfway, and leaves no file', async () => {
     const { stateDir } = await fakeDaemon({ beginning: 'half of a back' });
     const target = await emptyDirectory();
     const result = await microctl(stateDir, ['backup', '-t', '1s', join(target, 'b.mcb')]);
@@ -38,14 +38,14 @@ describe('a time limit that is given', () => {
   it.each([
     ['/core/1.0/cluster', ['cluster', 'list']],
     ['/core/internal/sql', ['sql', '.dump']],
-  ])('ends a request, and names it: %s', async (path, argv) => {
+  ])('aborts a request and names it: %s', async (path, argv) => {
     const { stateDir } = await fakeDaemon(frozen);
     const result = await microctl(stateDir, [...argv, '-t', '200ms']);
     const what = `the control socket ${stateDir}/control.socket did not answer GET ${path}`;
     expect(result).toEqual({ code: 1, out: '', err: `Error: ${what} within 200 ms; ${HINT}\n` });
   });
 
-  it('says that the outcome of a write is unknown', async () => {
+  it('reports that the outcome of a write is unknown', async () => {
     const { stateDir } = await fakeDaemon(frozen);
     const { code, err } = await microctl(stateDir, ['sql', 'DELETE FROM t', '-t', '500ms']);
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('(OUTCOME_UNKNOWN)') });
@@ -54,19 +54,19 @@ describe('a time limit that is given', () => {
   it.each([
     ['the examination of the doctor', ['doctor']],
     ['the plan of a removal', ['cluster', 'remove', 'c2', '--dry-run']],
-  ])('ends %s', async (_, argv) => {
+  ])('aborts %s', async (_, argv) => {
     const { stateDir } = await fakeDaemon(frozen, frozen);
     const result = await microctl(stateDir, [...argv, '-t', '200ms']);
     expect(result).toEqual({ code: 1, out: '', err: TOO_LATE });
   });
 
-  it('is the regular end of what has no other', async () => {
+  it('ends an event stream without an error', async () => {
     const { stateDir } = await fakeDaemon(frozen);
     const events = await microctl(stateDir, ['events', '-t', '200ms']);
     expect(events).toEqual({ code: 0, out: '', err: '' });
   });
 
-  it('ends a watched list also in the middle of one', async () => {
+  it('ends --watch even while a list request is pending', async () => {
     const { stateDir } = await fakeDaemon({ beginning: '', type: 'text/event-stream' }, frozen);
     const { code, err } = await microctl(stateDir, ['cluster', 'list', '--watch', '-t', '500ms']);
     expect({ code, err }).toEqual({
@@ -76,7 +76,7 @@ describe('a time limit that is given', () => {
   });
 });
 
-describe('the time that others take', () => {
+describe('time spent waiting for input', () => {
   const LIST = '- id: 1\n  address: 127.0.0.1:9001\n  role: voter\n  name: c1\n';
   const anHourPasses = () => void vi.advanceTimersByTime(3_600_000);
 
@@ -95,7 +95,7 @@ describe('the time that others take', () => {
     return microctl(stateDir, ['cluster', 'edit', '-t', '10m', ...flags], terminal);
   }
 
-  it('does not count where it is that of a person who answers or edits', async () => {
+  it('does not count while the user answers a prompt or edits', async () => {
     const terminal = recordingTerminal({
       answers: ['yes'],
       editor: (text) => text.replace('role: voter', 'role: spare'),
@@ -108,7 +108,7 @@ describe('the time that others take', () => {
     });
   });
 
-  it('counts where it is that of a program that writes to standard input', async () => {
+  it('counts while a program writes to standard input', async () => {
     const terminal = recordingTerminal({ input: LIST, whileWaitedFor: anHourPasses });
     const { code, err } = await edit(terminal, '--yes');
     expect({ code, err }).toEqual({
@@ -117,7 +117,7 @@ describe('the time that others take', () => {
     });
   });
 
-  it('goes on after the person, for what is left', async () => {
+  it('resumes with the remaining time after the user has answered', async () => {
     const terminal = recordingTerminal({
       answers: ['yes'],
       editor: (text) => {

@@ -1,18 +1,18 @@
-/** The time limit of a whole command, which stands still while a person is waited for. */
+/** The timeout of a whole command. It pauses while the command waits for the user. */
 import type { Terminal } from './terminal.js';
 
-/** The limit that was given for a command has passed. */
+/** The command's `--timeout` has expired. */
 export class CommandLimitError extends Error {
   override readonly name = 'CommandLimitError';
 
-  /** @param what the sentence's beginning: who has not done what */
+  /** @param what the start of the message, which says what did not finish */
   constructor(what: string, ms: number, options?: ErrorOptions) {
     const hint = 'check that the daemon is alive, or give it longer with --timeout';
     super(`${what} within ${ms} ms; ${hint}`, options);
   }
 }
 
-/** Runs from when it is made until {@link stop}, and aborts its signal when it has passed. */
+/** Runs from construction until {@link stop}, and aborts its signal when it expires. */
 export class CommandLimit {
   readonly #controller = new AbortController();
   readonly #ms: number;
@@ -20,31 +20,31 @@ export class CommandLimit {
   #startedAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param ms milliseconds, at most 2^31 - 1; 0 is no limit */
+  /** @param ms milliseconds, at most 2^31 - 1. 0 disables the timeout. */
   constructor(ms: number) {
     this.#ms = ms;
     this.#leftMs = ms;
     this.#start();
   }
 
-  /** Aborted, with a {@link CommandLimitError} as reason, when the limit has passed. */
+  /** Aborted with a {@link CommandLimitError} when the timeout expires. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** The error of a command that failed because the limit has passed: `error` where it says so, else one that does. */
+  /** Wraps `error` in a timeout error, unless it already is one. */
   failure(error: unknown): CommandLimitError {
     if (error instanceof CommandLimitError) return error;
     return new CommandLimitError('The command was not done', this.#ms, { cause: error });
   }
 
-  /** Ends the limit; its signal stays as it is. */
+  /** Stops the timer without aborting the signal. */
   stop(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
   }
 
-  /** `terminal`, on which the limit stands still while a person answers, edits or types. */
+  /** Wraps `terminal` so that the timeout pauses while the user answers, edits or types. */
   sparing(terminal: Terminal): Terminal {
     return {
       ...terminal,

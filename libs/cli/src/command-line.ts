@@ -1,12 +1,12 @@
-/** How commands are declared: their time limit, and what counts as a usage error. */
+/** Helpers that declare commands with a timeout and strict usage checks. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseTimeLimit } from './duration.js';
 import { describeError } from './errors.js';
 
-/** Timers of Node hold no more, and fire at once when they are given it; milliseconds. */
+/** The longest delay of a Node timer, in milliseconds. A timer with a longer delay fires immediately. */
 const LONGEST_LIMIT_MS = 2 ** 31 - 1;
 
-/** Adds a command that does something and has a time limit. */
+/** Adds a command that has an action and a `--timeout` option. */
 export function leaf(
   parent: Command,
   usage: string,
@@ -38,12 +38,14 @@ function fullName(command: Command): string {
   return command.parent ? `${fullName(command.parent)} ${command.name()}` : command.name();
 }
 
-/** Collects the values of a repeatable option, each of which may be a comma list, with blanks behind the commas. */
+/**
+ * Collects the values of a repeatable option. Each value can be a comma-separated list, with spaces after the commas.
+ */
 export function commaList(text: string, before: readonly string[]): string[] {
   return [...before, ...text.split(',').map((item) => item.trimStart())];
 }
 
-/** Whether the time limit was given on the command line, rather than being the default. */
+/** Whether `--timeout` was given on the command line. */
 export function isLimitGiven(command: Command): boolean {
   return command.getOptionValueSource('timeout') === 'cli';
 }

@@ -27,7 +27,7 @@ async function microctl(
 const nothing: Reply = { metadata: {} };
 
 describe('init', () => {
-  it('bootstraps, with the settings for the hooks', async () => {
+  it('bootstraps and passes --config to the hooks', async () => {
     const { code, out, asked } = await microctl(
       [nothing],
       ['init', 'c1', '127.0.0.1:9001', '--bootstrap', '--config', 'a=1, b=x=y', '--config', 'c='],
@@ -65,7 +65,7 @@ describe('init', () => {
     await writeFile(file, '');
     const empty = await microctl([], [...join, '--token-file', file]);
     expect(empty.err).toBe(`Error: The file ${file} is empty\n`);
-    // As PowerShell writes what is redirected to a file.
+    // PowerShell writes redirected output as UTF-16.
     await writeFile(file, Buffer.from('\ufeffabc', 'utf16le'));
     const { asked, err } = await microctl([nothing], [...join, '--token-file', file]);
     expect(asked[0]?.[2]).toMatchObject({ join_token: 'abc' });
@@ -77,12 +77,12 @@ describe('init', () => {
     expect((await microctl([nothing], [...join, '--token-file', file])).err).toBe('');
   });
 
-  it('makes no backup called "-", which is meant to be the standard output', async () => {
+  it('rejects "-" as a backup file, because the user means standard output', async () => {
     const { code, err } = await microctl([], ['backup', '-']);
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('name a file for it') });
   });
 
-  it('asks before a backup takes the place of another', async () => {
+  it('prompts before it overwrites a backup', async () => {
     const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
     onTestFinished(() => rm(directory, { recursive: true }));
     const file = path.join(directory, 'monday.mcb');
@@ -96,7 +96,7 @@ describe('init', () => {
   });
 
   it.each([[[]], [['--token', '-']]])(
-    'asks a person for the token without showing it, given %j',
+    'prompts for the token without echoing it, given %j',
     async (options) => {
       const { asked, secrets } = await microctl([nothing], [...join, ...options], '', ['abc']);
       expect(secrets).toEqual(['Join token for c2 (it is not shown): ']);
@@ -104,7 +104,7 @@ describe('init', () => {
     },
   );
 
-  it('says what a token in the command line risks, and joins with it', async () => {
+  it('warns about a token on the command line, and joins with it', async () => {
     const { asked, code, err } = await microctl([nothing], [...join, '--token', 'abc']);
     expect(asked[0]?.[2]).toMatchObject({ join_token: 'abc' });
     expect(code).toBe(0);
@@ -116,12 +116,12 @@ describe('init', () => {
     [['--bootstrap', '--token-file', 'x'], 'Option must be one of bootstrap or token'],
     [['--token', '-', '--token-file', 'x'], 'Give either --token or --token-file'],
     [['--token', '-'], 'There is no token on standard input'],
-  ])('asks the daemon nothing with %j', async (options, message) => {
+  ])('sends no request with %j', async (options, message) => {
     const { asked, code, err } = await microctl([], [...join, ...options]);
     expect({ asked, code, err }).toEqual({ asked: [], code: 1, err: `Error: ${message}\n` });
   });
 
-  it("prints the daemon's own words when it refuses", async () => {
+  it("prints the daemon's error message unchanged", async () => {
     const refusal = { status: 500, error: 'Unable to initialize cluster: Database is online' };
     const result = await microctl([refusal], ['init', 'c1', '127.0.0.1:9001', '--bootstrap']);
     expect(result).toMatchObject({
@@ -161,7 +161,7 @@ describe('cluster', () => {
     );
   });
 
-  it('list warns when it is what the daemon knew before the cluster lost its leader', async () => {
+  it('list warns that it is stale if the cluster has no leader', async () => {
     const aged = { metadata: [member], headers: { age: '12' } };
     const { code, err } = await microctl([aged], ['cluster', 'list']);
     expect({ code, err }).toEqual({
@@ -170,7 +170,7 @@ describe('cluster', () => {
     });
   });
 
-  it('list prints json as the API gave it', async () => {
+  it('list prints JSON as the API returned it', async () => {
     const { out } = await microctl([{ metadata: [member] }], ['cluster', 'list', '-f', 'json']);
     expect(out).toBe(`${JSON.stringify([member])}\n`);
   });
@@ -182,14 +182,14 @@ describe('cluster', () => {
     );
   });
 
-  it('list fails on a certificate that is none', async () => {
+  it('list fails on an invalid certificate', async () => {
     const broken = { ...member, certificate: CERTIFICATE };
     const { code, err } = await microctl([{ metadata: [broken] }], ['cluster', 'list']);
     expect(code).toBe(1);
     expect(err).toContain('Error: The certificate of "c1" cannot be read');
   });
 
-  /** Which member is asked to remove another. */
+  /** The response that identifies the local member. */
   const server = (name: string): Reply => ({
     metadata: { name, address: '127.0.0.1:9001', version: '1.0.0', ready: true, extensions: [] },
   });
@@ -200,7 +200,7 @@ describe('cluster', () => {
     expect(asked.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3?force=1', undefined]);
   });
 
-  it('remove warns of each step that was skipped, and has done its work all the same', async () => {
+  it('remove succeeds and warns about each skipped step', async () => {
     const skipped = [{ step: 'reset', reason: 'the member cannot be reached' }];
     const argv = ['cluster', 'remove', 'c3', '--force'];
     const { code, out, err } = await microctl([server('c1'), { metadata: { skipped } }], argv);
@@ -210,22 +210,22 @@ describe('cluster', () => {
     );
   });
 
-  it('remove says that the key of the cluster is to be replaced, and how', async () => {
+  it('remove explains how to rotate the cluster key', async () => {
     const { err } = await microctl([server('c1'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
       /^c3 knew the key of the cluster's certificate, .* run: microctl --state-dir \S+ certificates renew --cluster\n$/,
     );
   });
 
-  it('remove sends whoever has removed the member itself to another one for a new key', async () => {
+  it('remove says to rotate the key on another member if the local member was removed', async () => {
     const { err } = await microctl([server('c3'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
       /; to replace it, on another member, run: microctl certificates renew --cluster\n$/,
     );
   });
 
-  it('remove asks a person, and acts only on a yes', async () => {
-    // What the plan asks before: the report, the table, and the version.
+  it('remove prompts, and proceeds only on yes', async () => {
+    // The removal plan first requests the report, the member table and the version.
     const none: Reply = { status: 503, error: 'Database is offline' };
     const refused = await microctl([none, none], ['cluster', 'remove', 'c3'], '', ['no']);
     expect(refused).toMatchObject({
@@ -250,7 +250,7 @@ describe('cluster', () => {
     expect(told).toMatchObject({ code: 0, questions: [] });
   });
 
-  it('remove names the address of a member that only the database knows', async () => {
+  it('remove passes the address of a member that exists only in the Raft configuration', async () => {
     const argv = ['cluster', 'remove', 'c3', '--address', '[::1]:1'];
     const { asked } = await microctl([server('c1'), nothing], argv);
     expect(asked.at(-1)).toEqual([
@@ -260,17 +260,17 @@ describe('cluster', () => {
     ]);
   });
 
-  it('says what was unexpected in an answer', async () => {
+  it('reports an unexpected response', async () => {
     const { err } = await microctl([{ metadata: [{ name: 1 }] }], ['cluster', 'list']);
     expect(err).toContain('The daemon answered the list of members with something unexpected');
   });
 });
 
-describe('a description', () => {
+describe('describe', () => {
   const info = { name: 'c1', address: '127.0.0.1:9001', version: '1.2.3', ready: true };
   const config = { name: 'c1', address: '127.0.0.1:9001', servers: {}, 'failure-domain': 3 };
 
-  it('prints what the member is and how it is configured', async () => {
+  it('prints the identity and the configuration of the member', async () => {
     const replies = [{ metadata: info }, { metadata: config }];
     const { out, asked } = await microctl(replies, ['describe']);
     expect(asked.map(([, path]) => path)).toEqual([
@@ -282,7 +282,7 @@ describe('a description', () => {
     );
   });
 
-  it('prints what a daemon can tell that has no such endpoint', async () => {
+  it('omits the configuration if the daemon has no such endpoint', async () => {
     const { code, out } = await microctl(
       [{ metadata: info }, { status: 404, error: 'not found' }],
       ['describe', '-f', 'json'],
@@ -290,7 +290,7 @@ describe('a description', () => {
     expect({ code, out }).toEqual({ code: 0, out: `${JSON.stringify(info)}\n` });
   });
 
-  it('prints what there is of a daemon that is no member yet', async () => {
+  it('prints the available fields for a daemon that is not a member yet', async () => {
     const metadata = { ...info, address: '', ready: false };
     const { code, out } = await microctl([{ metadata }], ['describe', '-f', 'json']);
     expect({ code, out }).toEqual({ code: 0, out: `${JSON.stringify(metadata)}\n` });
@@ -298,19 +298,19 @@ describe('a description', () => {
 });
 
 describe('tokens', () => {
-  it('add prints the token, which lives for three hours', async () => {
+  it('add prints a token that is valid for three hours', async () => {
     const { out, asked } = await microctl([{ metadata: 'dG9rZW4=' }], ['tokens', 'add', 'c2']);
     expect(out).toBe('dG9rZW4=\n');
     expect(asked[0]?.[2]).toEqual({ name: 'c2', expire_after: 10_800_000_000_000 });
   });
 
-  it('add asks for a token for any name only when told to', async () => {
+  it('add requests a token for any name only with --any-name', async () => {
     const argv = ['tokens', 'add', 'x', '-e', '0', '--any-name'];
     const { asked } = await microctl([{ metadata: 'dG9r' }], argv);
     expect(asked[0]?.[2]).toEqual({ name: 'x', expire_after: 0, any_name: true });
   });
 
-  it('add refuses a lifetime that is over before it begins', async () => {
+  it('add rejects a negative lifetime', async () => {
     const result = await microctl([], ['tokens', 'add', 'c2', '--expire-after=-5m']);
     expect(result).toMatchObject({ code: 1, out: '', asked: [] });
     expect(result.err).toContain('"-5m" is over already; 0 is for ever');
@@ -337,7 +337,7 @@ describe('certificates', () => {
   it.each([
     [[], 'POST', '/core/control/certificate', 'this member'],
     [['--cluster'], 'PUT', '/core/1.0/cluster/certificates/cluster?generate=1', 'the cluster'],
-  ])('renew %j lets the daemon make the new one', async (options, method, route, owner) => {
+  ])('renew %j lets the daemon generate the certificate', async (options, method, route, owner) => {
     const { asked, out } = await microctl([nothing], ['certificates', 'renew', ...options]);
     expect(asked).toEqual([[method, route, undefined]]);
     expect(out).toBe(`Replaced the certificate of ${owner}.\n`);
@@ -351,7 +351,7 @@ describe('certificates', () => {
     });
   });
 
-  it('renew wants the key of a certificate', async () => {
+  it('renew requires a key with the certificate', async () => {
     const { asked, err } = await microctl([], ['certificates', 'renew', 'x.crt', '--cluster']);
     expect({ asked, err }).toEqual({
       asked: [],
@@ -372,7 +372,7 @@ describe('sql', () => {
   };
   const exec = { type: 'exec', columns: null, rows: null, rows_affected: 3 };
 
-  it('takes .schema from standard input, and says that it lacks other such commands', async () => {
+  it('reads .schema from standard input, and rejects other dot commands', async () => {
     const { out, asked } = await microctl(
       [{ metadata: { text: 'x' } }],
       ['sql', '-'],
@@ -410,7 +410,7 @@ describe('sql', () => {
     expect(out).toBe('=> Query 0:\n\nRows affected: 3\n\n=> Query 1:\n\nRows affected: 3\n\n');
   });
 
-  it('prints nothing for nothing', async () => {
+  it('prints nothing if there are no results', async () => {
     expect(await microctl([{ metadata: { Results: null } }], ['sql', ';'])).toMatchObject({
       code: 0,
       out: '',
@@ -456,7 +456,7 @@ describe('sql', () => {
     expect(err).toMatch(/^Warning: the dump has join tokens in it/);
   });
 
-  it('takes no members and tokens from the dump of a cluster', async () => {
+  it("rejects a dump that contains the cluster's members and tokens", async () => {
     const text =
       'BEGIN;\nCREATE TABLE IF NOT EXISTS "core_cluster_members" (\n  id INTEGER\n);\nCOMMIT;\n';
     const { code, err, asked } = await microctl([], ['sql', '-'], text);
@@ -466,7 +466,7 @@ describe('sql', () => {
 });
 
 describe('an interrupted command', () => {
-  it('ends its request and exits with 130', async () => {
+  it('aborts its request and exits with 130', async () => {
     const { stateDir } = await fakeDaemon(nothing);
     const terminal = recordingTerminal();
     const code = await run(
@@ -478,7 +478,7 @@ describe('an interrupted command', () => {
     expect({ code, ...terminal.printed }).toEqual({ code: 130, out: '', err: 'Interrupted\n' });
   });
 
-  it('says that the daemon may have gone on, where it was asked to change something', async () => {
+  it('warns that the daemon may still complete a change', async () => {
     const { stateDir, asked } = await fakeDaemon({ beginning: '{' });
     const terminal = recordingTerminal();
     const interrupt = new AbortController();
@@ -495,13 +495,13 @@ describe('an interrupted command', () => {
 describe('waitready', () => {
   const notYet: Reply = { status: 503, error: 'Daemon is not ready yet' };
 
-  it('asks again until the daemon is ready', async () => {
+  it('polls until the daemon is ready', async () => {
     const { code, asked } = await microctl([notYet, nothing], ['waitready']);
     expect(code).toBe(0);
     expect(asked).toHaveLength(2);
   });
 
-  it('gives up at the time limit, with the last answer', async () => {
+  it('times out with the last error', async () => {
     const { code, err } = await microctl(
       Array.from({ length: 10 }, () => notYet),
       ['waitready', '-t', '0.7'],
@@ -513,7 +513,7 @@ describe('waitready', () => {
   });
 });
 
-it('shutdown asks the daemon to stop', async () => {
+it('shutdown sends a shutdown request', async () => {
   const { code, out, asked } = await microctl([nothing], ['shutdown']);
   expect({ code, out }).toEqual({ code: 0, out: '' });
   expect(asked).toEqual([['POST', '/core/control/shutdown', undefined]]);
@@ -545,7 +545,7 @@ describe('events', () => {
     { type: 'member-left', ...common, address: '127.0.0.1:9002', role: 'voter' },
   ];
 
-  it('are lines, until the daemon ends the stream', async () => {
+  it('prints one line per event until the daemon closes the stream', async () => {
     const { code, out, asked } = await microctl([{ events: all }], ['events']);
     expect(code).toBe(0);
     expect(asked).toEqual([['GET', '/core/1.0/events', undefined]]);
@@ -567,7 +567,7 @@ describe('events', () => {
     );
   });
 
-  it('are JSON, one object on each line', async () => {
+  it('prints one JSON object per line', async () => {
     const { out } = await microctl([{ events: all.slice(0, 2) }], ['events', '-f', 'json']);
     expect(
       out
@@ -577,7 +577,7 @@ describe('events', () => {
     ).toEqual(all.slice(0, 2));
   });
 
-  it('refuse another format before they ask', async () => {
+  it('rejects an unknown format before sending a request', async () => {
     const { code, err, asked } = await microctl([], ['events', '-f', 'yaml']);
     expect({ code, err, asked }).toEqual({
       code: 1,
@@ -586,7 +586,7 @@ describe('events', () => {
     });
   });
 
-  it('print the list of members again where it is watched, also after one that failed', async () => {
+  it('cluster list --watch prints the list again after events', async () => {
     const list = (role: string): Reply => ({
       metadata: [
         {
@@ -614,7 +614,7 @@ describe('events', () => {
     expect(out).toBe('c2,a,spare,,ONLINE\n\nc2,a,voter,,ONLINE\n');
   });
 
-  it('are not watched without the daemon', async () => {
+  it('--watch cannot be combined with --local', async () => {
     const { code, err } = await microctl([], ['cluster', 'list', '--watch', '--local']);
     expect({ code, err }).toEqual({
       code: 1,

@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import { expect, it, vi } from 'vitest';
 import { compiledCodeDirectory } from './compiled-code.js';
 
-it('belongs to the account that runs it, whatever sudo has left in the environment', () => {
+it("is in the current account's home, whatever sudo has left in the environment", () => {
   vi.stubEnv('HOME', '/home/somebody');
   vi.stubEnv('TMPDIR', '/tmp');
   try {

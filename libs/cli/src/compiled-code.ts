@@ -1,12 +1,13 @@
-/** Where Node keeps compiled code between runs. */
+/** The location of Node's compile cache. */
 import { userInfo } from 'node:os';
 import path from 'node:path';
 
 /**
- * A directory of the account that runs this process. Node's own choice is below the directory for temporary files, where it
- * belongs to whoever was first, and who could give root other code to run. `HOME` may be another account's after `sudo`.
+ * A directory of the account that runs this process. Node's default is in the shared temporary directory, where the
+ * first user to create it could plant code that root then runs. `HOME` is not used, because after `sudo` it may belong
+ * to another account.
  *
- * @returns undefined for an account that the system does not know, as in some containers
+ * @returns `undefined` if the account has no passwd entry, as in some containers
  */
 export function compiledCodeDirectory(): string | undefined {
   try {

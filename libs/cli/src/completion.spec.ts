@@ -9,7 +9,7 @@ async function script(shell: string) {
   return { code, ...terminal.printed };
 }
 
-/** What bash offers at the end of the words of a command line. */
+/** The completions that bash offers for the last word. */
 async function offered(...words: string[]): Promise<string[]> {
   const { out } = await script('bash');
   const line = words.map((word) => `'${word}'`).join(' ');
@@ -18,7 +18,7 @@ async function offered(...words: string[]): Promise<string[]> {
 }
 
 describe('completion', () => {
-  it('offers commands, the commands below them, and their options in bash', async () => {
+  it('offers commands, subcommands and options in bash', async () => {
     expect(await offered('')).toEqual(
       expect.arrayContaining(['init', 'cluster', 'doctor', 'completion', '--state-dir']),
     );
@@ -36,7 +36,7 @@ describe('completion', () => {
     expect(zsh.out).toContain(`'revoke:Make a token useless'`);
   });
 
-  it('names the shells that it knows', async () => {
+  it('lists the supported shells for an unknown one', async () => {
     expect(await script('tcsh')).toEqual({
       code: 1,
       out: '',

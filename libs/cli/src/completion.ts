@@ -1,9 +1,9 @@
-/** Shell completion, made from the declared commands, so that it never lacks one. */
+/** Generates shell completion from the declared commands, so that it is always complete. */
 import type { Command } from 'commander';
 
-/** A command with what may follow it. */
+/** A command and the words that can follow it. */
 interface Node {
-  /** Names from the root, without the program's own. */
+  /** The command names from the root, without the program name. */
   readonly path: readonly string[];
   readonly words: readonly Word[];
 }
@@ -19,7 +19,11 @@ const SCRIPTS: Readonly<Record<string, (program: string, nodes: readonly Node[])
   fish,
 };
 
-/** The script for `shell`. @throws Error when there is none for it */
+/**
+ * The completion script for `shell`.
+ *
+ * @throws Error if the shell is not supported
+ */
 export function completionScript(shell: string, program: Command): string {
   const script = SCRIPTS[shell];
   if (script === undefined) {
@@ -40,7 +44,7 @@ function nodesOf(command: Command, path: readonly string[]): Node[] {
   return [{ path, words }, ...children];
 }
 
-/** Bash and zsh walk the words before the cursor: what is no option and known as a command leads downwards. */
+/** The bash and zsh scripts walk the words before the cursor, and descend at each word that is a known subcommand. */
 function bash(program: string, nodes: readonly Node[]): string {
   return `# Completion of ${program} for bash: source it, or put it into bash-completion's completions folder.
 _${program}() {

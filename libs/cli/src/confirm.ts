@@ -1,10 +1,10 @@
-/** Asking before something is changed that cannot be taken back. */
+/** The confirmation prompt for irreversible changes. */
 import type { Settings } from './settings.js';
 
 /**
- * Asks a person; where nobody can be asked, or `--yes` was given, goes on.
+ * Prompts for confirmation. Does nothing if there is no terminal or `--yes` was given.
  *
- * @throws Error when the answer is not `yes`
+ * @throws Error if the answer is not `yes`
  */
 export async function confirm(
   { terminal, signal }: Settings,

@@ -1,4 +1,4 @@
-/** The way to the daemon, over its control socket, or to another member, with the time limit of the command. */
+/** Connects to the local daemon over its control socket, or to another member, with the command's timeout. */
 import type {
   FollowEventsOptions,
   Microcluster,
@@ -19,7 +19,7 @@ export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 export interface RequestOptions {
   readonly body?: unknown;
   readonly query?: Readonly<Record<string, string>>;
-  /** Told how old the answer is, seconds, when it is what the daemon knew before. */
+  /** Called with the age of the response in seconds, if the daemon returns stale data. */
   readonly onAge?: (seconds: number) => void;
 }
 
@@ -27,22 +27,22 @@ export type FollowOptions = FollowEventsOptions;
 
 /** Sends requests to one daemon. */
 export interface Connection {
-  /** The answer's metadata, as it came. */
+  /** Returns the unvalidated `metadata` of the response. */
   request(method: Method, path: string, options?: RequestOptions): Promise<unknown>;
-  /** What happens to the cluster; the time limit of the command is not one of the stream. */
+  /** Streams cluster events. The request timeout does not apply to the open stream. */
   events(options: FollowOptions): AsyncGenerator<StreamedEvent, void, void>;
 }
 
-/** The calls on the state directory. */
+/** Returns the client for the state directory. */
 export async function appOf({ stateDir }: Settings): Promise<Microcluster> {
   const client = await import('@microcluster/nest/client');
   return new client.Microcluster(stateDir);
 }
 
 /**
- * Runs `work` with a connection to the daemon, or to the member that the settings name, and closes it afterwards.
+ * Runs `work` with a connection to the local daemon, or to the member at `settings.address`, and closes it afterwards.
  *
- * @throws Error with the daemon's own text when it refuses, or saying why it could not be asked
+ * @throws Error with the daemon's message if it rejects a request, or with the reason why it is unreachable
  */
 export async function withDaemon<T>(
   settings: Settings,
@@ -87,7 +87,7 @@ export async function withDaemon<T>(
   }
 }
 
-/** The error of a call, with what can be done about it from the command line. */
+/** Adds CLI-specific details to the error of a request. */
 function withHint(error: MicroclusterClientError): Error {
   if (error.code === 'TIMEOUT') {
     return new Error(`${error.message}; give it longer with --timeout`, { cause: error });
@@ -103,7 +103,11 @@ function withHint(error: MicroclusterClientError): Error {
   return error;
 }
 
-/** Reads an answer into its type; a wrong one is an error that names the request. */
+/**
+ * Validates a response with `schema`.
+ *
+ * @param what names the request in the error message
+ */
 export function parseAnswer<T>(schema: ZodType<T>, what: string, answer: unknown): T {
   const result = schema.safeParse(answer);
   if (result.success) return result.data;

@@ -1,4 +1,4 @@
-/** A small HTTP server on a unix socket that answers as a daemon does, for tests of what is printed. */
+/** A fake daemon on a Unix socket, for tests of the CLI's output. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -6,22 +6,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-/** What was asked: method, path with query, and body. */
+/** A recorded request: method, path with query, and body. */
 export type Asked = readonly [string, string, unknown];
 
-/** An answer's payload, or the status and text of an error. */
+/** The payload of a response, or the status and message of an error. */
 export type Reply =
   | { readonly metadata: unknown; readonly headers?: Readonly<Record<string, string>> }
   | { readonly status: number; readonly error: string }
   /** Server-sent events; the stream ends after them. */
   | { readonly events: readonly object[] }
-  /** The beginning of a reply that never ends, as from a daemon that freezes while it sends. */
+  /** The start of a response that never ends, as from a daemon that hangs while sending. */
   | { readonly beginning: string; readonly type?: string };
 
 /**
- * Serves `replies` in order until the test is over.
+ * Serves `replies` in order until the test finishes.
  *
- * @returns the state directory to pass to a command, and what was asked so far
+ * @returns the state directory to pass to a command, and the requests received so far
  */
 export async function fakeDaemon(
   ...replies: readonly Reply[]

@@ -17,12 +17,12 @@ describe('parseDuration', () => {
     ['1h 30m', 5_400_000_000_000n],
     ['2 min', 120_000_000_000n],
     ['1day 12hours', 129_600_000_000_000n],
-  ])('reads %s', (text, expected) => {
+  ])('parses %s', (text, expected) => {
     expect(parseDuration(text)).toBe(expected);
   });
 
   it.each(['', 'h', '3', '3x', '3h ', ' 3h', '1h30', '--3h', '1e3s', '.5s', '999999999h'])(
-    'refuses %j and names it',
+    'rejects %j and quotes it',
     (text) => {
       expect(() => parseDuration(text)).toThrow(`Invalid duration "${text}"`);
     },
@@ -36,11 +36,11 @@ describe('parseDuration', () => {
     ['1 30m', 'write it like'],
     ['1,5h', 'write it like'],
     ['1w', 'write it like 10s, 1h30m, 500ms or 7d'],
-  ])('says what is wrong with %j', (text, reason) => {
+  ])('explains what is wrong with %j', (text, reason) => {
     expect(() => parseDuration(text)).toThrow(reason);
   });
 
-  it('reads back what is written in whole units', () => {
+  it('parses any combination of hours, minutes and seconds', () => {
     check(
       property(nat(10_000), nat(59), nat(59), (h, m, s) => {
         expect(parseDuration(`${h}h${m}m${s}s`)).toBe(BigInt(h * 3600 + m * 60 + s) * 10n ** 9n);
@@ -56,11 +56,11 @@ describe('parseTimeLimit', () => {
     ['0.5', 500],
     ['2m', 120_000],
     ['1ns', 1],
-  ])('reads %s as %d ms', (text, expected) => {
+  ])('parses %s as %d ms', (text, expected) => {
     expect(parseTimeLimit(text)).toBe(expected);
   });
 
-  it('refuses what is negative or no duration', () => {
+  it('rejects negative and invalid durations', () => {
     expect(() => parseTimeLimit('-1s')).toThrow('must not be negative');
     expect(() => parseTimeLimit('soon')).toThrow('Invalid duration "soon"');
   });

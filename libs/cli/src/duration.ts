@@ -1,7 +1,7 @@
-/** Durations as operators type them: `10s`, `1h30m`, `500ms`, `2 min`; a bare number is seconds where the caller says so. */
+/** Parses durations as operators type them: `10s`, `1h30m`, `500ms`, `2 min`. */
 import { quoted, wordFault } from '@microcluster/nest/operator-input';
 
-/** By their names in Go and in systemd. */
+/** The units, by their names in Go and in systemd. */
 const NANOSECONDS = new Map<string, bigint>(
   (
     [
@@ -25,10 +25,10 @@ const FRACTION_DIGITS = 13;
 const LONGEST = 2n ** 63n - 1n;
 
 /**
- * Reads a duration such as `3h`, `1h30m`, `1.5s`, `7d` (24 hours each) or `-5m`.
+ * Parses a duration such as `3h`, `1h30m`, `1.5s`, `7d` or `-5m`. A day is 24 hours.
  *
  * @returns nanoseconds
- * @throws Error that names the text when it is not a duration
+ * @throws Error that quotes the text if it is not a duration
  */
 export function parseDuration(text: string): bigint {
   const fault = wordFault(text);
@@ -58,13 +58,13 @@ function invalid(text: string, reason: string): Error {
 }
 
 function reasonOf(text: string): string {
-  // A capital M would be minutes to one and months to another.
+  // A capital M is ambiguous: it could mean minutes or months.
   if (/\d[A-Z]/.test(text)) return 'units are written in small letters, like 2h, 30m or 10s';
   return 'write it like 10s, 1h30m, 500ms or 7d';
 }
 
 /**
- * Reads a time limit: a duration as above, or a bare number of seconds (`30`, `0.5`).
+ * Parses a timeout: a duration, or a plain number of seconds (`30`, `0.5`).
  *
  * @returns milliseconds, rounded up, at least 0
  */

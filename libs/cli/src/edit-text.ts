@@ -1,4 +1,4 @@
-/** Opens the person's editor on a text. */
+/** Opens a text in the user's editor. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
@@ -6,15 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decodeText } from '@microcluster/nest/operator-input';
 
-/** Every system of the kind that runs a daemon has it. */
+/** Available on every system that can run a daemon. */
 const DEFAULT_EDITOR = 'vi';
 
 /**
- * Runs `VISUAL` or `EDITOR`, a command with arguments but without a shell's quotes, on a private file.
+ * Runs `VISUAL` or `EDITOR` on a private temporary file. The command can have arguments, but shell quoting is not
+ * supported.
  *
- * @param environment also the editor's
- * @returns the text as it was saved
- * @throws Error when the editor cannot be run or fails
+ * @param environment also passed to the editor
+ * @returns the saved text
+ * @throws Error if the editor cannot be started or fails
  */
 export async function editText(
   text: string,

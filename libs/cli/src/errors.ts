@@ -1,6 +1,6 @@
-/** Turns what went wrong into the one sentence that an operator reads. */
+/** Error helpers of the CLI. */
 
-/** Somebody has pressed Ctrl-C while the daemon was changing something. */
+/** The user pressed Ctrl-C while the daemon was changing something. */
 export class UnfinishedError extends Error {
   override readonly name = 'UnfinishedError';
 
@@ -11,7 +11,7 @@ export class UnfinishedError extends Error {
   }
 }
 
-/** The text of an error, without its name or stack. */
+/** The message of an error, without its name or stack. */
 export function describeError(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

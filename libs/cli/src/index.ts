@@ -1,4 +1,4 @@
-/** The command line of a daemon, for an application that offers it under its own name. */
+/** The `microctl` CLI, for applications that provide it under their own name. */
 export { runCommandLine } from './run-command-line.js';
 export type {
   ApplicationCommand,

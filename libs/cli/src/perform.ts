@@ -1,4 +1,4 @@
-/** Runs what a command does, within its time limit, and keeps its exit code. */
+/** Runs a command's action with its timeout, and records the exit code. */
 import type { Command } from 'commander';
 import { CommandLimit } from './command-limit.js';
 import { isLimitGiven } from './command-line.js';
@@ -13,8 +13,8 @@ export interface GlobalOptions {
 }
 
 /**
- * What it means that the limit has passed: the command has failed, or has shown things for as long as it should.
- * Some commands keep to the limit themselves.
+ * What an expired timeout means: `fail` is an error, `end` is the normal end of a stream, and with `own` the command
+ * enforces the timeout itself.
  */
 type AtLimit = 'fail' | 'end' | 'own';
 
@@ -36,8 +36,8 @@ export class CommandRun {
   ) {}
 
   /**
-   * A limit that was given is one of all that the command does; the default, which would cut what has always been waited
-   * for, is one of each request.
+   * An explicit `--timeout` applies to the whole command. The default applies only to each request, because it would
+   * otherwise abort commands that legitimately send many slow requests.
    */
   readonly perform: Perform = async (command, work, atLimit = 'fail') => {
     const { signal, terminal } = this;

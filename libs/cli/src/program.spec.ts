@@ -8,7 +8,7 @@ async function microctl(argv: string[], environment: Record<string, string> = {}
   return { code, ...terminal.printed };
 }
 
-/** A command, as its help describes it. */
+/** A command, as parsed from its help. */
 interface Described {
   readonly path: string[];
   readonly isGroup: boolean;
@@ -85,7 +85,7 @@ describe('microctl', () => {
       ['--state-dir', '/nowhere', 'shutdown'],
       '/nowhere/control.socket: it does not exist; start the daemon',
     ],
-  ])('fails with a sentence: %j', async (argv, text) => {
+  ])('fails with an error message: %j', async (argv, text) => {
     const { code, out, err } = await microctl(argv);
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(err).toMatch(/^Error: /);

@@ -1,4 +1,4 @@
-/** The commands of `microctl`, their flags and their help. What they do is loaded only when it is needed. */
+/** Declares the commands, flags and help of `microctl`. Their actions are loaded on demand. */
 import { explainCommandError, visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { adviceFor } from './advice.js';
@@ -16,7 +16,7 @@ import type { Terminal } from './terminal.js';
 import { packageVersion } from './version.js';
 
 const FAILURE = 1;
-/** As shells report a program that Ctrl-C has ended. */
+/** The conventional exit code after SIGINT. */
 const INTERRUPTED = 130;
 
 const NAME = 'microctl';
@@ -24,12 +24,12 @@ const NAME = 'microctl';
 /**
  * Runs one command line.
  *
- * @param argv the arguments after the program's name
- * @param environment `STATE_DIR` stands in for a missing `--state-dir`
- * @param signal aborted by Ctrl-C; the command ends its requests and gives up
- * @param application whose command line it is; by default nobody's
- * @returns the exit code: 0 when done (also after `--help`), 1 after a failure or a usage error, 2 when the doctor
- *   found a problem, 130 when interrupted
+ * @param argv the arguments after the program name
+ * @param environment provides `STATE_DIR` if `--state-dir` is missing
+ * @param signal aborted by Ctrl-C, which aborts the command's requests
+ * @param application the application's name, version and commands
+ * @returns the exit code: 0 on success (also after `--help`), 1 after a failure or a usage error, 2 if the doctor found
+ * a problem, and 130 if interrupted
  */
 export async function run(
   argv: readonly string[],
@@ -40,7 +40,7 @@ export async function run(
 ): Promise<number> {
   const name = application.name ?? NAME;
   const advise = adviceFor(name, environment);
-  // Nothing but sentences goes there.
+  // Standard error carries only messages, never data, so it is safe to rewrite.
   const terminal = { ...screen, err: (text: string) => screen.err(advise(text)) };
   const command = new CommandRun(environment, terminal, signal);
   const program = createProgram(application, name, terminal);
@@ -89,14 +89,14 @@ function createProgram(
   return groupOf(program);
 }
 
-/** In the order in which the help lists them. */
+/** The help lists the commands in this order. */
 function defineCommands(
   program: Command,
   definitions: Definitions,
   terminal: Terminal,
   added: readonly ApplicationCommand[] = [],
 ): void {
-  // An application keeps a command that it had before we had one of that name.
+  // These built-in commands were added later, so an application's command with the same name takes precedence.
   const isAdded = (name: string): boolean =>
     added.some(({ usage }) => usage.split(' ')[0] === name);
   defineInit(program, definitions);

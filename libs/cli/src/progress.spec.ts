@@ -11,7 +11,7 @@ const settings = (terminal: RecordingTerminal): Settings => ({
   signal: new AbortController().signal,
 });
 
-it('shows what is done and why it takes long, and clears the line in the end', async () => {
+it('shows the label and the detail, and clears the line at the end', async () => {
   const terminal = recordingTerminal({ answers: [] });
   const result = await withProgress(
     settings(terminal),
@@ -26,7 +26,7 @@ it('shows what is done and why it takes long, and clears the line in the end', a
   expect(terminal.printed.err.endsWith('\r\u001B[2K')).toBe(true);
 });
 
-it('says nothing where nobody watches, and lets failures through', async () => {
+it('prints nothing without a terminal, and rethrows errors', async () => {
   const terminal = recordingTerminal();
   const failing = withProgress(settings(terminal), 'Joining', async () => {
     throw new Error('refused');

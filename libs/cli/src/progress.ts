@@ -1,25 +1,24 @@
-/** Tells a person at a terminal that something long is under way. */
+/** Shows a progress spinner on a terminal during long operations. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Settings } from './settings.js';
 
 const FRAMES = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
 const FRAME_MS = 120;
-/** What is over sooner needs no progress, milliseconds. */
+/** Operations that finish within this many milliseconds show no spinner. */
 const PATIENCE_MS = 400;
 const DETAIL_MS = 1_000;
 const CLEAR_LINE = '\r\u001B[2K';
 
-/** What a line of progress says. */
+/** Updates the progress line. */
 export interface Progress {
-  /** Replaces the words in brackets. */
+  /** Replaces the text in parentheses. */
   detail(text: string): void;
 }
 
 /**
- * Runs `work`, showing `label` with the seconds that have passed on standard error. Prints nothing if that is
- * not a terminal.
+ * Runs `work` and shows `label` with the elapsed seconds on standard error. Prints nothing if that is not a terminal.
  *
- * @param options.watch asked about once a second for what is going on
+ * @param options.watch polled about once a second for the current status
  */
 export async function withProgress<T>(
   settings: Settings,

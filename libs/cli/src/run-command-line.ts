@@ -26,10 +26,10 @@ export async function runCommandLine(options: CommandLineOptions = {}): Promise<
     module.enableCompileCache(compiled);
   }
 
-  // The HTTP client's parser is WebAssembly. Node 20 also optimises it, for which a command would have to wait at its end.
+  // The HTTP client's parser is WebAssembly. Node 20 optimizes it in the background, which would delay the exit.
   setFlagsFromString('--liftoff-only');
 
-  // Somebody may read only the beginning of what is printed (`| head`).
+  // The reader may close the pipe early, as `| head` does.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(0);
     process.stderr.write(`Error: The output is not complete: ${error.message}\n`);
@@ -39,7 +39,7 @@ export async function runCommandLine(options: CommandLineOptions = {}): Promise<
   const { run } = await import('./program.js');
   const { terminal } = await import('./terminal.js');
 
-  // The first Ctrl-C ends the request, so that the daemon can take back what it has begun; the second ends us.
+  // The first Ctrl-C aborts the request, so that the daemon can roll back. The second one terminates the process.
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort(new Error('Interrupted')));
 

@@ -1,16 +1,16 @@
-/** What every command gets to know: the options that all of them share, and where to read and write. */
+/** The settings that every command receives: the global options and the terminal. */
 import type { Terminal } from './terminal.js';
 
 export interface Settings {
   /** Absolute path of the state directory. */
   readonly stateDir: string;
-  /** Of the member that is asked, `ip:port`; by default the local one, over its control socket. */
+  /** The `ip:port` of the member to query. Default: the local member, over its control socket. */
   readonly address?: string;
-  /** Time limit of each request, milliseconds; 0 waits for ever. */
+  /** The timeout of each request in milliseconds. 0 disables it. */
   readonly timeoutMs: number;
   /** Show each request on standard error. */
   readonly verbose: boolean;
   readonly terminal: Terminal;
-  /** Aborted by Ctrl-C, and when the limit that was given for the whole command has passed. */
+  /** Aborted by Ctrl-C, and when an explicit `--timeout` expires. */
   readonly signal: AbortSignal;
 }

@@ -1,21 +1,21 @@
-/** A terminal for tests, which keeps what was printed and answers questions. */
+/** A terminal for tests, which records output and answers prompts. */
 import type { Terminal } from './terminal.js';
 
 export interface RecordingTerminal extends Terminal {
   readonly printed: { out: string; err: string };
-  /** The questions that were asked. */
+  /** The prompts that were shown. */
   readonly questions: string[];
-  /** Those of them whose answers were not shown. */
+  /** The prompts whose input was hidden. */
   readonly secrets: string[];
-  /** The texts that were given to edit. */
+  /** The texts that were opened in the editor. */
   readonly edited: string[];
 }
 
 /**
- * @param options.input what is on standard input
- * @param options.whileWaitedFor happens while the person answers, edits or types
- * @param options.editor what the person makes of a text; without it, leaves it as it is
- * @param options.answers with them a person sits at the terminal, and gives these answers in order
+ * @param options.input the content of standard input
+ * @param options.whileWaitedFor called while the user answers, edits or types
+ * @param options.editor the user's edit. By default the text is unchanged.
+ * @param options.answers the answers to the prompts, in order. Setting this makes the terminal interactive.
  */
 export function recordingTerminal(
   options: {

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const COMPILED = new URL('../dist/terminal.js', import.meta.url);
 
-it('leaves imports following links, as pnpm needs it, when it has written to a pipe', async ({
+it('does not break symlink resolution of imports, which pnpm needs, after writing to a pipe', async ({
   signal,
 }) => {
   const folder = await mkdtemp(join(tmpdir(), 'microcluster-terminal-'));

@@ -1,4 +1,4 @@
-/** Where a command reads and writes: the process's own streams, or a test's. */
+/** The input and output of a command: the streams of the process, or a fake in tests. */
 import { fstatSync, writeFileSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 
@@ -15,18 +15,18 @@ export interface Terminal {
   streamInput?(signal: AbortSignal): AsyncIterable<Uint8Array>;
   /** Whether standard error is a terminal, even if standard input is redirected. Default: {@link isInteractive}. */
   readonly showsProgress?: boolean;
-  /** Whether a person sits there: standard input and standard error are a terminal. Otherwise nothing prompts. */
+  /** Whether standard input and standard error are both a terminal. Commands prompt only if they are. */
   readonly isInteractive: boolean;
   /**
-   * Puts a question on standard error and reads the answer; only where {@link isInteractive}.
+   * Prompts on standard error and reads the answer. Requires {@link isInteractive}.
    *
-   * @param options.isSecret shows nothing of the answer. Default `false`
+   * @param options.isSecret hides the input. Default `false`
    */
   ask(question: string, signal: AbortSignal, options?: AskOptions): Promise<string>;
   /**
-   * Lets the person change a text; only where {@link isInteractive}.
+   * Opens a text in the user's editor. Requires {@link isInteractive}.
    *
-   * @returns the text as it was saved
+   * @returns the saved text
    */
   edit(text: string, signal: AbortSignal): Promise<string>;
 }
@@ -34,9 +34,9 @@ export interface Terminal {
 /** The streams of this process. */
 export const terminal: Terminal = {
   out(text) {
-    // Without `bigint`, a look at a pipe keeps imports from following links (nodejs/node#51142).
+    // Without `bigint`, calling fstat on a pipe stops imports from resolving symlinks (nodejs/node#51142).
     const isFile = fstatSync(process.stdout.fd, { bigint: true }).isFile();
-    // Node's stream leaves out, without a word, what a disk that is almost full did not take.
+    // Node's stream silently drops the rest of a partial write to an almost full disk.
     if (isFile) writeFileSync(process.stdout.fd, Buffer.from(text));
     else process.stdout.write(text);
   },
@@ -58,7 +58,7 @@ export const terminal: Terminal = {
     }
     const { createInterface } = await import('node:readline/promises');
     const lines = createInterface({ input: process.stdin, output: process.stderr });
-    // The end of the input (Ctrl-D) is no answer.
+    // The end of input (Ctrl-D) counts as an empty answer.
     const ended = new Promise<string>((resolve) => lines.once('close', () => resolve('')));
     try {
       return await Promise.race([lines.question(question, { signal }), ended]);

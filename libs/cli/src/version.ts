@@ -1,7 +1,7 @@
 /** The version of this package. */
 import { createRequire } from 'node:module';
 
-/** Read only where it is printed: a program that names a version of its own has no such file beside it. */
+/** Read on demand, because a bundled program that passes its own version does not include this file. */
 export function packageVersion(): string {
   const manifest: unknown = createRequire(import.meta.url)('../package.json');
   if (

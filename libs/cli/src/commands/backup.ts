@@ -9,7 +9,7 @@ import type { Settings } from '../settings.js';
 
 const selfSchema = z.object({ name: z.string(), address: z.string() });
 
-/** Writes a backup, and prints where it is. Whoever types `backup` for `restore` is asked before the file is lost. */
+/** Writes a backup and prints its path. Prompts before overwriting a file, in case the user meant `restore`. */
 export async function backUp(
   settings: Settings,
   file = defaultName(new Date()),
@@ -25,7 +25,7 @@ export async function backUp(
   terminal.out(`${file}\n`);
 }
 
-/** Restores a backup after it was checked and the person has agreed. */
+/** Verifies a backup, prompts for confirmation, and restores it. */
 export async function restore(settings: Settings, file: string, isAgreed: boolean): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   if (!terminal.isInteractive && !isAgreed) {
@@ -35,7 +35,7 @@ export async function restore(settings: Settings, file: string, isAgreed: boolea
   const header = await app.checkBackup(file, { signal });
   terminal.err(describe(header));
   if (terminal.isInteractive && !isAgreed) {
-    // The wrong window is the wrong cluster.
+    // Name the cluster in the prompt, in case the user is in the wrong terminal window.
     const answer = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
     const { name, address } = parseAnswer(selfSchema, 'who this member is', answer);
     const question = `Replace all data of the cluster of ${name} at ${address} by this backup?`;

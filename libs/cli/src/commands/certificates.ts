@@ -1,4 +1,4 @@
-/** `microctl certificates`: replaces a certificate of the cluster, of an additional server, or of this member. */
+/** `microctl certificates`: rotates the certificate of the cluster, of an additional server, or of this member. */
 import { readFile } from 'node:fs/promises';
 import { decodeKeyFile } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
@@ -6,7 +6,7 @@ import { parseAnswer, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-/** Why a member does not have the certificate yet, by its name; Go peers say nothing. */
+/** Maps each member that does not have the certificate yet to the reason. Go members omit the field. */
 const answerSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
 
 /** The files of a new key pair, all PEM. */
@@ -16,7 +16,10 @@ export interface KeyPairFiles {
   readonly ca?: string;
 }
 
-/** Sends a new key pair to all members; without `files`, the daemon generates it. Names the members that lack it. */
+/**
+ * Sends a new key pair to all members, and lists those that did not receive it. Without `files`, the daemon generates
+ * the pair.
+ */
 export async function setCertificate(
   settings: Settings,
   name: string,
@@ -39,7 +42,7 @@ export async function setCertificate(
   settings.terminal.out(`Replaced the certificate of ${owner}${except}.\n`);
 }
 
-/** Replaces the certificate by which this member is known to the others; without files the daemon makes it. */
+/** Rotates the certificate that identifies this member to its peers. Without `files`, the daemon generates it. */
 export async function renewCertificate(settings: Settings, files?: KeyPairFiles): Promise<void> {
   const body = files === undefined ? undefined : await wireOf(files);
   await withProgress(settings, 'Replacing the certificate of this member', () =>

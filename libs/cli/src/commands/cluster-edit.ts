@@ -1,4 +1,7 @@
-/** `microctl cluster edit`: lets a cluster that has lost its majority go on with the data of this member (protocol.md, "Recovery"). */
+/**
+ * `microctl cluster edit`: recovers a cluster that has lost its quorum, using this member's data (protocol.md,
+ * "Recovery").
+ */
 import type { DqliteMember, RecoveryOutcome } from '@microcluster/nest/client';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
@@ -22,15 +25,15 @@ const COMMENT = `# Members of the cluster. Only address and role can be changed;
 const NO_LIST =
   'The standard input is empty; name the lost members with --lost, or write there what "cluster list --local --format yaml" prints, with your changes';
 
-/** How the members are changed. */
+/** The flags of the command. */
 export interface EditOptions {
-  /** Nobody is asked. */
+  /** Skips the confirmation prompt. */
   readonly yes?: boolean;
-  /** Names of members that are lost for good: nothing else is changed, and no list is edited. */
+  /** The names of permanently lost members. If set, the member list is not edited by hand. */
   readonly lost?: readonly string[];
 }
 
-/** Edits the members, on a terminal in an editor, else by the list on standard input. */
+/** Edits the member list in an editor or, without a terminal, reads it from standard input. */
 export async function editCluster(settings: Settings, options: EditOptions): Promise<void> {
   try {
     const outcome = await recover(settings, options);
@@ -45,7 +48,7 @@ async function recover(
   { yes: isAgreed = false, lost = [] }: EditOptions,
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
-  // A list on standard input was written for this; names in a command line alone may be a slip.
+  // A list on standard input is deliberate, but a name on the command line may be a mistake.
   if (!terminal.isInteractive && !isAgreed && lost.length > 0) {
     throw new Error('Nobody can be asked here; pass --yes to change the cluster');
   }
@@ -66,7 +69,7 @@ async function recover(
   );
 }
 
-/** Lost members stay in the list until they are removed; those that are left decide. */
+/** Makes the lost members spares and all others voters. Lost members stay in the list until they are removed. */
 function withoutVotes(members: readonly DqliteMember[], lost: readonly string[]): DqliteMember[] {
   return members.map((member) => ({
     ...member,

@@ -1,4 +1,4 @@
-/** `microctl cluster list`: shows the members. */
+/** `microctl cluster list`: lists the members. */
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { appOf, parseAnswer, withDaemon, type Connection } from '../connection.js';
@@ -6,7 +6,7 @@ import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
-/** In the order in which the API has them, which YAML keeps. */
+/** The fields are in the API's order, which the YAML output keeps. */
 const member = z.looseObject({
   name: z.string(),
   address: z.string(),
@@ -19,13 +19,13 @@ const member = z.looseObject({
 });
 type Member = z.infer<typeof member>;
 
-/** Prints what the cluster knows of its members. */
+/** Prints the members of the cluster. */
 export async function listMembers(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
   await withDaemon(settings, (daemon) => printMembers(settings, daemon, format));
 }
 
-/** As {@link listMembers}, over a connection that is open already. */
+/** Like {@link listMembers}, over an existing connection. */
 export async function printMembers(
   settings: Settings,
   daemon: Connection,

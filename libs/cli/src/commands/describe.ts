@@ -1,10 +1,10 @@
-/** `microctl describe`: shows what a member says of itself, and its configuration. */
+/** `microctl describe`: shows a member's identity and configuration. */
 import { z } from 'zod';
 import { parseAnswer, withDaemon, type Connection } from '../connection.js';
 import { render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
-/** In the order in which they are printed. */
+/** The fields are in output order. */
 const server = z.looseObject({
   name: z.string(),
   address: z.string(),
@@ -14,7 +14,9 @@ const server = z.looseObject({
 const configuration = z.looseObject({});
 const CONFIGURATION = '/core/1.0/daemon/config';
 
-/** Prints one object. The configuration is missing while the database is closed, and where a daemon cannot tell it. */
+/**
+ * Prints one object. It omits the configuration while the database is closed, or if the daemon has no endpoint for it.
+ */
 export async function describeMember(settings: Settings, format: string): Promise<void> {
   if (format !== 'yaml' && format !== 'json') throw new Error(`Invalid format "${format}"`);
   const description = await withDaemon(settings, async (daemon) => {
@@ -28,11 +30,11 @@ export async function describeMember(settings: Settings, format: string): Promis
 async function configurationOf(daemon: Connection): Promise<object> {
   const { isClientError } = await import('@microcluster/nest/client');
   try {
-    // Members in Go do not know the parameter, and answer what is stored.
+    // Go members ignore the parameter and return the stored configuration.
     const answer = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);
     return parseAnswer(configuration, `GET ${CONFIGURATION}`, answer);
   } catch (error) {
-    // Members in Go before 3.1 have no such endpoint.
+    // Go members before 3.1 have no such endpoint.
     if (isClientError(error, 'REPLIED') && error.status === 404) return {};
     throw error;
   }

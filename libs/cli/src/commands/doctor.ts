@@ -1,4 +1,4 @@
-/** `microctl doctor`: compares what all members know, and prints what is wrong with the command that repairs it. */
+/** `microctl doctor`: compares the state of all members, and prints each problem with the command that repairs it. */
 import type { Diagnosis, Finding, Fix } from '@microcluster/nest/client';
 import type { Advise } from '../advice.js';
 import { confirm } from '../confirm.js';
@@ -9,9 +9,9 @@ import { wrap } from '../output/wrap.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-/** Exit code when the command worked and something is wrong with the cluster. */
+/** The exit code if the command ran and found a problem. */
 const PROBLEMS = 2;
-/** Width of the column of findings in tables, characters. */
+/** The width of the FINDING column in tables, in characters. */
 const FINDING_WIDTH = 52;
 
 /** The flags of the command. */
@@ -21,7 +21,7 @@ export interface DoctorOptions {
   readonly yes?: boolean;
 }
 
-/** @returns the exit code: 0 when nothing is wrong, 2 when something is */
+/** @returns the exit code: 0 if the cluster is healthy, and 2 otherwise */
 export async function doctor(
   settings: Settings,
   options: DoctorOptions,
@@ -60,7 +60,7 @@ async function diagnose(settings: Settings): Promise<Diagnosis> {
   );
 }
 
-/** One repair that fails does not prevent the next; the end of the command does. */
+/** A failed repair does not prevent the next one. Aborting the command does. */
 async function repair(settings: Settings, fix: Fix, problem: string): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   signal.throwIfAborted();
@@ -106,7 +106,7 @@ async function print(
   );
 }
 
-/** What is printed of a finding; `fixable` tells whether `--fix` repairs it. */
+/** The printed form of a finding. `fixable` says whether `--fix` repairs it. */
 function withoutFix({ fix, ...finding }: Finding): unknown {
   return { ...finding, fixable: fix !== undefined };
 }

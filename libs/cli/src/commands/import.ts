@@ -8,7 +8,7 @@ import type { Settings } from '../settings.js';
 
 const MIB = 1024 * 1024;
 
-/** The daemon is a member in Go or an older release. None of the input has been consumed. */
+/** The daemon is a Go member or an older release. None of the input has been consumed. */
 export class ImportUnsupportedError extends Error {
   override readonly name = 'ImportUnsupportedError';
 
@@ -48,7 +48,7 @@ export async function importScript(
   out(`Ran ${count(statements, 'statement')}, ${count(rows, 'row')} affected\n`);
 }
 
-/** Only a `--timeout` that was given limits an import; it aborts the signal. */
+/** An import has no default timeout. An explicit `--timeout` aborts the signal. */
 async function runImport<T>(
   settings: Settings,
   unit: string,

@@ -1,4 +1,4 @@
-/** `microctl init`: founds a cluster or joins one. */
+/** `microctl init`: bootstraps or joins a cluster. */
 import { assertAddress } from '../address.js';
 import { appOf, withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
@@ -9,11 +9,11 @@ import { joinToken, type TokenOptions } from './join-token.js';
 /** The flags of the command. */
 export interface InitOptions extends TokenOptions {
   readonly bootstrap?: boolean;
-  /** `key=value` texts, handed to the hooks. */
+  /** `key=value` pairs that are passed to the hooks. */
   readonly config: readonly string[];
 }
 
-/** Asks the daemon to become the member `name` at `address`; prints nothing when that worked. */
+/** Makes the daemon the member `name` at `address`. Prints nothing on success. */
 export async function init(
   settings: Settings,
   name: string,
@@ -38,7 +38,7 @@ export async function init(
   );
 }
 
-/** The text with which the daemon says why it cannot list members yet; empty once it can. */
+/** The daemon's reason why it cannot list members yet, or an empty string once it can. */
 async function databaseStatus(settings: Settings): Promise<string> {
   const app = await appOf(settings);
   return app.getClusterMembers({ signal: settings.signal }).then(() => '', describeError);

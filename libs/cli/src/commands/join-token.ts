@@ -1,4 +1,4 @@
-/** Where `microctl init` gets its join token from, so that no other user of the machine sees it. */
+/** Reads the join token for `microctl init` without exposing it to other users of the machine. */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { decodeText } from '@microcluster/nest/operator-input';
@@ -13,14 +13,14 @@ export interface TokenOptions {
 }
 
 const STANDARD_INPUT = '-';
-/** The text of the original for a command line that says neither. */
+/** The message of Go's microctl if neither option is given. */
 const NEITHER = 'Option must be one of bootstrap or token';
 
 /**
- * The join token as it was given; the daemon reads it. Without any option, a person at a terminal is asked.
+ * Returns the join token unparsed, because the daemon parses it. Without an option, it prompts on a terminal.
  *
- * @param name of the member that is to join
- * @throws Error when there is none
+ * @param name the name of the joining member
+ * @throws Error if there is no token
  */
 export async function joinToken(
   settings: Settings,
@@ -61,7 +61,7 @@ async function readTokenFile(file: string, signal: AbortSignal): Promise<string>
   }
 }
 
-/** Whether the file and all directories above it let every user through. */
+/** Whether every user can read the file and traverse all of its parent directories. */
 async function isOpenToAll(file: string): Promise<boolean> {
   const status = await stat(file);
   if (!status.isFile() || (status.mode & 0o004) === 0) return false;

@@ -1,4 +1,4 @@
-/** `microctl cluster remove`: removes a member, or says what that would do. */
+/** `microctl cluster remove`: removes a member, or shows the effect of removing it. */
 import type { RemovalPlan } from '@microcluster/nest/client';
 import { shellWord } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
@@ -9,24 +9,27 @@ import { appOf, parseAnswer, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-/** The steps that were left out, and why; Go peers say nothing. */
+/** The skipped steps with their reasons. Go members omit the field. */
 const answerSchema = z.object({
   skipped: z.array(z.object({ step: z.string(), reason: z.string() })).optional(),
 });
 
-/** The daemon knows its name without asking anybody, milliseconds. */
+/** The timeout for the local member's name, in milliseconds. The daemon responds without contacting its peers. */
 const STATUS_MS = 5_000;
 
 /** The flags of the command. */
 export interface RemoveOptions {
   readonly force?: boolean;
-  /** Of a member that only the database knows. */
+  /** The address of a member that exists only in the Raft configuration. */
   readonly address?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
 
-/** Removes a member; prints which steps were skipped, and what it still knows. With `--dry-run`, prints what would happen and changes nothing. */
+/**
+ * Removes a member, then prints the skipped steps and how to rotate the cluster key. With `--dry-run`, it prints the
+ * plan and changes nothing.
+ */
 export async function removeMember(
   settings: Settings,
   name: string,
@@ -40,7 +43,7 @@ export async function removeMember(
     return;
   }
   if (terminal.isInteractive && options.yes !== true) {
-    // What cannot be predicted, because records disagree, may still be what has to be removed.
+    // Planning fails if the cluster's records disagree. The member may still have to be removed.
     const consequences = await plan(settings, name).then(describePlan, () => '');
     terminal.err(consequences);
   }
@@ -67,7 +70,7 @@ export async function removeMember(
   );
 }
 
-/** Whether the daemon that is asked is the member itself, which belongs to no cluster after its removal. */
+/** Whether `name` is the local member. After its removal, its daemon cannot run cluster commands. */
 async function isMember(settings: Settings, name: string): Promise<boolean> {
   const app = await appOf(settings);
   return app.status({ signal: settings.signal, timeoutMs: STATUS_MS }).then(

@@ -3,7 +3,7 @@ import { withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-/** Asks the daemon to stop; prints nothing when it has. */
+/** Shuts the daemon down. Prints nothing on success. */
 export async function shutdown(settings: Settings): Promise<void> {
   await withProgress(settings, 'Stopping the daemon', () =>
     withDaemon(settings, (daemon) => daemon.request('POST', '/core/control/shutdown')),

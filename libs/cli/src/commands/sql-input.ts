@@ -10,7 +10,7 @@ export interface LargeInput extends AsyncIterable<Uint8Array> {
   text(): Promise<string>;
 }
 
-/** Reads no more of standard input than it takes to tell whether it fits into one request. */
+/** Reads only as much of standard input as it needs to decide whether the input fits into one request. */
 export async function readSqlInput({ terminal, signal }: Settings): Promise<string | LargeInput> {
   if (terminal.isInteractive || terminal.streamInput === undefined) {
     return terminal.readInput(signal);

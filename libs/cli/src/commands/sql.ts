@@ -16,7 +16,7 @@ const result = z.object({
 const batch = z.object({ Results: z.array(result).nullable() });
 
 const PATH = '/core/internal/sql';
-/** What a dump has for each token that nobody has used yet, and for the members of its cluster. */
+/** These match a dump's unused join tokens and its member table. */
 const DUMPED_TOKEN = /^INSERT INTO "?core_token_records"? /m;
 const DUMPED_MEMBERS = /^CREATE TABLE (?:IF NOT EXISTS )?"?core_cluster_members"? /m;
 const HAS_TOKENS =
@@ -25,10 +25,10 @@ const WHOLE_CLUSTER =
   'This is the dump of a whole cluster, whose members and join tokens would get into this one; keep only the statements for your own tables, or restore a file of "microctl backup"';
 
 /**
- * Runs `query`; `.dump` and `.schema` print the database, `-` reads the query from standard input. Input that
- * is too large for one request is streamed.
+ * Runs `query`. `.dump` and `.schema` print the database, and `-` reads the query from standard input. Input that is
+ * too large for one request is streamed.
  *
- * @param options.transaction keep all of the statements or none
+ * @param options.transaction run all statements in one transaction
  */
 export async function sql(
   settings: Settings,
@@ -43,7 +43,7 @@ export async function sql(
     await importScript(settings, input, transaction);
   } catch (error) {
     if (!(error instanceof ImportUnsupportedError)) throw error;
-    // That daemon decides itself whether the request is too large.
+    // The daemon applies its own size limit to the request.
     await runInOneRequest(settings, await input.text(), transaction);
   }
 }
@@ -77,7 +77,7 @@ async function runInOneRequest(
   });
 }
 
-/** @throws Error when it is one that only the shell of SQLite has */
+/** @throws Error for a dot command that only the SQLite shell supports */
 function dotCommand(text: string): string {
   const command = text.trim();
   if (command === '.dump' || command === '.schema') return command;

@@ -1,4 +1,4 @@
-/** `microctl tokens`: makes, shows and revokes join tokens. */
+/** `microctl tokens`: creates, lists and revokes join tokens. */
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseDuration } from '../duration.js';
@@ -16,7 +16,7 @@ export interface AddTokenOptions {
   readonly anyName?: boolean;
 }
 
-/** Prints a new token for the machine `name`, or for one that chooses its name itself. */
+/** Prints a new token for the member `name` or, with `anyName`, for a member with any name. */
 export async function addToken(
   settings: Settings,
   name: string,
@@ -49,14 +49,14 @@ export async function listTokens(settings: Settings, format: string): Promise<vo
   );
 }
 
-/** Makes a token useless; prints nothing when that worked. */
+/** Revokes a token. Prints nothing on success. */
 export async function revokeToken(settings: Settings, name: string): Promise<void> {
   await withDaemon(settings, (daemon) =>
     daemon.request('DELETE', `/core/1.0/tokens/${encodeURIComponent(name)}`),
   );
 }
 
-/** Nanoseconds, as a number where it can hold them exactly. */
+/** Returns nanoseconds, as a `number` if that is exact. */
 function lifetime(text: string): number | bigint {
   try {
     const nanoseconds = parseDuration(text);

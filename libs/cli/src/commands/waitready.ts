@@ -3,7 +3,7 @@ import { appOf } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-/** Asks until the answer is yes or the time limit has passed. */
+/** Polls until the daemon is ready or the timeout expires. */
 export async function waitReady(settings: Settings): Promise<void> {
   const { timeoutMs, signal } = settings;
   const app = await appOf(settings);

@@ -1,11 +1,11 @@
-/** `microctl cluster list --watch`: shows the members, and again whenever something happens to them. */
+/** `microctl cluster list --watch`: lists the members, and lists them again after each event. */
 import { withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
 import { assertFormat } from '../output/render.js';
 import type { Settings } from '../settings.js';
 import { printMembers } from './cluster.js';
 
-/** Prints a list for all events that came during the last one. A list that fails is not the end. */
+/** Events that arrive while a list is being printed cause a single new list. A failed list does not end the watch. */
 export async function watchMembers(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
   await withDaemon(settings, async (daemon) => {
@@ -27,7 +27,8 @@ export async function watchMembers(settings: Settings, format: string): Promise<
       isDue = true;
       printing = printing.then(print);
     };
-    // Only once the stream is open: nothing happens unnoticed between the list and the first event.
+    // Print the first list after the stream has opened, so that no change between the list and the first event is
+    // missed.
     try {
       for await (const _event of daemon.events({ onOpen: show, signal: settings.signal })) show();
     } finally {

@@ -1,4 +1,4 @@
-/** The commands that replace certificates. */
+/** The commands that rotate certificates. */
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { KeyPairFiles } from '../commands/certificates.js';

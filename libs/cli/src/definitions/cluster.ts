@@ -1,4 +1,4 @@
-/** The commands that make a cluster, and change who belongs to it. */
+/** The commands that create a cluster and change its membership. */
 import type { Command } from 'commander';
 import { commaList, groupOf, isLimitGiven, leaf } from '../command-line.js';
 import type { EditOptions } from '../commands/cluster-edit.js';
@@ -105,7 +105,7 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
     );
 }
 
-/** Lists again and again. The default limit is one of a single list, so that here it is none. */
+/** The default timeout is meant for a single list, so it does not apply to a watch. */
 async function watchList(of: Settings, command: Command, options: ListOptions): Promise<void> {
   if (options.local) throw new Error('--watch asks the daemon, which --local does not');
   const { watchMembers } = await import('../commands/watch.js');

@@ -1,4 +1,4 @@
-/** The commands about one daemon: what it is, what it notices, whether it is well, and its end. */
+/** The commands that inspect, diagnose and stop one daemon. */
 import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { DoctorOptions } from '../commands/doctor.js';

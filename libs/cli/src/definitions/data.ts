@@ -1,4 +1,4 @@
-/** The commands about what is in the database. */
+/** The commands that read and write the data. */
 import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { Definitions } from './definitions.js';

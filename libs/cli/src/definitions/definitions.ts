@@ -1,11 +1,11 @@
-/** What the definitions of commands have in common. */
+/** Types and helpers that the command definitions share. */
 import type { Advise } from '../advice.js';
 import type { Perform } from '../perform.js';
 import type { Settings } from '../settings.js';
 
-/** What a definition is given. */
+/** The dependencies of a command definition. */
 export interface Definitions {
-  /** Of the program. */
+  /** The program name. */
   readonly name: string;
   readonly perform: Perform;
   readonly advise: Advise;
@@ -13,7 +13,7 @@ export interface Definitions {
 
 export const FORMATS = 'table|json|yaml|csv|compact';
 
-/** The settings with which the member at `address` is asked, where there is one. */
+/** Returns settings that target the member at `address`, if one is given. */
 export function at(address: string | undefined, of: Settings): Settings {
   return address === undefined ? of : { ...of, address };
 }

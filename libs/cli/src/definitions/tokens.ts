@@ -1,4 +1,4 @@
-/** The commands about join tokens. */
+/** The commands that manage join tokens. */
 import type { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { AddTokenOptions } from '../commands/tokens.js';

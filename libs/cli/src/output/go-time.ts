@@ -1,9 +1,9 @@
-/** Times as Go prints them, which is what scripts around the original expect. */
+/** Formats times as Go does, because scripts written for Go's microctl expect that format. */
 
 /**
- * Rewrites an RFC 3339 time (`2024-10-22T11:22:33.5Z`) as Go's text (`2024-10-22 11:22:33.5 +0000 UTC`).
+ * Converts an RFC 3339 time (`2024-10-22T11:22:33.5Z`) to Go's format (`2024-10-22 11:22:33.5 +0000 UTC`).
  *
- * @returns the text itself when it is no such time
+ * @returns the input unchanged if it is not an RFC 3339 time
  */
 export function goTime(rfc3339: string): string {
   const match = /^(\d{4}-\d{2}-\d{2})T(\d{2}:\d{2}:\d{2})(\.\d+)?(?:Z|([+-]\d{2}):(\d{2}))$/.exec(

@@ -6,7 +6,7 @@ const objects = [{ name: 'c10', count: 2n ** 63n, extensions: ['a'], none: null 
 const listing = { header: ['NAME'], rows: [['c10'], ['c2'], ['C1']], objects };
 
 describe('render', () => {
-  it('sorts rows naturally in the formats for people', async () => {
+  it('sorts rows naturally in the tabular formats', async () => {
     expect(await render('csv', listing)).toBe('C1\nc2\nc10\n');
     expect(await render('compact', listing)).toBe(' NAME\n C1\n c2\n c10\n');
   });
@@ -17,7 +17,7 @@ describe('render', () => {
     );
   });
 
-  it('prints yaml that reads back', async () => {
+  it('prints YAML that parses back to the same value', async () => {
     const certificate = '-----BEGIN CERTIFICATE-----\nabc\n-----END CERTIFICATE-----\n';
     const members = [
       { clustermemberlocal: { name: 'c1', certificate }, role: 'voter', secret: '' },

@@ -7,9 +7,9 @@ export type Format = (typeof FORMATS)[number];
 export interface Listing {
   readonly header: readonly string[];
   readonly rows: readonly (readonly string[])[];
-  /** The same as the API gave it, for json and yaml. */
+  /** The data as the API returned it, for JSON and YAML. */
   readonly objects: unknown;
-  /** The rows are in an order that means something, and keep it. Default `false`. */
+  /** Whether the rows are already in a meaningful order, which is then kept. Default `false`. */
   readonly isSorted?: boolean;
 }
 
@@ -31,7 +31,7 @@ export async function render(format: Format, listing: Listing): Promise<string> 
     case 'json':
       return `${jsonOf(listing.objects)}\n`;
     case 'yaml': {
-      // Loaded by whoever wants it: it takes longer than the rest of a short command.
+      // Imported on demand, because loading it takes longer than the rest of a short command.
       const { stringify } = await import('yaml');
       return stringify(listing.objects, { indentSeq: false, lineWidth: 0 });
     }
@@ -40,7 +40,7 @@ export async function render(format: Format, listing: Listing): Promise<string> 
 
 const collator = new Intl.Collator('en', { numeric: true });
 
-/** Rows in the order of their columns, with numbers inside text counted as numbers: c2 before c10. */
+/** Sorts rows column by column, comparing embedded numbers numerically: c2 before c10. */
 function sortNaturally(rows: readonly (readonly string[])[]): (readonly string[])[] {
   return [...rows].sort((a, b) => {
     for (let column = 0; column < Math.max(a.length, b.length); column += 1) {

@@ -8,7 +8,7 @@ const ROWS = [
 ];
 
 describe('gridTable', () => {
-  it('draws a line between all rows and centres the headers', () => {
+  it('draws a line between all rows and centers the headers', () => {
     expect(gridTable(HEADER, ROWS)).toBe(
       [
         '+------+----------------+',
@@ -29,7 +29,7 @@ describe('gridTable', () => {
     );
   });
 
-  it('gives a cell with several lines as many lines', () => {
+  it('renders a multi-line cell on several lines', () => {
     expect(gridTable(['A', 'B'], [['1\n2', 'x']])).toContain('| 1 | x |\n| 2 |   |\n');
   });
 });
@@ -57,7 +57,7 @@ describe('sqlTable', () => {
     );
   });
 
-  it('shows control characters instead of obeying them', () => {
+  it('escapes control characters', () => {
     const text = sqlTable(['a'], [['\u001b[31mred\u0007 \u202eback']]);
     expect(text).toContain('| \\x1b[31mred\\x07 \\u202eback |');
   });

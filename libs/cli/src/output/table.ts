@@ -1,13 +1,13 @@
-/** Rows as text: a grid, columns without borders, or comma-separated values. */
+/** Renders rows as a grid, as columns without borders, or as CSV. */
 
 type Row = readonly string[];
 
-/** An ASCII grid with centred headers and a line between all rows. */
+/** An ASCII grid with centered headers and a line between all rows. */
 export function gridTable(header: Row, rows: readonly Row[]): string {
   return grid(header, rows, true);
 }
 
-/** An ASCII grid as SQL shells print it: lines only around the header and the whole. */
+/** An ASCII grid as SQL shells print it, with no lines between the data rows. */
 export function sqlTable(header: Row, rows: readonly Row[]): string {
   return grid(header, rows, false);
 }
@@ -51,7 +51,7 @@ function grid(header: Row, rows: readonly Row[], lineBetweenRows: boolean): stri
   );
 }
 
-/** The lines of a row whose cells may have several. */
+/** Splits a row with multi-line cells into single-line rows. */
 function linesOf(row: readonly Row[]): string[][] {
   const height = Math.max(1, ...row.map((cell) => cell.length));
   return Array.from({ length: height }, (_, at) => row.map((cell) => cell[at] ?? ''));
@@ -67,7 +67,7 @@ function columnWidths(lines: readonly Row[]): number[] {
   return widths;
 }
 
-/** Control characters as escapes, so that data can neither break the table nor command the terminal. */
+/** Escapes control characters, so that data can neither break the table nor control the terminal. */
 function visible(text: string): string {
   return text.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (character) => {
     const code = character.charCodeAt(0).toString(16);
@@ -79,7 +79,7 @@ const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
 const COMBINING = /\p{Mn}|\p{Me}|\p{Cf}/u;
 
-/** How many columns of a terminal the text takes. */
+/** The number of terminal columns that the text occupies. */
 function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) {

@@ -1,6 +1,6 @@
-/** Breaks a sentence into lines at its spaces. */
+/** Wraps text at spaces. */
 
-/** @param width longest line, characters; a longer word keeps a line of its own */
+/** @param width the maximum line length in characters. A longer word gets a separate line. */
 export function wrap(text: string, width: number): string {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

@@ -1,21 +1,23 @@
-/** Every error that the library throws: its text, whether a retry is safe, and what is known about the effect. */
+/**
+ * The error codes of the library, each with its message, whether a retry is safe, and whether the request took effect.
+ */
 
 /**
- * What may be repeated after the error without risking a second effect.
+ * What the caller can retry after the error without applying a write twice.
  *
  * - `statement`: the same statement, on the same connection.
- * - `transaction`: everything since BEGIN, after a ROLLBACK (or on another connection).
- * - `other-node`: the same work on a new connection to whoever leads now.
- * - `none`: nothing by itself; the caller has to decide or to mend something first.
+ * - `transaction`: everything since BEGIN, after a ROLLBACK or on another connection.
+ * - `other-node`: the same work, on a new connection to the current leader.
+ * - `none`: nothing automatically. The caller must decide, or fix the cause first.
  */
 export type RetryAdvice = 'statement' | 'transaction' | 'other-node' | 'none';
 
 /**
- * What is known about the effect of the failed request.
+ * Whether the failed request took effect.
  *
  * - `not-executed`: it had no effect and will have none.
  * - `unknown`: it may have been committed, or may still be.
- * - `rejected`: the database understood it and said no; it had no effect.
+ * - `rejected`: the database rejected it, so it had no effect.
  */
 export type ErrorOutcome = 'not-executed' | 'unknown' | 'rejected';
 

@@ -1,9 +1,9 @@
-/** Tests of the error class and of the promises that its catalogue makes. */
+/** Tests of the error class and of the invariants of its catalog. */
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { DQLITE_ERRORS, DqliteError, isDqliteError, type ErrorParameters } from './index.js';
 
 describe('DqliteError', () => {
-  it('fills the template and takes retry and outcome from the catalogue', () => {
+  it('fills the template and takes retry and outcome from the catalog', () => {
     const error = new DqliteError('NOT_LEADER', { address: '10.0.0.1:9000' });
 
     expect(error.message).toContain('10.0.0.1:9000');
@@ -15,7 +15,7 @@ describe('DqliteError', () => {
     });
   });
 
-  it('lets the thrower sharpen retry and outcome and keeps the cause', () => {
+  it('lets the caller override retry and outcome, and keeps the cause', () => {
     const cause = new Error('ECONNRESET');
     const error = new DqliteError(
       'CONNECTION_LOST',
@@ -26,7 +26,7 @@ describe('DqliteError', () => {
     expect(error).toMatchObject({ cause, retry: 'transaction', outcome: 'unknown', sqliteCode: 5 });
   });
 
-  it('is recognised by brand, also when it comes from another copy of the package', () => {
+  it('is recognized by its brand, even from another copy of the package', () => {
     const foreign = Object.assign(new Error('x'), {
       [Symbol.for('@microcluster/dqlite/error')]: true,
       code: 'BUSY',
@@ -40,7 +40,7 @@ describe('DqliteError', () => {
     expect(isDqliteError('BUSY')).toBe(false);
   });
 
-  it('asks for exactly the parameters of the template', () => {
+  it('requires exactly the parameters of the template', () => {
     expectTypeOf<ErrorParameters<'NODE_STATE'>>().toEqualTypeOf<{
       readonly action: string | number | bigint;
       readonly state: string | number | bigint;
@@ -48,7 +48,7 @@ describe('DqliteError', () => {
   });
 });
 
-describe('the catalogue', () => {
+describe('the catalog', () => {
   it.each(Object.entries(DQLITE_ERRORS))(
     '%s never advises a blind retry of an unknown outcome',
     (_, entry) => {
@@ -56,7 +56,7 @@ describe('the catalogue', () => {
     },
   );
 
-  it.each(Object.entries(DQLITE_ERRORS))('%s is one sentence without a full stop', (_, entry) => {
+  it.each(Object.entries(DQLITE_ERRORS))('%s has a message without a final period', (_, entry) => {
     expect(entry.template).not.toMatch(/[.\n]$/);
     expect(entry.template.length).toBeGreaterThan(5);
   });

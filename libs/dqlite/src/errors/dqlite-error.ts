@@ -1,4 +1,4 @@
-/** The one error class of the library, recognised by brand so that two copies of the package agree. */
+/** The error class of the library. It is recognized by a brand, so that it works across copies of the package. */
 import {
   DQLITE_ERRORS,
   type DqliteErrorCode,
@@ -9,19 +9,19 @@ import {
 
 const BRAND = Symbol.for('@microcluster/dqlite/error');
 
-/** What a thrower may add to, or sharpen in, the catalogue's entry. */
+/** Details that extend or override the catalog entry. */
 export interface DqliteErrorDetails {
   readonly cause?: unknown;
   /** Extended SQLite result code, or a code of the dqlite server (dqlite-protocol.md, "Error codes"). */
   readonly sqliteCode?: number;
-  /** The text of the server, unchanged. */
+  /** The server's message, unchanged. */
   readonly serverMessage?: string;
   readonly retry?: RetryAdvice;
   readonly outcome?: ErrorOutcome;
 }
 
 /**
- * An error of this library: `code` names it, `retry` and `outcome` say whether repeating is safe.
+ * An error of this library. `code` identifies it, and `retry` and `outcome` say whether a retry is safe.
  *
  * @example
  * throw new DqliteError('NODE_STATE', { action: 'start', state: 'running' });
@@ -34,9 +34,9 @@ export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Er
   readonly serverMessage?: string;
 
   /**
-   * @param code entry of {@link DQLITE_ERRORS}
-   * @param parameters values of the placeholders in its template
-   * @param details cause, SQLite code, and a retry advice or outcome that differs from the entry's
+   * @param code an entry of {@link DQLITE_ERRORS}
+   * @param parameters the values of the placeholders in its template
+   * @param details the cause, the SQLite code, and overrides for `retry` and `outcome`
    */
   constructor(code: C, parameters: ErrorParameters<C>, details: DqliteErrorDetails = {}) {
     const entry = DQLITE_ERRORS[code];
@@ -57,7 +57,7 @@ export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Er
   }
 }
 
-/** Whether `error` was thrown by this library, in this copy of the package or another; optionally with one of `codes`. */
+/** Whether `error` comes from any copy of this library and, if `codes` are given, has one of them. */
 export function isDqliteError<C extends DqliteErrorCode>(
   error: unknown,
   ...codes: readonly C[]

@@ -1,4 +1,4 @@
-/** Where a client connects to, and what it believes of the other side (protocol.md, "TLS"). */
+/** The target of a client, and how the client verifies it (protocol.md, "TLS"). */
 import net from 'node:net';
 import tls from 'node:tls';
 import { toError } from '../errors/causes.js';
@@ -17,37 +17,41 @@ export interface SocketTarget {
 export interface MemberTarget {
   /** `ip:port`. */
   readonly address: string;
-  /** The key pair that is presented, PEM; without one, the caller is a stranger to the member. */
+  /** The client's key pair, as PEM. Without one, the member treats the caller as unauthenticated. */
   readonly identity?: { readonly certificate: string; readonly privateKey: string };
-  /** The certificate, PEM, that the member must show; several during a rotation. */
+  /** The certificate that the member must present, as PEM. Pass several during a rotation. */
   readonly trusted: string | readonly string[];
-  /** `ip:port` that is dialled instead of the address. */
+  /** An `ip:port` to connect to instead of `address`. */
   readonly via?: string;
 }
 
 export type ClientTarget = SocketTarget | MemberTarget;
 
-/** The kernel probes an idle connection to a member this often, milliseconds. */
+/** The TCP keep-alive delay for an idle connection to a member, in milliseconds. */
 const TCP_KEEPALIVE_MS = 3_000;
 
-/** Opens connections to one place. */
+/** Opens connections to one target. */
 export interface Endpoint {
-  /** As error texts name it. */
+  /** The name of the target in error messages. */
   readonly label: string;
   /** Value of the `Host` header. */
   readonly host: string;
-  /** URL up to the path, for error texts. */
+  /** The URL without a path, for error messages. */
   readonly origin: string;
-  /** @throws MicroclusterClientError `UNREACHABLE` or `UNTRUSTED`; whatever `signal` was aborted with */
+  /** @throws MicroclusterClientError `UNREACHABLE` or `UNTRUSTED`, or the abort reason of `signal` */
   connect(signal: AbortSignal): Promise<net.Socket>;
 }
 
-/** The endpoint of a target. @throws InvalidValueError when address or certificates do not parse */
+/**
+ * Creates the endpoint for a target.
+ *
+ * @throws InvalidValueError if the address or a certificate is invalid
+ */
 export function endpointOf(target: ClientTarget): Endpoint {
   return 'socketPath' in target ? socketEndpoint(target) : memberEndpoint(target);
 }
 
-/** TLS 1.3, or 1.2 where `LXD_INSECURE_TLS` allows it (protocol.md, "TLS"). */
+/** TLS 1.3, or 1.2 if `LXD_INSECURE_TLS` allows it (protocol.md, "TLS"). */
 export function minimumTlsVersion(): 'TLSv1.2' | 'TLSv1.3' {
   return switchIn(process.env['LXD_INSECURE_TLS'] ?? '') === true ? 'TLSv1.2' : 'TLSv1.3';
 }
@@ -68,17 +72,17 @@ function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
   };
 }
 
-/** What there is to know of a certificate that a member must show. */
+/** A parsed certificate that a member must present. */
 interface Pinned {
   readonly der: Buffer;
   readonly dnsNames: readonly string[];
 }
 
-/** More than one cluster has at a time. */
+/** The size of the cache. A cluster has fewer certificates than this at any time. */
 const MAX_PINNED = 16;
 const knownPinned = new Map<string, Pinned>();
 
-/** Reads a certificate once: every call between members needs that of the cluster. */
+/** Parses a certificate and caches the result, because every call between members needs the cluster certificate. */
 function readPinned(pem: string): Pinned {
   let pinned = knownPinned.get(pem);
   if (pinned === undefined) {
@@ -90,9 +94,10 @@ function readPinned(pem: string): Pinned {
 }
 
 /**
- * How a member shakes hands with another one, wherever that is.
+ * The TLS options for a connection between members, without the address.
  *
- * @param trusted the certificates, PEM, one of which it must show; compare what it has shown with them
+ * @param trusted the PEM certificates that the peer may present. The caller must compare the peer's certificate with
+ * them after the handshake.
  */
 export function memberTls(
   trusted: readonly string[],
@@ -101,12 +106,12 @@ export function memberTls(
   const [serverName] = trusted.flatMap((certificate) => readPinned(certificate).dnsNames);
   return {
     ca: [...trusted],
-    // A certificate that an operator's CA has signed is trusted as it is, without its issuer.
+    // Trust a CA-signed certificate directly, without its issuer.
     allowPartialTrustChain: true,
     ...(serverName !== undefined && { servername: serverName }),
     ...(identity !== undefined && { cert: identity.certificate, key: identity.privateKey }),
     minVersion: minimumTlsVersion(),
-    // The pin is stricter than a comparison of names.
+    // Certificate pinning is stricter than hostname verification.
     checkServerIdentity: () => undefined,
   };
 }
@@ -146,7 +151,7 @@ function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endp
   };
 }
 
-/** Waits until `socket` is usable; on failure or abort it is destroyed. */
+/** Waits until `socket` is connected. Destroys it on failure or abort. */
 export async function established(
   socket: net.Socket,
   event: 'connect' | 'secureConnect',
@@ -161,7 +166,7 @@ export async function established(
     };
     const fail = (reason: unknown) =>
       settle(() => {
-        // An error that is still under way must not become an uncaught one.
+        // An error that is emitted later must not become an uncaught exception.
         socket.on('error', () => undefined);
         socket.destroy();
         reject(toError(reason));

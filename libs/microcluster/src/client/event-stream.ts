@@ -1,4 +1,4 @@
-/** Follows the events of a cluster through one daemon (`GET /core/1.0/events`). */
+/** Streams cluster events from one daemon (`GET /core/1.0/events`). */
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
@@ -10,27 +10,27 @@ import { describeFailure, performRaw, urlOf, type Exchange } from './exchange.js
 import { readEnvelope } from './read-envelope.js';
 
 export const EVENTS_PATH = '/core/1.0/events';
-/** A daemon says every 15 seconds that it is alive; one that is silent for this long is gone, milliseconds. */
+/** A daemon sends a keep-alive every 15 s. The stream fails after this many milliseconds without data. */
 const SILENCE_LIMIT_MS = 45_000;
-/** No event is as long as this. */
+/** Far longer than any event. */
 const MAX_LINE_CHARACTERS = 1024 * 1024;
 
-/** How events are followed. */
+/** Options for streaming events. */
 export interface FollowEventsOptions {
-  /** Ends the iteration; it then rejects with the code `ABORTED`. */
+  /** Aborts the iteration, which then rejects with the code `ABORTED`. */
   readonly signal?: AbortSignal;
-  /** Limit until the stream is open, milliseconds; 0 for none. Default: the client's, 30,000. */
+  /** The timeout for opening the stream, in milliseconds. 0 disables it. Default: the client's timeout, 30,000. */
   readonly timeoutMs?: number;
-  /** Go on after the event with this id, as far as the daemon still has what followed it. */
+  /** Resumes after the event with this ID, if the daemon still has the later events. */
   readonly lastEventId?: string;
-  /** Called once the stream is open: whatever happens from then on is yielded. */
+  /** Called once the stream is open. Every event from then on is yielded. */
   readonly onOpen?: () => void;
 }
 
 /**
- * Yields events as they happen. Returns when the daemon ends the stream because it stops or closes the listener.
+ * Yields events as they occur. Returns when the daemon closes the stream because it shuts down or closes the listener.
  *
- * @throws MicroclusterClientError the daemon's refusal, or why the stream broke off
+ * @throws MicroclusterClientError if the daemon rejects the request or the stream is interrupted
  */
 export async function* followEvents(
   endpoint: Endpoint,
@@ -68,7 +68,7 @@ export async function* followEvents(
   }
 }
 
-/** What ends an open stream is the loss of the connection, however the parser takes it. */
+/** Reports any failure of an open stream as a lost connection, whichever error the HTTP parser raised. */
 function brokenOff(error: unknown, endpoint: Endpoint, exchange: Exchange): unknown {
   if (isClientError(error) || exchange.signal?.aborted === true) {
     return describeFailure(error, endpoint, exchange, new AbortController().signal);
@@ -77,7 +77,7 @@ function brokenOff(error: unknown, endpoint: Endpoint, exchange: Exchange): unkn
   return MicroclusterClientError.local('DISCONNECTED', text, error);
 }
 
-/** The `data` of each message, of which ours have one line. Other fields say nothing that it does not. */
+/** Yields the `data` field of each message. Our messages have one data line, and their other fields are redundant. */
 async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
   const decoder = new StringDecoder('utf8');
   const silence = setTimeout(() => {
@@ -97,7 +97,7 @@ async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
   }
 }
 
-/** `undefined` for a kind of event that a newer release reports. */
+/** Returns `undefined` for an event type that only a newer release knows. */
 async function parse(endpoint: Endpoint, data: string): Promise<StreamedEvent | undefined> {
   const [{ isKnownEvent, streamedEventSchema }, { parseValue }, { parseJson }] = await Promise.all([
     import('../protocol/cluster-events.js'),

@@ -1,4 +1,4 @@
-/** One HTTP request with a deadline, on a connection of its own or on one that is kept. */
+/** Sends one HTTP request with a timeout, on a dedicated or a keep-alive connection. */
 import { Readable } from 'node:stream';
 import { timerMs } from '@microcluster/dqlite/time-limit';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
@@ -10,44 +10,46 @@ import { Line, type KeptLine } from './line.js';
 
 /** Marks a request as already fanned out (protocol.md, "Notifications"). */
 export const NOTIFIER_USER_AGENT = 'lxd-cluster-notifier';
-/** A request gets this long, milliseconds, unless told otherwise (protocol.md, "TLS"). */
+/** The default timeout of a request, in milliseconds (protocol.md, "TLS"). */
 export const DEFAULT_TIMEOUT_MS = 30_000;
-/** Replies beyond this many bytes are cut off, so that a peer cannot fill our memory. */
+/** The maximum size of a response in bytes, so that a peer cannot exhaust our memory. */
 const MAX_REPLY_BYTES = 256 * 1024 * 1024;
-/** As undici calls it: whoever reads a reply as a stream holds little of it. */
+/** undici's value for no size limit. It is used for streamed responses, which are not buffered. */
 const NO_LIMIT = -1;
 
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH';
 
-/** What can be said about any call. */
+/** Options that every request accepts. */
 export interface RequestOptions {
-  /** Ends the call; the connection is closed. */
+  /** Aborts the request and closes its connection. */
   readonly signal?: AbortSignal;
-  /** Limit of the whole call, milliseconds; 0 for none. Default: the client's, 30,000. */
+  /** The timeout of the whole request, in milliseconds. 0 disables it. Default: the client's timeout, 30,000. */
   readonly timeoutMs?: number;
-  /** Let the daemon forward the request to the member of this name (protocol.md, "Forwarding"). */
+  /** Makes the daemon forward the request to the member with this name (protocol.md, "Forwarding"). */
   readonly target?: string;
-  /** Say that the request must not be fanned out again (protocol.md, "Notifications"). Default `false`. */
+  /**
+   * Marks the request so that the receiver does not fan it out again (protocol.md, "Notifications"). Default `false`.
+   */
   readonly notification?: boolean;
-  /** Further parameters of the query. */
+  /** Additional query parameters. */
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Told of the headers of the reply, by their names in lower case, before its body is read. */
+  /** Called with the response headers, with lowercase names, before the body is read. */
   readonly onHeaders?: (headers: RawReply['headers']) => void;
 }
 
 /** One request. */
 export interface Exchange extends RequestOptions {
   readonly method: HttpMethod;
-  /** From the root, with variables percent-encoded, without a query. */
+  /** The absolute path, percent-encoded and without a query. */
   readonly path: string;
-  /** A value sent as JSON, or bytes or a stream of bytes sent as they are. */
+  /** A value to send as JSON, or bytes or a byte stream to send unchanged. */
   readonly body?: unknown;
-  /** The reply has no end that one could wait for, and therefore no limit of its size. */
+  /** The response is an unbounded stream, so no size limit applies. */
   readonly isEndless?: boolean;
 }
 
-/** A reply whose body has not been read; it must be read to its end or destroyed. */
+/** A response whose body has not been read. The caller must read the body to its end or destroy it. */
 export interface RawReply {
   readonly status: number;
   readonly statusText: string;
@@ -56,9 +58,9 @@ export interface RawReply {
 }
 
 /**
- * Performs `exchange` and hands the open reply to `read`; the connection ends when that settles.
+ * Sends `exchange` and passes the open response to `read`. The connection is released when `read` settles.
  *
- * @param kept a connection that a request which may be repeated uses instead, and leaves open
+ * @param kept a keep-alive connection, which is used only for idempotent requests
  */
 export async function perform<T>(
   endpoint: Endpoint,
@@ -78,7 +80,10 @@ export async function perform<T>(
   }
 }
 
-/** Performs `exchange` and leaves the reply open: its deadline ends with the head, its signal lives on. */
+/**
+ * Sends `exchange` and returns the open response. The timeout ends when the headers arrive, but the signal still aborts
+ * the body.
+ */
 export async function performRaw(endpoint: Endpoint, exchange: Exchange): Promise<RawReply> {
   const opened = await open(endpoint, exchange, { maxReplyBytes: NO_LIMIT });
   opened.clearDeadline();
@@ -86,7 +91,7 @@ export async function performRaw(endpoint: Endpoint, exchange: Exchange): Promis
   return opened.reply;
 }
 
-/** The URL of an exchange, for error texts. */
+/** The URL of an exchange, for error messages. */
 export function urlOf(endpoint: Endpoint, exchange: Exchange): string {
   return endpoint.origin + pathOf(exchange);
 }
@@ -131,7 +136,7 @@ async function open(
   let line = kept?.take() ?? (await connect());
   try {
     const { statusCode, statusText, headers, body } = await ask().catch(async (error: unknown) => {
-      // The other side may close an idle connection at the moment at which it is used again.
+      // The server may close an idle connection just as the client reuses it.
       if (line.isFresh || signal.aborted || !isConnectionLost(error)) throw error;
       line.destroy();
       line = await connect();
@@ -152,16 +157,16 @@ async function open(
   }
 }
 
-/** A heartbeat says how things are, and may be heard twice. */
+/** A heartbeat only reports state, so it is idempotent. */
 const REPEATABLE_POSTS: ReadonlySet<string> = new Set(['/core/internal/heartbeat']);
 
-/** Whether nothing goes wrong when a daemon gets the same request again. */
+/** Whether the request can safely be sent twice. */
 function mayBeRepeated({ method, path, body }: Exchange): boolean {
   if (body instanceof Readable) return false;
   return method === 'GET' || (method === 'POST' && REPEATABLE_POSTS.has(path));
 }
 
-/** Whether a connection ended before any answer came, as undici and the system call it. */
+/** Whether undici or the system reports that the connection closed before a response arrived. */
 function isConnectionLost(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'UND_ERR_SOCKET' || code === 'ECONNRESET' || code === 'EPIPE';
@@ -172,7 +177,7 @@ interface Deadline {
   readonly clear: () => void;
 }
 
-/** A time limit that can be lifted; 0 and `Infinity` are none. */
+/** Starts a timeout that can be cleared. 0 and `Infinity` disable it. */
 export function startDeadline(timeoutMs: number): Deadline {
   const controller = new AbortController();
   const timer =
@@ -189,7 +194,7 @@ export function pathOf({ path, query, target }: Exchange): string {
   return parameters.size === 0 ? path : `${path}?${parameters}`;
 }
 
-/** The value of `User-Agent`, by which a notification is known. */
+/** The value of `User-Agent`, which identifies a notification. */
 export function userAgentOf({ notification }: RequestOptions): string {
   return notification === true ? NOTIFIER_USER_AGENT : 'microcluster';
 }
@@ -208,7 +213,7 @@ function bodyOf(
   return { headers: { ...sent, ...headers }, body: stringifyJson(body) };
 }
 
-/** An error of undici, of the connection or of the caller's signal, as one sentence. */
+/** Converts an error from undici, the connection or the caller's signal to a `MicroclusterClientError`. */
 export function describeFailure(
   error: unknown,
   endpoint: Endpoint,
@@ -232,7 +237,7 @@ export function describeFailure(
     );
   }
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  // A path or header that cannot be sent is the caller's mistake.
+  // An invalid path or header is a bug in the caller.
   if (code === 'UND_ERR_INVALID_ARG') return error;
   if (code === 'UND_ERR_RES_EXCEEDED_MAX_SIZE') {
     const text = `The reply to ${call} exceeds ${MAX_REPLY_BYTES} bytes; ask for less`;

@@ -1,4 +1,4 @@
-/** Reading the certificate of a server that is not trusted yet (protocol.md, "Bootstrap and join"). */
+/** Fetches the certificate of a server that is not trusted yet (protocol.md, "Bootstrap and join"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import tls from 'node:tls';
 import { MicroclusterClientError } from '../errors/client-error.js';
@@ -7,15 +7,15 @@ import { pemOfCertificate } from '../state/certificates/inspect.js';
 import { describeConnectFailure } from './connect-failure.js';
 import { established, minimumTlsVersion } from './endpoint.js';
 
-/** Connection and handshake together get this long, milliseconds. */
+/** The timeout for the connection and the handshake together, in milliseconds. */
 const TIMEOUT_MS = 10_000;
 
 /**
- * Connects to `address`, presents and sends nothing, and returns the certificate that is shown there. Nothing
- * about the peer is verified: compare the fingerprint.
+ * Connects to `address` and returns the server's certificate, without presenting a certificate or sending a request.
+ * The server is not verified, so the caller must compare the fingerprint.
  *
  * @param address `ip:port`
- * @param via `ip:port` that is dialled instead of the address
+ * @param via an `ip:port` to connect to instead of `address`
  * @returns PEM
  * @throws MicroclusterClientError `UNREACHABLE`, `TIMEOUT` after 10 s, or `ABORTED`
  */

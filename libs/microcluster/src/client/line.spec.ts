@@ -1,4 +1,4 @@
-/** The connection that stays open between calls: when it is used again, and when another one is opened. */
+/** Tests when a keep-alive connection is reused and when a new one is opened. */
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateKeyPair, type KeyPair } from '../state/certificates/generate.js';
@@ -38,7 +38,7 @@ function clientOnKept(): MicroclusterClient {
 const read = () => client.request('GET', '/core/1.0/x');
 
 describe('KeptLine', () => {
-  it('carries one call after the other, of several clients and after a refusal', async () => {
+  it('is reused for sequential requests, across clients and after an error response', async () => {
     await read();
     server.answer = () => ({ status: 404, text: failure(404, 'not found') });
     await expect(read()).rejects.toMatchObject({ status: 404 });
@@ -50,7 +50,7 @@ describe('KeptLine', () => {
     expect(server.connections).toHaveLength(1);
   });
 
-  it('does not make calls wait for each other', async () => {
+  it('does not make concurrent requests wait for each other', async () => {
     await read();
     const waiting: (() => void)[] = [];
     const both = new Promise<void>((resolve) => {
@@ -67,7 +67,7 @@ describe('KeptLine', () => {
     expect(server.connections).toHaveLength(2);
   });
 
-  it('is opened anew when the server has closed it', async () => {
+  it('reconnects if the server has closed it', async () => {
     await read();
     const [first] = server.connections;
     first?.destroy();
@@ -75,7 +75,7 @@ describe('KeptLine', () => {
     expect(server.connections).toHaveLength(2);
   });
 
-  it('repeats a call whose connection the server closes instead of answering', async () => {
+  it('retries a request if the server closes the reused connection without responding', async () => {
     await read();
     server.answer = (_request, reply) => {
       server.answer = () => ({ text: success('"again"') });
@@ -86,7 +86,7 @@ describe('KeptLine', () => {
     expect(server.requests).toHaveLength(3);
   });
 
-  it('repeats no call on a connection that was opened for it', async () => {
+  it('does not retry a request on a new connection', async () => {
     server.answer = (_request, reply) => {
       reply.socket?.destroy();
       return undefined;
@@ -95,7 +95,7 @@ describe('KeptLine', () => {
     expect(server.requests).toHaveLength(1);
   });
 
-  it('leaves calls that change something on connections of their own', async () => {
+  it('sends non-idempotent requests on dedicated connections', async () => {
     await read();
     await client.request('POST', '/core/1.0/x', { body: {} });
     await read();
@@ -103,7 +103,7 @@ describe('KeptLine', () => {
     expect(server.requests[1]?.headers.connection).toBe('close');
   });
 
-  it('ends when it is closed, also one that is in use then', async () => {
+  it('closes a connection that is in use once its request finishes', async () => {
     server.answer = () => {
       kept.close();
       return { text: success() };

@@ -1,16 +1,15 @@
-/** An HTTP connection to a daemon that carries one request at a time; undici is loaded on first use. */
+/** An HTTP connection to a daemon that carries one request at a time. undici is loaded on first use. */
 import type { Socket } from 'node:net';
 import { inRootContext } from '@microcluster/dqlite/root-context';
 import type { Client, Dispatcher } from 'undici';
 import { toError } from '../errors/causes.js';
 import type { Endpoint } from './endpoint.js';
 
-/** An idle connection is closed after this time, milliseconds: heartbeats, which keep it in use, come more often. */
+/** An idle connection is closed after this many milliseconds. Heartbeats are more frequent, so they keep it open. */
 const IDLE_MS = 30_000;
 
-/** What can be said about a connection. */
 export interface LineOptions {
-  /** Larger replies are cut off; -1 for no limit. */
+  /** The maximum size of a response in bytes, or -1 for no limit. */
   readonly maxReplyBytes: number;
   /** Whether further requests may follow on the same connection. */
   readonly staysOpen: boolean;
@@ -18,11 +17,11 @@ export interface LineOptions {
 
 type LineRequest = Dispatcher.RequestOptions & { readonly signal: AbortSignal };
 
-/** It connects with the first request, and anew with a later one when the other side has closed it meanwhile. */
+/** Connects on the first request, and reconnects on a later one if the server has closed the socket. */
 export class Line {
-  /** Whether the latest request has opened the connection that it went over. */
+  /** Whether the latest request opened a new socket. */
   isFresh = false;
-  /** Whether a connection was ever established. Until then, the other side has received nothing. */
+  /** Whether a socket was ever connected. Until then, the server has received nothing. */
   hasConnected = false;
 
   private constructor(
@@ -36,7 +35,7 @@ export class Line {
     const client = new Client('http://daemon', {
       connect: (_options, callback) => {
         line.isFresh = true;
-        // A kept connection serves later requests too.
+        // A keep-alive connection serves later requests too, so it must not inherit this request's async context.
         void inRootContext(() =>
           handOver(endpoint, limit.signal, (...outcome) => {
             line.hasConnected ||= outcome[0] === null;
@@ -47,7 +46,7 @@ export class Line {
       pipelining: options.staysOpen ? 1 : 0,
       keepAliveTimeout: IDLE_MS,
       keepAliveMaxTimeout: IDLE_MS,
-      // The deadline of a call covers all of it.
+      // The request's own timeout covers the headers and the body.
       headersTimeout: 0,
       bodyTimeout: 0,
       maxResponseSize: options.maxReplyBytes,
@@ -62,38 +61,38 @@ export class Line {
     return this.client.request(request);
   }
 
-  /** Ends the connection, and a request under way with it. */
+  /** Closes the connection and aborts any request in progress. */
   destroy(): void {
     this.client.destroy().catch(() => undefined);
   }
 }
 
-/** The connection that stays open to one daemon between calls; calls at the same time have others of their own. */
+/** Holds one idle connection to a daemon between requests. Concurrent requests open additional connections. */
 export class KeptLine {
   private idle: Line | undefined;
   private isClosed = false;
 
-  /** The idle connection, which is the caller's until it gives it back; `undefined` when there is none. */
+  /** Takes the idle connection, if there is one. The caller has exclusive use of it until it releases it. */
   take(): Line | undefined {
     const line = this.idle;
     this.idle = undefined;
     return line;
   }
 
-  /** Keeps a connection whose last reply was read to its end. */
+  /** Keeps a connection whose last response was read completely. */
   giveBack(line: Line): void {
     if (this.isClosed || this.idle !== undefined) line.destroy();
     else this.idle = line;
   }
 
-  /** Ends the connection, now or when the call that uses it is over. */
+  /** Closes the connection now or, if it is in use, when its request finishes. */
   close(): void {
     this.isClosed = true;
     this.take()?.destroy();
   }
 }
 
-/** Gives undici a socket, or the error that prevented it. */
+/** Connects to `endpoint`, and passes the socket or the error to undici's callback. */
 export async function handOver(
   endpoint: Endpoint,
   signal: AbortSignal,

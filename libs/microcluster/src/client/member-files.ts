@@ -1,21 +1,21 @@
-/** What a state directory lets its owner do at other members: its key pair, and the certificate that they show. */
+/** Reads the credentials for calling other members from a state directory. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { decodeText } from '../protocol/operator-input/decode-text.js';
 import { certificatesIn, privateKeyIn } from '../protocol/pem.js';
 
-/** What mutual TLS towards the members of a cluster needs; all PEM. */
+/** The credentials for mutual TLS with the members of a cluster, as PEM. */
 export interface MemberCredentials {
   readonly identity: { readonly certificate: string; readonly privateKey: string };
-  /** The certificate of the cluster. */
+  /** The cluster certificate. */
   readonly trusted: string;
 }
 
 /**
- * Reads the key pair of the member and the certificate of its cluster.
+ * Reads the member's key pair and the cluster certificate.
  *
- * @throws MicroclusterClientError `UNREACHABLE` saying which file is missing or may not be read
+ * @throws MicroclusterClientError `UNREACHABLE`, naming the file that is missing or unreadable
  */
 export async function readMemberCredentials(stateDir: string): Promise<MemberCredentials> {
   const certificate = certificatesIn(await read(path.join(stateDir, 'server.crt')));

@@ -79,7 +79,7 @@ async function rawServer(onConnection: (socket: net.Socket) => void): Promise<st
 }
 
 describe('a call over the control socket', () => {
-  it('gives the metadata, exact beyond 2^53', async () => {
+  it('returns the metadata, with exact integers beyond 2^53', async () => {
     const { server, client } = await local();
     server.answer = () => ({ text: success('{"id":3297041220608546238}') });
     expect(await client.request('GET', '/1.0/items')).toEqual({ id: 3297041220608546238n });
@@ -128,13 +128,13 @@ describe('a call over the control socket', () => {
     ]);
   });
 
-  it('is no notification unless it says so', async () => {
+  it('is not a notification by default', async () => {
     const { server, client } = await local();
     await client.ready();
     expect(server.requests[0]?.headers['user-agent']).not.toContain('notifier');
   });
 
-  it('fails with the status and text of the daemon', async () => {
+  it("rejects with the daemon's status and message", async () => {
     const { server, client } = await local();
     server.answer = () => ({ status: 503, text: failure(503, 'Daemon is <not> ready yet') });
     await expect(client.ready()).rejects.toMatchObject({
@@ -149,7 +149,7 @@ describe('a call over the control socket', () => {
     ['7', 7_000],
     ['Thu, 01 Jan 1970 00:00:00 GMT', 0],
     ['soon', undefined],
-  ])('says when a busy daemon wants to be asked again: %s', async (header, expected) => {
+  ])('exposes Retry-After from a busy daemon: %s', async (header, expected) => {
     const { server, client } = await local();
     server.answer = (_request, reply) => {
       reply.setHeader('retry-after', header);
@@ -158,7 +158,7 @@ describe('a call over the control socket', () => {
     await expect(client.ready()).rejects.toMatchObject({ retryAfterMs: expected });
   });
 
-  it('sends a stream as it comes', async () => {
+  it('streams a request body unchanged', async () => {
     const { server, client } = await local();
     const body = Readable.from([Buffer.from('one '), Buffer.from('two')]);
     await client.request('PUT', '/1.0/upload', { body });
@@ -194,7 +194,7 @@ describe('a call over the control socket', () => {
     });
   });
 
-  it('says what to do when there is no daemon', async () => {
+  it('includes a hint if no daemon is running', async () => {
     const socketPath = path.join(directory, 'control.socket');
     const client = cleanup(new MicroclusterClient({ socketPath }));
     await expect(client.ready()).rejects.toMatchObject({
@@ -210,7 +210,7 @@ describe('a call over the control socket', () => {
     await expect(client.ready()).rejects.toThrow('no daemon listens on it; start the daemon');
   });
 
-  it('streams replies, also errors', async () => {
+  it('streams responses, including errors', async () => {
     const { server, client } = await local();
     server.answer = (_request, reply) => {
       reply.writeHead(418, { 'x-own': 'yes' });
@@ -224,7 +224,7 @@ describe('a call over the control socket', () => {
     expect(server.requests[0]?.headers['content-type']).toBeUndefined();
   });
 
-  it('lets a stream outlive the deadline of its head, but not its signal', async () => {
+  it('applies the timeout only to the headers of a stream, and the signal also to its body', async () => {
     const { server, client } = await local();
     server.answer = (_request, reply) => {
       reply.writeHead(200);
@@ -246,7 +246,7 @@ describe('a call over the control socket', () => {
 });
 
 describe('a call to a member', () => {
-  it('shows our identity, trusts the pinned certificate, and uses a connection of its own', async () => {
+  it('presents the client certificate, trusts the pinned certificate, and uses a dedicated connection', async () => {
     const { server, client, address } = await remote();
     await client.ready();
     await client.ready();
@@ -263,7 +263,7 @@ describe('a call to a member', () => {
     expect(server.requests[0]?.clientCertificate).toBeUndefined();
   });
 
-  it('goes to the member itself, whatever proxy the environment names', async () => {
+  it('ignores proxy environment variables', async () => {
     for (const variable of ['HTTP_PROXY', 'HTTPS_PROXY', 'https_proxy', 'ALL_PROXY']) {
       vi.stubEnv(variable, 'http://127.0.0.1:1');
     }
@@ -282,7 +282,7 @@ describe('a call to a member', () => {
     await expect(client.ready()).resolves.toBeUndefined();
   });
 
-  it('sends nothing to a server with another certificate, even of the same name', async () => {
+  it('sends nothing to a server with another certificate, even one with the same name', async () => {
     const impostor = await generateKeyPair({ commonName: 'cluster-name' });
     const { server, client, address } = await remote(impostor, cluster.certificate);
     await expect(client.ready()).rejects.toMatchObject({
@@ -293,7 +293,7 @@ describe('a call to a member', () => {
     expect(server.requests).toHaveLength(0);
   });
 
-  it('refuses an expired certificate, although it is the pinned one', async () => {
+  it('rejects an expired certificate even if it is pinned', async () => {
     const expired = await generateKeyPair({ now: new Date('2001-01-01T00:00:00Z') });
     const { client } = await remote(expired);
     await expect(client.ready()).rejects.toMatchObject({
@@ -302,7 +302,7 @@ describe('a call to a member', () => {
     });
   });
 
-  it('pins a certificate that a CA has signed, and refuses its siblings', async () => {
+  it('pins a CA-signed certificate, and rejects others from the same CA', async () => {
     const signed = await signedByCa(['leaf-a', 'leaf-b']);
     const { client } = await remote(signed['leaf-a']);
     await expect(client.ready()).resolves.toBeUndefined();
@@ -312,7 +312,7 @@ describe('a call to a member', () => {
     await expect(viaIssuer.client.ready()).rejects.toMatchObject({ code: 'UNTRUSTED' });
   });
 
-  it('says what to do when nothing listens', async () => {
+  it('includes a hint if the connection is refused', async () => {
     const { server, client, address } = await remote();
     await server.close();
     cleanups.splice(0, 1);
@@ -322,7 +322,7 @@ describe('a call to a member', () => {
     });
   });
 
-  it('gives up at its deadline, whether the peer stalls the handshake or the answer', async () => {
+  it('times out if the peer stalls the handshake or the response', async () => {
     const address = await rawServer(() => undefined);
     const stalled = cleanup(
       new MicroclusterClient({ address, trusted: cluster.certificate, timeoutMs: 50 }),
@@ -337,7 +337,7 @@ describe('a call to a member', () => {
     await expect.poll(() => server.connections.every((socket) => socket.destroyed)).toBe(true);
   });
 
-  it('ends with its signal and with the client', async () => {
+  it('is aborted by its signal and by closing the client', async () => {
     const { server, client } = await remote();
     const controller = new AbortController();
     server.answer = () => {
@@ -359,7 +359,7 @@ describe('a call to a member', () => {
     await expect(client.ready()).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('says that the outcome is unknown when the connection ends before the answer', async () => {
+  it('reports DISCONNECTED if the connection closes before the response is complete', async () => {
     const { server, client } = await remote();
     server.answer = (_request, reply) => {
       reply.destroy();
@@ -374,7 +374,7 @@ describe('a call to a member', () => {
     await expect(client.ready()).rejects.toMatchObject({ code: 'DISCONNECTED' });
   });
 
-  it('refuses addresses and certificates that do not parse', () => {
+  it('rejects invalid addresses and certificates', () => {
     const trusted = cluster.certificate;
     expect(() => new MicroclusterClient({ address: 'host:1', trusted })).toThrow('Invalid address');
     expect(() => new MicroclusterClient({ address: '[::1]:1', trusted: 'x' })).toThrow(
@@ -384,7 +384,7 @@ describe('a call to a member', () => {
 });
 
 describe('a peer that does not speak HTTP', () => {
-  it('is a bad reply', async () => {
+  it('causes BAD_REPLY', async () => {
     const socketPath = path.join(directory, 'control.socket');
     const server = net.createServer((socket) => socket.end('SSH-2.0-OpenSSH\r\n'));
     server.listen(socketPath);
@@ -398,7 +398,7 @@ describe('a peer that does not speak HTTP', () => {
 });
 
 describe('typed calls', () => {
-  it('go where the protocol says', async () => {
+  it('use the methods and paths of the protocol', async () => {
     const { server, client } = await local();
     const info = {
       begin_round: true,
@@ -476,7 +476,7 @@ describe('typed calls', () => {
     });
   });
 
-  it('parse what comes back', async () => {
+  it('parse the response', async () => {
     const { server, client } = await local();
     const json = {
       ...member,
@@ -498,7 +498,7 @@ describe('typed calls', () => {
     expect(await client.serverInfo()).toMatchObject({ ready: true, address: '' });
   });
 
-  it('tell which members lack a new certificate', async () => {
+  it('return the members that lack a new certificate', async () => {
     const { server, client } = await local();
     const pair = { cert: 'c', key: 'k', ca: '' };
     server.answer = () => ({ text: success('{"members":{"c3":"is away"}}') });
@@ -507,7 +507,7 @@ describe('typed calls', () => {
     expect(await client.updateCertificate('cluster', pair)).toEqual({});
   });
 
-  it('tell which steps of a removal were skipped, where the member says so', async () => {
+  it('return the skipped steps of a removal, if the member reports them', async () => {
     const { server, client } = await local();
     server.answer = () => ({
       text: success('{"skipped":[{"step":"reset","reason":"is away"}],"later":1}'),
@@ -517,7 +517,7 @@ describe('typed calls', () => {
     expect(await client.removeMember('c3')).toEqual([]);
   });
 
-  it('refuse a reply of another shape as a fault of the peer', async () => {
+  it('reject a malformed response with BAD_REPLY', async () => {
     const { server, client } = await local();
     server.answer = () => ({ text: success('[1]') });
     await expect(client.clusterMembers()).rejects.toMatchObject({
@@ -530,7 +530,7 @@ describe('typed calls', () => {
     });
   });
 
-  it('keep names inside their path segment', async () => {
+  it('escape names in path segments', async () => {
     const { server, client } = await local();
     await client.revokeToken('../../x?y');
     expect(server.requests[0]?.url).toBe('/core/1.0/tokens/..%2F..%2Fx%3Fy');
@@ -538,12 +538,12 @@ describe('typed calls', () => {
 });
 
 describe('fetchPeerCertificate', () => {
-  it('gives the certificate that is shown, and presents none', async () => {
+  it("returns the server's certificate without presenting one", async () => {
     const { address } = await remote();
     expect(await fetchPeerCertificate(address)).toBe(cluster.certificate);
   });
 
-  it('ends with its signal', async () => {
+  it('is aborted by its signal', async () => {
     const address = await rawServer(() => undefined);
     const controller = new AbortController();
     const reading = fetchPeerCertificate(address, controller.signal);
@@ -551,7 +551,7 @@ describe('fetchPeerCertificate', () => {
     await expect(reading).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('says when there is no TLS server', async () => {
+  it('fails if the server does not speak TLS', async () => {
     const address = await rawServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
     await expect(fetchPeerCertificate(address)).rejects.toMatchObject({ code: 'UNREACHABLE' });
     await expect(fetchPeerCertificate('host:1')).rejects.toThrow('Invalid address');
@@ -559,7 +559,7 @@ describe('fetchPeerCertificate', () => {
 });
 
 describe('the entry point of the client', () => {
-  it('loads next to nothing but Node itself before the first call', async () => {
+  it('imports only Node built-ins before the first call', async () => {
     const seen = new Set<string>();
     const packages = new Set<string>();
     const visit = async (file: string): Promise<void> => {
@@ -582,7 +582,7 @@ describe('the entry point of the client', () => {
   });
 });
 
-/** Key pairs of leaves that one CA has signed, and of the CA, made by openssl. */
+/** Uses openssl to generate a CA and leaf key pairs that it has signed. */
 async function signedByCa(names: string[]): Promise<Record<string, KeyPair>> {
   const run = promisify(execFile);
   const file = (name: string) => path.join(directory, name);

@@ -1,4 +1,6 @@
-/** The Core API as typed calls (protocol.md, "Endpoints"). Loads neither HTTP client nor schemas before the first call. */
+/**
+ * A typed client for the Core API (protocol.md, "Endpoints"). The HTTP client and the schemas are loaded on first use.
+ */
 import type { WebSocket } from 'undici';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
@@ -23,13 +25,13 @@ import { openWebSocket, type WebSocketOptions } from './web-socket.js';
 import { wireFormat, type Select } from './wire-format.js';
 import type * as types from '../protocol/schemas.js';
 
-/** Where a client connects to, and how long its calls may take. */
+/** The target of a client and its default timeout. */
 export type MicroclusterClientOptions = ClientTarget & {
-  /** Limit of each call that names none, milliseconds; 0 for none. Default 30,000. */
+  /** The default timeout of a request, in milliseconds. 0 disables it. Default 30,000. */
   readonly timeoutMs?: number;
 };
 
-/** The hooks that one member runs on another, with what they are told (protocol.md, "Hooks"). */
+/** The hooks that one member can run on another, with their request bodies (protocol.md, "Hooks"). */
 export interface RemoteHooks {
   readonly 'pre-remove': types.RemoveMemberHook;
   readonly 'post-remove': types.RemoveMemberHook;
@@ -37,32 +39,31 @@ export interface RemoteHooks {
   readonly 'on-daemon-config-update': types.DaemonConfig;
 }
 
-/** How the configuration of a member is changed. */
+/** Options for changing a member's configuration. */
 export interface RestartOptions extends RequestOptions {
-  /** The new failure domain is in force when the call resolves, for which the database may restart. Default `false` */
+  /** Applies the new failure domain before the call resolves, which may restart the database. Default `false` */
   readonly restart?: boolean;
 }
 
-/** A request body besides the general options. */
+/** Request options with a body. */
 export interface BodyOptions extends RequestOptions {
-  /** A value sent as JSON (`bigint` as integer), or bytes, or a `Readable` of bytes, sent as they are. */
+  /** A value to send as JSON (a `bigint` becomes an integer), or bytes or a `Readable` of bytes to send unchanged. */
   readonly body?: unknown;
 }
 
 let setKept: (client: MicroclusterClient, kept: KeptLine) => void;
 
 /**
- * Lets a client between members use a connection that stays open, for reads and heartbeats. They are repeated when the
- * other side had closed it.
+ * Makes a client between members use a keep-alive connection for reads and heartbeats. Those are retried if the peer
+ * had closed the connection.
  */
 export function keepOpen(client: MicroclusterClient, kept: KeptLine): void {
   setKept(client, kept);
 }
 
 /**
- * Calls one daemon: the local one through its control socket, or a member through its Core API port. Every
- * call opens a connection of its own and ends it. Every call rejects with a `MicroclusterClientError` and is
- * never repeated.
+ * A client for one daemon: the local one through its control socket, or a member through its Core API port. Each call
+ * opens and closes a dedicated connection. A failed call rejects with a `MicroclusterClientError` and is never retried.
  */
 export class MicroclusterClient {
   readonly #endpoint: Endpoint;
@@ -76,21 +77,21 @@ export class MicroclusterClient {
     };
   }
 
-  /** @throws InvalidValueError when the address or a certificate does not parse */
+  /** @throws InvalidValueError if the address or a certificate is invalid */
   constructor(options: MicroclusterClientOptions) {
     this.#endpoint = endpointOf(options);
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   }
 
-  /** Ends calls under way; further ones reject with `ABORTED`. Idempotent. */
+  /** Aborts calls in progress. Later calls reject with `ABORTED`. Idempotent. */
   async close(): Promise<void> {
     const text = `The client of ${this.#endpoint.label} is closed`;
     this.#closing.abort(MicroclusterClientError.local('ABORTED', text));
   }
 
   /**
-   * Any call that answers in the envelope; resolves with the `metadata`. An endpoint that has moved is found in daemons
-   * of every release.
+   * Sends a request to an endpoint that responds with an envelope, and resolves with the `metadata`. If the endpoint
+   * has moved between releases, it tries both paths.
    */
   async request(method: HttpMethod, path: string, options: BodyOptions = {}): Promise<unknown> {
     const other = otherPathOf(path);
@@ -108,31 +109,31 @@ export class MicroclusterClient {
   }
 
   /**
-   * Any call, with the reply as it comes: also errors resolve. The deadline ends with the head of the reply;
-   * the body must be read to its end or destroyed.
+   * Sends a request and resolves with the raw response, whatever its status. The timeout ends when the headers arrive.
+   * You must read the body to its end or destroy it.
    */
   async raw(method: HttpMethod, path: string, options: BodyOptions = {}): Promise<RawReply> {
     return performRaw(this.#endpoint, this.#exchange(method, path, options));
   }
 
   /**
-   * Opens a WebSocket at `path` over the same connection that requests use: the control socket, or mutual TLS
-   * with the pinned certificate. The deadline ends when it is open; `signal` and {@link close} cut it.
+   * Opens a WebSocket at `path` over the same transport as requests: the control socket, or mutual TLS with the pinned
+   * certificate. The timeout ends when the WebSocket is open. `signal` and {@link close} disconnect it.
    *
-   * @returns an open `WebSocket` with the interface of browsers
-   * @throws MicroclusterClientError also with the status and text of a daemon that refuses
+   * @returns an open `WebSocket` with the browser interface
+   * @throws MicroclusterClientError with the daemon's status and message if it rejects the upgrade
    */
   async webSocket(path: string, options: WebSocketOptions = {}): Promise<WebSocket> {
     return openWebSocket(this.#endpoint, this.#exchange('GET', path, options), options.protocols);
   }
 
   /**
-   * `GET /core/1.0/events`: what happens to the cluster from now on, or after `lastEventId`. Ends when the
-   * daemon stops or closes the listener; to break off, leave the loop or abort the signal.
+   * `GET /core/1.0/events`: yields cluster events from now on, or after `lastEventId`. The iteration ends when the
+   * daemon shuts down or closes the listener. To stop earlier, leave the loop or abort the signal.
    *
    * @example
    * for await (const event of client.events()) console.log(event.time, event.type);
-   * @throws MicroclusterClientError from the iteration: the daemon's refusal, or why the stream broke off
+   * @throws MicroclusterClientError during iteration, if the daemon rejects the request or the stream is interrupted
    */
   events(options: FollowEventsOptions = {}): AsyncGenerator<StreamedEvent, void, void> {
     const { lastEventId: _id, onOpen: _onOpen, ...rest } = options;
@@ -144,7 +145,7 @@ export class MicroclusterClient {
     return this.#get('/core/1.0', (schemas) => schemas.serverSchema, options);
   }
 
-  /** `GET /core/1.0/ready`: resolves when the daemon is ready, else rejects with status 503. */
+  /** `GET /core/1.0/ready`: resolves if the daemon is ready, and otherwise rejects with status 503. */
   async ready(options?: RequestOptions): Promise<void> {
     await this.request('GET', '/core/1.0/ready', options);
   }
@@ -160,16 +161,16 @@ export class MicroclusterClient {
   /**
    * `DELETE /core/1.0/cluster/{name}`: removes a member from the cluster.
    *
-   * @param options.force go on where a step fails, as when the member cannot be reached
-   * @param options.address `ip:port` of a member that only the database knows
-   * @returns the steps that were skipped, and why; members in Go do not say
+   * @param options.force continue if a step fails, for example because the member is unreachable
+   * @param options.address the `ip:port` of a member that exists only in the Raft configuration
+   * @returns the skipped steps with their reasons. Go members report none.
    */
   async removeMember(
     name: string,
     options: RequestOptions & {
       readonly force?: boolean;
       readonly address?: string;
-      /** The member itself takes back its join. Default: whether it is the one that asks. */
+      /** The member is rolling back its own join. Default: true if the caller is the member being removed. */
       readonly isWithdrawal?: boolean;
     } = {},
   ): Promise<readonly types.SkippedStep[]> {
@@ -192,8 +193,8 @@ export class MicroclusterClient {
   /**
    * `PUT /core/1.0/cluster/certificates/{name}`
    *
-   * @param pair the new one; without it the member makes that of the cluster
-   * @returns why a member does not have the certificate yet, by member name; usually empty
+   * @param pair the new key pair. Without it, the member generates a cluster certificate.
+   * @returns each member that does not have the certificate yet, with the reason. Usually empty.
    */
   async updateCertificate(
     name: string,
@@ -212,9 +213,9 @@ export class MicroclusterClient {
   }
 
   /**
-   * `POST /core/control/certificate`: replaces the asked member's own certificate.
+   * `POST /core/control/certificate`: rotates the called member's own certificate.
    *
-   * @param pair the new one; without it the member makes it
+   * @param pair the new key pair. Without it, the member generates one.
    */
   async replaceOwnCertificate(pair?: types.WireKeyPair, options?: RequestOptions): Promise<void> {
     if (pair === undefined) await this.request('POST', '/core/control/certificate', options);
@@ -240,12 +241,12 @@ export class MicroclusterClient {
     );
   }
 
-  /** `GET /core/1.0/daemon/config`; servers of release 3.1 and later have it. */
+  /** `GET /core/1.0/daemon/config`. Go members support it from release 3.1. */
   async daemonConfig(options?: RequestOptions): Promise<types.DaemonConfig> {
     return this.#get('/core/1.0/daemon/config', (schemas) => schemas.daemonConfigSchema, options);
   }
 
-  /** `PUT /core/1.0/daemon/config`: replaces what can be changed of it. */
+  /** `PUT /core/1.0/daemon/config`: replaces all mutable settings. */
   async replaceDaemonConfig(
     config: types.DaemonConfigPatch,
     options?: RestartOptions,
@@ -283,7 +284,7 @@ export class MicroclusterClient {
     await this.request('POST', '/core/control/shutdown', options);
   }
 
-  /** `POST /core/control/tokens`: the text of a new join token. Control socket only. */
+  /** `POST /core/control/tokens`: returns a new join token. Control socket only. */
   async issueToken(request: types.TokenRequest, options?: RequestOptions): Promise<string> {
     const path = '/core/control/tokens';
     const token = await this.#send(
@@ -310,7 +311,7 @@ export class MicroclusterClient {
     await this.request('DELETE', `/core/1.0/tokens/${encodeURIComponent(name)}`, options);
   }
 
-  /** `POST /core/internal/cluster`: asks to join. */
+  /** `POST /core/internal/cluster`: sends a join request. */
   async addMember(
     joiner: types.ClusterMember,
     options?: RequestOptions,
@@ -326,7 +327,7 @@ export class MicroclusterClient {
     return this.#parse((schemas) => schemas.tokenResponseSchema, reply, path);
   }
 
-  /** `PUT /core/internal/cluster/{name}`: makes the called daemon forget its state. */
+  /** `PUT /core/internal/cluster/{name}`: resets the state of the called daemon. */
   async resetMember(
     name: string,
     options: RequestOptions & { readonly force?: boolean } = {},
@@ -335,13 +336,13 @@ export class MicroclusterClient {
     await this.request('PUT', path, forced(options));
   }
 
-  /** `POST /core/internal/truststore`: the called daemon shall trust `member`. */
+  /** `POST /core/internal/truststore`: adds `member` to the called daemon's trust store. */
   async truststoreAdd(member: TrustedMember, options?: RequestOptions): Promise<void> {
     const path = '/core/internal/truststore';
     await this.#send('POST', path, (schemas) => schemas.clusterMemberLocalSchema, member, options);
   }
 
-  /** `DELETE /core/internal/truststore/{name}`: the called daemon shall no longer trust the member. */
+  /** `DELETE /core/internal/truststore/{name}`: removes the member from the called daemon's trust store. */
   async truststoreRemove(name: string, options?: RequestOptions): Promise<void> {
     const path = `/core/internal/truststore/${encodeURIComponent(name)}`;
     await this.request('DELETE', path, options);
@@ -368,7 +369,7 @@ export class MicroclusterClient {
     await this.#send('POST', path, HOOK_SCHEMAS[hook], body, options);
   }
 
-  /** `PATCH /core/internal/database`: tells that our schema was upgraded. Sent as notification. */
+  /** `PATCH /core/internal/database`: notifies the daemon that the caller's schema was upgraded. */
   async patchDatabase(options: RequestOptions = {}): Promise<void> {
     const path = '/core/internal/database';
     const headers = { 'x-dqlite-version': '1', ...options.headers };
@@ -394,8 +395,8 @@ export class MicroclusterClient {
   /**
    * `POST /core/internal/sql`: runs statements. Control socket only.
    *
-   * @param options.transaction run all in one transaction; otherwise earlier ones stay when a later one fails.
-   *   Members in Go do not know it. Default `false`.
+   * @param options.transaction run all statements in one transaction. Otherwise earlier statements stay committed if a
+   * later one fails. Go members ignore it. Default `false`.
    */
   async sqlBatch(
     sql: string,
@@ -478,7 +479,7 @@ function forced<Options extends RequestOptions & { readonly force?: boolean }>({
   return { ...options, query: { ...options.query, force: '1' } };
 }
 
-/** The texts below a key of an object; none where the reply has no such object, as from Go. */
+/** The string values of `reply[key]`. Empty if the response has no such object, as from a Go member. */
 function textsOf(reply: unknown, key: string): Record<string, string> {
   const object: unknown = Object(reply)[key];
   return Object.fromEntries(

@@ -6,13 +6,13 @@ const MOVED: readonly (readonly [RegExp, string])[] = [
   [/^\/core\/1\.0\/tokens\//, '/core/control/tokens/'],
 ];
 
-/** Where else an endpoint may be; `undefined` for those that have never moved. */
+/** The alternative path of an endpoint, or `undefined` if it has never moved. */
 export function otherPathOf(path: string): string | undefined {
   const moved = MOVED.find(([pattern]) => pattern.test(path));
   return moved === undefined ? undefined : path.replace(...moved);
 }
 
-/** Whether a daemon does not know the path: what it does not find under a known one has a name. */
+/** Whether the daemon has no such route. A missing resource under a known route has its name in the message. */
 export function isUnknownPath(error: unknown): boolean {
   return isClientError(error) && error.status === 404 && /^not found$/i.test(error.message);
 }

@@ -1,9 +1,9 @@
-/** Takes the payload out of a reply, or the error (protocol.md, "Envelope"). */
+/** Extracts the payload or the error from a response (protocol.md, "Envelope"). */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { parseJson } from '../protocol/json.js';
 
-/** A reply as it came. */
+/** An unparsed response. */
 export interface ReplyText {
   /** HTTP status. */
   readonly status: number;
@@ -19,10 +19,10 @@ export interface ReplyText {
 }
 
 /**
- * The `metadata` of a reply.
+ * Returns the `metadata` of a response.
  *
  * @param url names the request in errors
- * @throws MicroclusterClientError `REPLIED` with the peer's status and text, or `BAD_REPLY`
+ * @throws MicroclusterClientError `REPLIED` with the peer's status and message, or `BAD_REPLY`
  */
 export function readEnvelope(reply: ReplyText, url: string): unknown {
   const { status, statusText, text } = reply;
@@ -57,7 +57,7 @@ function isOutcomeUnknown({ code }: ReplyText, body: unknown): boolean {
   return (hasCode ? body.errorCode : code) === 'OUTCOME_UNKNOWN';
 }
 
-/** Milliseconds that a `Retry-After` header asks for: seconds, or a date (RFC 9110 10.2.3). */
+/** Converts a `Retry-After` header, in seconds or as a date, to milliseconds (RFC 9110 10.2.3). */
 export function retryDelay(
   header: string | undefined,
   now = currentDate().getTime(),

@@ -1,4 +1,4 @@
-/** A real HTTP server on a socket or a TLS port that records requests and answers as a test says. */
+/** A real HTTP server on a Unix socket or a TLS port. It records requests, and the test supplies the responses. */
 import { once } from 'node:events';
 import http from 'node:http';
 import https from 'node:https';

@@ -1,28 +1,31 @@
-/** Asking a daemon again and again whether it is ready (`waitready`). */
+/** Polls a daemon until it is ready (`waitready`). */
 import { performance, sleep } from '@microcluster/dqlite/timers';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 
-/** Between two questions, milliseconds: a daemon that has just been started answers soon, any other may take its time. */
+/**
+ * The pause between polls starts at this many milliseconds and doubles, because a daemon that has just started is
+ * usually ready soon.
+ */
 const FIRST_PAUSE_MS = 25;
 const LONGEST_PAUSE_MS = 500;
-/** One question may take this long, milliseconds; a daemon that starts slowly is asked again. */
+/** The timeout of one poll, in milliseconds. After it expires, polling continues. */
 const QUESTION_MS = 30_000;
 
-/** How long to wait, and until when. */
+/** Options for waiting until a daemon is ready. */
 export interface WaitOptions {
-  /** Limit of the whole wait, milliseconds; 0, the default, waits for ever. */
+  /** The timeout of the whole wait, in milliseconds. The default, 0, waits forever. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Called with each answer that was no yes. */
+  /** Called with the error message of each failed poll. */
   readonly onAnswer?: (answer: string) => void;
 }
 
 /**
- * Repeats `ask` until it resolves.
+ * Calls `ask` until it resolves.
  *
- * @param ask one question with a time limit, milliseconds
- * @throws MicroclusterClientError `TIMEOUT` with the last answer, or `ABORTED`
+ * @param ask polls once, with a timeout in milliseconds
+ * @throws MicroclusterClientError `TIMEOUT` with the last error message, or `ABORTED`
  */
 export async function untilReady(
   ask: (timeoutMs: number, signal: AbortSignal | undefined) => Promise<void>,
@@ -39,7 +42,7 @@ export async function untilReady(
     } catch (error) {
       stopIfAborted(signal);
       const isOver = performance.now() + pause >= deadline;
-      // The limit may cut the last question short; what the daemon said before tells more.
+      // The deadline may cut the last poll short. The daemon's previous message is then more useful.
       if (!isOver || answer === '') answer = errorMessage(error);
       if (isOver) {
         throw MicroclusterClientError.local(

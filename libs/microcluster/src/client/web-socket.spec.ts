@@ -41,7 +41,7 @@ function readFrame(frame: Buffer): string {
     .toString();
 }
 
-/** Agrees to an upgrade, with `glued` in the same write as the answer's head. */
+/** Accepts an upgrade, and sends `glued` in the same write as the response headers. */
 function accept(request: http.IncomingMessage, socket: Duplex, glued = Buffer.alloc(0)): void {
   const key = `${request.headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
   const digest = createHash('sha1').update(key).digest('base64');
@@ -105,14 +105,14 @@ async function message(socket: EventTarget): Promise<unknown> {
 }
 
 describe('a WebSocket', () => {
-  it('talks over the control socket', async () => {
+  it('works over the control socket', async () => {
     const { client } = await local(echo);
     const socket = await client.webSocket('/1.0/events', { target: 'c2', query: { a: 'b' } });
     socket.send('hello');
     expect(await message(socket)).toBe('/1.0/events?a=b&target=c2 hello');
   });
 
-  it('talks over mutual TLS, with our certificate, the Host of the member and the notification', async () => {
+  it("works over mutual TLS, with the client certificate, the member's Host and the notification header", async () => {
     const asked: http.IncomingMessage[] = [];
     const { client, address } = await remote((request, socket) => {
       asked.push(request);
@@ -131,14 +131,14 @@ describe('a WebSocket', () => {
     expect(shown.getPeerX509Certificate()?.toString()).toBe(identity.certificate);
   });
 
-  it('loses no message that comes with the answer', async () => {
+  it('receives a message that arrives with the upgrade response', async () => {
     const { client } = await local((request, socket) => {
       accept(request, socket, textFrame('first'));
     });
     expect(await message(await client.webSocket('/1.0/events'))).toBe('first');
   });
 
-  it('is refused with the status and the words of the daemon', async () => {
+  it("rejects with the daemon's status and message", async () => {
     const text = failure(403, 'not authorized');
     const { client } = await local((_request, socket) => {
       const head = `HTTP/1.1 403 Forbidden\r\ncontent-length: ${text.length}\r\n\r\n`;
@@ -151,12 +151,12 @@ describe('a WebSocket', () => {
     });
   });
 
-  it('is not opened where another certificate is shown', async () => {
+  it('is not opened if the server presents another certificate', async () => {
     const { client } = await remote(echo, identity.certificate);
     await expect(client.webSocket('/1.0/events')).rejects.toMatchObject({ code: 'UNTRUSTED' });
   });
 
-  it('is given up at the deadline, and when no daemon runs', async () => {
+  it('fails on timeout, and if no daemon is running', async () => {
     const { client } = await local(() => undefined);
     await expect(client.webSocket('/1.0/events', { timeoutMs: 50 })).rejects.toMatchObject({
       code: 'TIMEOUT',
@@ -165,7 +165,7 @@ describe('a WebSocket', () => {
     await expect(nobody.webSocket('/1.0/events')).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
-  it('outlives its deadline, and is cut by its signal and by the end of the client', async () => {
+  it('outlives its timeout, and is closed by its signal or with the client', async () => {
     const { client, sockets } = await local(echo);
     const controller = new AbortController();
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });

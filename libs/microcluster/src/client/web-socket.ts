@@ -1,4 +1,4 @@
-/** Opens a WebSocket over the connections that requests use; undici speaks the protocol. */
+/** Opens a WebSocket over the same transport as requests. undici implements the protocol. */
 import type { Socket } from 'node:net';
 import type { Dispatcher, WebSocket } from 'undici';
 import type { Endpoint } from './endpoint.js';
@@ -15,19 +15,19 @@ import {
 import { handOver } from './line.js';
 import { readEnvelope } from './read-envelope.js';
 
-/** How a WebSocket is opened. */
+/** Options for opening a WebSocket. */
 export interface WebSocketOptions extends RequestOptions {
-  /** Subprotocols that the caller speaks, the preferred one first. */
+  /** The subprotocols that the caller supports, in order of preference. */
   readonly protocols?: readonly string[];
 }
 
-/** Of the answer of a daemon that refuses, this many bytes are read. */
+/** The maximum number of bytes to read from the response to a rejected upgrade. */
 const MAX_REFUSAL_BYTES = 64 * 1024;
 
 /**
  * Opens a WebSocket.
  *
- * @throws MicroclusterClientError the daemon's refusal, or why it could not be asked
+ * @throws MicroclusterClientError if the daemon rejects the upgrade or is unreachable
  */
 export async function openWebSocket(
   endpoint: Endpoint,
@@ -79,9 +79,9 @@ export async function openWebSocket(
   }
 }
 
-/** Keeps what undici's WebSocket does not tell: why it was not opened. */
+/** Records why the handshake failed, which undici's WebSocket does not expose. */
 class Refusal {
-  /** What went wrong; undefined while nothing has. */
+  /** The error, or `undefined` if there has been none. */
   reason: unknown;
 
   constructor(
@@ -89,7 +89,7 @@ class Refusal {
     private readonly url: string,
   ) {}
 
-  /** Watches the request of the handshake, and gives it the right `Host`. */
+  /** Intercepts the handshake request, and sets its `Host` header. */
   watch(dispatch: Dispatcher['dispatch']): Dispatcher['dispatch'] {
     return (options, handler) => {
       const headers = { ...headersOf(options), host: this.endpoint.host };
@@ -134,7 +134,7 @@ class Refusal {
   }
 }
 
-/** The headers of a dispatch, which undici's WebSocket gives as an object. */
+/** The headers of a dispatch, which undici's WebSocket passes as an object. */
 function headersOf({ headers }: Dispatcher.DispatchOptions): Record<string, unknown> {
   return typeof headers === 'object' && headers !== null ? { ...headers } : {};
 }

@@ -1,4 +1,4 @@
-/** The schemas, loaded on first use: Zod takes longer to load than a command line may take to start. */
+/** Loads the schemas on first use, because loading Zod would exceed the CLI's startup budget. */
 import type { z } from 'zod';
 import type * as schemas from '../protocol/schemas.js';
 

@@ -1,7 +1,7 @@
-/** What an error says, and what caused it. */
+/** Helpers for the message and the causes of an error. */
 import { inspect } from 'node:util';
 
-/** The message of whatever was thrown. */
+/** The message of any thrown value. */
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
@@ -22,7 +22,7 @@ export function* causesOf(error: unknown): Generator<unknown, void> {
   }
 }
 
-/** The stacks of `error` and its causes, for a log; without their properties, which may hold what users sent. */
+/** The stacks of `error` and its causes, for logging. It omits their properties, which may contain user data. */
 export function stackOf(error: unknown): string {
   return [...causesOf(error)]
     .map((cause) => (cause instanceof Error ? (cause.stack ?? cause.message) : inspect(cause)))

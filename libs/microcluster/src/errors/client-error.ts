@@ -1,17 +1,17 @@
-/** What goes wrong when one daemon or an operator calls another daemon, as one error class. */
+/** The error class for failed calls to a daemon. */
 
 const BRAND = Symbol.for('microcluster.MicroclusterClientError');
 
 /**
  * Why a call failed.
  *
- * - `REPLIED`: the peer answered with an error; `status` and the text are the peer's.
- * - `UNREACHABLE`: no connection came about, so nothing was done.
- * - `DISCONNECTED`: the connection ended before the answer; whether the call took effect is unknown.
- * - `TIMEOUT`: the deadline passed; whether the call took effect is unknown.
- * - `ABORTED`: the caller's signal, or `close()`, ended the call.
- * - `UNTRUSTED`: the server showed a certificate that is not trusted, so nothing was sent.
- * - `BAD_REPLY`: the peer answered something that is no Core API reply.
+ * - `REPLIED`: the peer responded with an error. `status` and the message are the peer's.
+ * - `UNREACHABLE`: no connection was established, so the call had no effect.
+ * - `DISCONNECTED`: the connection closed before the response. The call may have taken effect.
+ * - `TIMEOUT`: the timeout expired. The call may have taken effect.
+ * - `ABORTED`: the caller's signal or `close()` aborted the call.
+ * - `UNTRUSTED`: the server presented an untrusted certificate, so nothing was sent.
+ * - `BAD_REPLY`: the response is not a valid Core API response.
  */
 export type ClientErrorCode =
   | 'REPLIED'
@@ -40,23 +40,26 @@ export class MicroclusterClientError extends Error {
     /** Why it failed. */
     readonly code: ClientErrorCode,
     message: string,
-    /** HTTP status: the peer's if it answered, 500 for an unknown outcome, else the one that a gateway would give. */
+    /**
+     * The HTTP status: the peer's if it responded, 500 for an unknown outcome, and otherwise what a gateway would
+     * return.
+     */
     readonly status: number,
     options?: ErrorOptions,
-    /** What the peer added for programs; Go peers add nothing. */
+    /** Machine-readable details from the peer. Go members send none. */
     readonly details?: unknown,
-    /** The peer's wish to be asked again after this long, milliseconds: it is busy, and did nothing. */
+    /** The peer's `Retry-After`, in milliseconds. The peer is busy and did not process the request. */
     readonly retryAfterMs?: number,
     /**
-     * One of `ERROR_REASONS`: what the peer has named, or `OUTCOME_UNKNOWN` if a request that changes something was sent
-     * and not answered. Go peers name none.
+     * One of `ERROR_REASONS`: the reason that the peer sent, or `OUTCOME_UNKNOWN` if a non-idempotent request was sent
+     * and no response arrived. Go members send no reasons.
      */
     readonly reason?: string,
   ) {
     super(message, options);
   }
 
-  /** An error that the peer answered with. */
+  /** Creates an error from the peer's error response. */
   static replied(
     status: number,
     message: string,
@@ -75,7 +78,7 @@ export class MicroclusterClientError extends Error {
     );
   }
 
-  /** An error of the way to the peer. */
+  /** Creates an error for a failure that the client detected, such as a timeout. */
   static local(
     code: Exclude<ClientErrorCode, 'REPLIED'>,
     message: string,
@@ -85,7 +88,7 @@ export class MicroclusterClientError extends Error {
     return new MicroclusterClientError(code, message, STATUS[code], options);
   }
 
-  /** `cause` ended a request that changes something, after the peer may have received it. */
+  /** Wraps the failure of a non-idempotent request that the peer may have received. */
   static outcomeUnknown(cause: MicroclusterClientError): MicroclusterClientError {
     return new MicroclusterClientError(
       cause.code,
@@ -99,7 +102,7 @@ export class MicroclusterClientError extends Error {
   }
 }
 
-/** Whether `error` is one, also when another copy of the package made it; optionally with one of `codes`. */
+/** Whether `error` is a client error from any copy of the package and, if `codes` are given, has one of them. */
 export function isClientError(
   error: unknown,
   ...codes: readonly ClientErrorCode[]

@@ -29,38 +29,38 @@ it.each([
   ],
   ['This "core_cluster_members" entry already exists (same certificate)', 'delete server.crt'],
   ['CoreTokenRecord not found', 'microctl tokens list'],
-])('adds what to do to %j', (text, todo) => {
+])('appends a hint to %j', (text, todo) => {
   const advice = explainCommandError(new Error(text), true);
   expect(advice.startsWith(`${text}; `)).toBe(true);
   expect(advice).toContain(todo);
 });
 
-it('adds nothing for programs, which compare the texts', () => {
+it('appends nothing for scripts, which compare the messages', () => {
   const text = 'Database is not yet initialized';
   expect(explainCommandError(new Error(text), false)).toBe(text);
 });
 
-it('says in words that a file is missing', async () => {
+it('explains a missing file', async () => {
   const error = await readFile('/nowhere/monday.mcb').catch((cause: unknown) => cause);
   expect(explainCommandError(error, true)).toBe(
     'There is no file "/nowhere/monday.mcb"; check the path',
   );
 });
 
-it('says in words that a directory is no file', async () => {
+it('explains a directory in place of a file', async () => {
   const error = await readFile('/').catch((cause: unknown) => cause);
   expect(explainCommandError(error, true)).toMatch(
     /^A directory was given where a file is needed;/,
   );
 });
 
-it('says in words that a pipe cannot be read twice', () => {
+it('explains a pipe in place of a file', () => {
   expect(explainCommandError(new Error('ESPIPE: invalid seek, read'), true)).toContain(
     'write it to a file',
   );
 });
 
-it('leaves alone what says enough', () => {
+it('leaves other messages unchanged', () => {
   expect(explainCommandError(new Error('No leader was found; try again'), true)).toBe(
     'No leader was found; try again',
   );
@@ -78,7 +78,7 @@ it('does not repeat a hint that the message includes', () => {
   expect(explainCommandError(error, true)).toBe('Not valid yet; check the clocks of both machines');
 });
 
-it('adds no hint for revoking to the failed join of an older release', () => {
+it("does not add the TOKEN_NOT_FOUND hint to an older release's join error", () => {
   const text = 'Last error: CoreTokenRecord not found: the token was used already';
   expect(explainCommandError(new Error(text), true)).toBe(text);
 });

@@ -1,4 +1,4 @@
-/** What a client is told about any error that was thrown: status, text and machine-readable code. */
+/** Maps any thrown error to the status, message and code of a response. */
 import { STATUS_CODES } from 'node:http';
 import { HttpException } from '@nestjs/common';
 import { MICROCLUSTER_ERRORS } from './catalogue.js';
@@ -7,24 +7,24 @@ import { isClientError } from './client-error.js';
 import { findReason } from './hints.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
-/** How an error looks to a client. */
+/** An error as a client sees it. */
 export interface ErrorReport {
   /** HTTP status, 400 to 599. */
   readonly status: number;
-  /** One sentence that an operator can act on. */
+  /** The message for the client. */
   readonly text: string;
-  /** Machine-readable name of the error, where it has one. */
+  /** The machine-readable code, if the error has one. */
   readonly code?: string;
-  /** What a caller can act on, where the code does not say it: one of `ERROR_REASONS`. */
+  /** One of `ERROR_REASONS`, which refines a generic code. */
   readonly reason?: string;
-  /** Whether nobody foresaw this error: it is logged with its stack. */
+  /** Whether the error is unexpected. Such an error is logged with its stack. */
   readonly isDefect: boolean;
 }
 
-/** What a client reads when the error is a mistake in a program, whose text would mean nothing to it. */
+/** Replaces the message of a programming error, which would mean nothing to a client. */
 const DEFECT_TEXT = 'Internal server error; the log of this member has the details';
 
-/** The brand of errors of `@microcluster/dqlite`; by brand, so that any copy of that package will do. */
+/** The brand of `@microcluster/dqlite` errors, which is the same in every copy of that package. */
 const DQLITE_BRAND = Symbol.for('@microcluster/dqlite/error');
 
 const UNKNOWN = 'OUTCOME_UNKNOWN';
@@ -33,11 +33,12 @@ const UNKNOWN = 'OUTCOME_UNKNOWN';
 const PROGRAMMING_ERRORS = new Set(['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']);
 
 /**
- * Describes `error` to a client (errors.md, "What becomes of an error").
+ * Describes `error` for a client (errors.md, "What becomes of an error").
  *
- * The first error in the chain of causes that has a status decides the status; the text is the outermost
- * one's, which includes what it wraps. An error without any status is a defect: 500, with its text unless
- * it is a programming error; never with a stack. An unknown outcome overrides the status and code of whatever wraps it.
+ * The first error in the cause chain that has a status determines the status. The message comes from the outermost
+ * error, because it includes the messages of its causes. An error without a status is unexpected: it becomes a 500 with
+ * its message, or with a generic message if it is a programming error. The stack is never included. An unknown outcome
+ * overrides the status and code of any error that wraps it.
  */
 export function describeError(error: unknown): ErrorReport {
   if (hasUnknownOutcome(error)) {
@@ -58,19 +59,19 @@ export function describeError(error: unknown): ErrorReport {
   };
 }
 
-/** HTTP status that `error` becomes; 500 for what nobody foresaw. */
+/** The HTTP status for `error`. It is 500 for an unexpected error. */
 export function statusOf(error: unknown): number {
   return describeError(error).status;
 }
 
-/** The text that a client reads about `error`; never a stack. */
+/** The message that a client gets for `error`. It never includes a stack. */
 export function messageOf(error: unknown): string {
   return describeError(error).text;
 }
 
 /**
- * The outermost error of the database or of a call to another member decides. Its causes do not, because the database
- * client keeps an unknown outcome as the cause after it has found out that nothing was committed.
+ * The outermost database error or client error decides. Its causes are ignored, because the database client keeps an
+ * unknown outcome as the cause even after it has verified that nothing was committed.
  */
 function hasUnknownOutcome(error: unknown): boolean {
   for (const cause of causesOf(error)) {
@@ -80,7 +81,7 @@ function hasUnknownOutcome(error: unknown): boolean {
   return false;
 }
 
-/** Also that of a member which was asked in turn. */
+/** The outermost reason, which may come from a peer that this member called. */
 function reasonOf(error: unknown): { readonly reason?: string } {
   for (const cause of causesOf(error)) {
     if (isMicroclusterError(cause) || isClientError(cause)) {
@@ -117,7 +118,7 @@ function classify(error: unknown): Omit<KnownError, 'depth'> | undefined {
   }
   if (isDatabaseError(error)) {
     const code = stringProperty(error, 'code') ?? '';
-    // The data source speaks to a programmer here; a caller of the API only learns that it is too early.
+    // The data source's message is meant for developers. An API client gets the status of the daemon instead.
     const text = code === 'NOT_OPEN' ? whyNotOpen(error) : error.message;
     return { status: dqliteStatus(error, code), text, code };
   }
@@ -133,17 +134,17 @@ function classify(error: unknown): Omit<KnownError, 'depth'> | undefined {
   return classifyByShape(error);
 }
 
-/** The status of the daemon, where the data source knows it. */
+/** The status of the daemon, if the data source attached it as the cause. */
 function whyNotOpen({ cause }: Error): string {
   return isMicroclusterError(cause) ? cause.message : MICROCLUSTER_ERRORS.NOT_INITIALISED.template;
 }
 
-/** Whether the database's driver threw `error`. */
+/** Whether the database driver threw `error`. */
 export function isDatabaseError(error: unknown): error is Error {
   return error instanceof Error && DQLITE_BRAND in error;
 }
 
-/** Errors of libraries, recognised by name or code because their classes may come from another copy. */
+/** Recognizes library errors by name or code, because their classes may come from another copy of the library. */
 function classifyByShape(error: Error): Omit<KnownError, 'depth'> | undefined {
   switch (error.name) {
     case 'EntityNotFoundError':
@@ -200,7 +201,7 @@ function isUniqueViolation(error: Error): boolean {
   return /\bUNIQUE constraint failed\b/.test(error.message);
 }
 
-/** Nest puts either a text, or an object whose `message` is a text or a list of texts, into the response. */
+/** The response of an `HttpException` is a string, or an object whose `message` is a string or an array of strings. */
 function httpExceptionText(error: HttpException): string {
   const response = error.getResponse();
   if (typeof response === 'string') return response;
@@ -208,7 +209,7 @@ function httpExceptionText(error: HttpException): string {
   return messageOfBody(response) ?? error.message;
 }
 
-/** The text in an error body as Nest and its users build them: `message` (one or several) or `error`. */
+/** Extracts the message from a Nest-style error body: `message` (a string or an array) or `error`. */
 export function messageOfBody(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   const message = 'message' in body ? body.message : undefined;
@@ -221,7 +222,7 @@ export function messageOfBody(body: unknown): string | undefined {
   return 'error' in body && typeof body.error === 'string' ? body.error : undefined;
 }
 
-/** TypeORM puts the name of the driver's error class in front of its text. */
+/** TypeORM prefixes the message with the driver error's class name, so use the driver's own message. */
 function textOf(error: unknown): string {
   const own: unknown =
     typeof error === 'object' && error !== null && 'driverError' in error

@@ -1,4 +1,4 @@
-/** Errors of all origins, and what a client is told about them. */
+/** Tests how errors from every source are reported to a client. */
 import { BadRequestException, HttpException, NotFoundException } from '@nestjs/common';
 import { DqliteError } from '@microcluster/dqlite';
 import { EntityNotFoundError, QueryFailedError } from 'typeorm';
@@ -12,8 +12,8 @@ import { noLeader } from './no-leader.js';
 import { ERROR_REASONS } from './reasons.js';
 import { specificError } from './specific-error.js';
 
-describe('the catalogue', () => {
-  it.each(Object.entries(MICROCLUSTER_ERRORS))('%s has a status and a text', (_code, entry) => {
+describe('the catalog', () => {
+  it.each(Object.entries(MICROCLUSTER_ERRORS))('%s has a status and a message', (_code, entry) => {
     expect(entry.status).toBeGreaterThanOrEqual(400);
     expect(entry.status).toBeLessThan(600);
     expect(entry.template).not.toBe('');
@@ -27,7 +27,7 @@ describe('the catalogue', () => {
     expect(error.cause).toBe(cause);
   });
 
-  it('is recognised by brand, not by class', () => {
+  it('is recognized by brand, not by class', () => {
     const foreign = Object.assign(new Error('x'), {
       code: 'NOT_READY',
       [Symbol.for('@microcluster/nest/error')]: true,
@@ -54,7 +54,7 @@ describe('the reason of an error', () => {
       'that of another member',
       MicroclusterClientError.replied(503, 'no leader', null, undefined, 'NO_LEADER'),
     ],
-  ])('is told, whoever has found it: %s', (_what, error) => {
+  ])('is reported for %s', (_what, error) => {
     expect(describeError(error).reason).toBe('NO_LEADER');
   });
 
@@ -75,7 +75,7 @@ describe('the reason of an error', () => {
     expect(describeError(error)).not.toHaveProperty('reason');
   });
 
-  it('is left out where nobody could act on it', () => {
+  it('is omitted if the error has none', () => {
     expect(describeError(new MicroclusterError('FAILED', { reason: 'x' }))).not.toHaveProperty(
       'reason',
     );
@@ -151,7 +151,7 @@ describe('describeError', () => {
     expect(statusOf(new DqliteError('OUTCOME_UNKNOWN', { address: 'x', reason: 'y' }))).toBe(500);
   });
 
-  it('calls only unforeseen errors defects, and survives a cycle of causes', () => {
+  it('sets isDefect only for unexpected errors, and handles a cycle of causes', () => {
     expect(describeError(new MicroclusterError('NOT_FOUND', {})).isDefect).toBe(false);
     const cycle = new Error('round');
     cycle.cause = cycle;

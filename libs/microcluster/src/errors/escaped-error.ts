@@ -1,23 +1,22 @@
-/** What an error means to a client of the application's own endpoints, when a handler let it escape. */
+/** Maps an uncaught error in one of the application's own endpoints to a response. */
 import { causesOf } from './causes.js';
 import { isClientError } from './client-error.js';
 import { describeError, isDatabaseError, type ErrorReport } from './error-mapping.js';
 import { isInvalidValueError } from './invalid-value-error.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
-/** An error of the framework, and who may read its text; everybody else reads that of the status. */
+/** A framework error and the clients that may see its message. Other clients get the HTTP status text. */
 export interface EscapedError extends Omit<ErrorReport, 'isDefect'> {
   readonly readers: 'everybody' | 'trusted' | 'nobody';
 }
 
-/** The database refused a value, which may well be what the client has sent. */
+/** The database rejected a value, which probably came from the client. */
 const REFUSED_VALUES = new Set(['CONSTRAINT', 'INVALID_PARAMETER']);
 
 /**
- * Describes an error that the framework threw, also when TypeORM or the application has wrapped it.
+ * Describes an error that the framework threw, even if TypeORM or the application has wrapped it.
  *
- * @returns `undefined` for every other one: what else escapes a handler is a defect of the application, whatever
- * `code` or `status` it has
+ * @returns `undefined` for any other error. That is a bug in the application, whatever `code` or `status` it has.
  */
 export function describeEscaped(error: unknown): EscapedError | undefined {
   for (const cause of causesOf(error)) {
@@ -32,7 +31,7 @@ function describeKnown(error: unknown): EscapedError | undefined {
   if (isInvalidValueError(error)) return { ...describeError(error), readers: 'everybody' };
   if (isClientError(error)) return { ...describeError(error), readers: 'trusted' };
   if (!isMicroclusterError(error)) return undefined;
-  // FAILED repeats the text of whatever has failed; from 500 on, texts are for who runs the cluster.
+  // FAILED includes the message of an arbitrary cause, and 5xx messages are meant for operators.
   const isAboutRequest = error.status < 500 && error.code !== 'FAILED';
   return { ...describeError(error), readers: isAboutRequest ? 'everybody' : 'trusted' };
 }

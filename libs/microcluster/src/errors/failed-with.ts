@@ -1,12 +1,14 @@
-/** Saying what was being done when an error happened. */
+/** Adds context to an error. */
 import { errorMessage } from './causes.js';
 import { statusOf } from './error-mapping.js';
 import { MicroclusterError } from './microcluster-error.js';
 import type { ErrorReason } from './reasons.js';
 
 /**
- * For `promise.catch(...)`: puts a sentence in front of an error's text, and keeps its status and the error
- * as the cause.
+ * Returns a handler for `promise.catch()`. It prefixes the error's message with `sentence`, keeps its status, and sets
+ * it as the cause.
+ *
+ * @param reasonFor chooses a reason for the new error
  */
 export function failedWith(
   sentence: string,

@@ -11,7 +11,7 @@ function systemError(code: string, more: object = { path: '/state/server.key' })
   return Object.assign(new Error(`${code}: refused, open '/state/server.key'`), { code, ...more });
 }
 
-describe('the advice about a failed start', () => {
+describe('withFileHint', () => {
   it.each([
     ['EROFS', 'mount -o remount,rw'],
     ['EACCES', 'chown'],
@@ -21,7 +21,7 @@ describe('the advice about a failed start', () => {
     ['EIO', 'dmesg'],
     ['EMFILE', 'LimitNOFILE'],
     ['ENFILE', 'fs.file-max'],
-  ])('follows the text of %s, which names the file', (code, todo) => {
+  ])('appends a hint to %s', (code, todo) => {
     const cause = systemError(code);
     const error = new MicroclusterError(
       'FAILED',
@@ -40,17 +40,17 @@ describe('the advice about a failed start', () => {
     ['that is not about a file', systemError('EACCES', { syscall: 'listen' })],
     ['that needs none', systemError('EEXIST')],
     ['of ours', new MicroclusterError('NOT_READY', {})],
-  ])('is not given on an error %s', (_what, error) => {
+  ])('adds no hint to an error %s', (_what, error) => {
     expect(withFileHint(error)).toBe(error);
   });
 
-  it('makes an error of whatever was thrown', () => {
+  it('converts a thrown string to an Error', () => {
     expect(withFileHint('no reason').message).toBe('no reason');
   });
 });
 
 describe.skipIf(process.getuid?.() !== 0)('a state directory on a read-only file system', () => {
-  it('is refused with the file and the way out, and nothing is changed', async () => {
+  it('fails to open with the file name and a hint, and is left unchanged', async () => {
     const directory = await mkdtemp(path.join(tmpdir(), 'read-only-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro,size=1m,mode=755', 'tmpfs', directory]);
     try {

@@ -1,16 +1,16 @@
-/** The error of every parser of outside text: the value is wrong, and it is the sender who has to mend it. */
+/** The error that all parsers of external input throw. */
 
 const BRAND = Symbol.for('microcluster.InvalidValueError');
 
-/** A value from outside that does not parse. Maps to HTTP 400; the message is meant for the sender. */
+/** An external value is invalid. Maps to HTTP 400, and the message is meant for the sender. */
 export class InvalidValueError extends Error {
   override readonly name = 'InvalidValueError';
-  /** HTTP status that this error is answered with. */
+  /** The HTTP status of the response. */
   readonly status = 400;
   readonly [BRAND] = true;
 }
 
-/** Whether `error` is an {@link InvalidValueError}, also when another copy of the package made it. */
+/** Whether `error` is an {@link InvalidValueError} from any copy of the package. */
 export function isInvalidValueError(error: unknown): error is InvalidValueError {
   return typeof error === 'object' && error !== null && BRAND in error;
 }

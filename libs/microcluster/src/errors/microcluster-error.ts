@@ -1,4 +1,4 @@
-/** The one error class of the framework, recognised by brand so that two copies of the package agree. */
+/** The error class of the framework. It is recognized by a brand, so that it works across copies of the package. */
 import {
   MICROCLUSTER_ERRORS,
   type MicroclusterErrorCode,
@@ -9,17 +9,17 @@ import { fillTemplate } from './template.js';
 
 const BRAND = Symbol.for('@microcluster/nest/error');
 
-/** What a thrower may add to, or sharpen in, the catalogue's entry. */
+/** Details that extend or override the catalog entry. */
 export interface MicroclusterErrorDetails {
   readonly cause?: unknown;
-  /** HTTP status instead of the catalogue's, for example that of a peer whose answer is passed on. */
+  /** Overrides the catalog's HTTP status, for example with the status of a peer's response. */
   readonly status?: number;
-  /** What a caller can act on, where the code does not say it. */
+  /** The specific problem, which refines a generic code. */
   readonly reason?: ErrorReason | undefined;
 }
 
 /**
- * An error of the framework: `code` names it, `status` is the HTTP status of the reply that it becomes.
+ * An error of the framework. `code` identifies it, and `status` is the HTTP status of the resulting response.
  *
  * @example
  * throw new MicroclusterError('RECORD_NOT_FOUND', { what: 'CoreTokenRecord' });
@@ -29,13 +29,13 @@ export class MicroclusterError<
 > extends Error {
   readonly code: C;
   readonly status: number;
-  /** What a caller can act on, where the code does not say it. */
+  /** The specific problem, which refines a generic code. */
   readonly reason: ErrorReason | undefined;
 
   /**
-   * @param code entry of {@link MICROCLUSTER_ERRORS}
-   * @param parameters values of the placeholders in its template
-   * @param details the cause, the reason, and a status that differs from the entry's
+   * @param code an entry of {@link MICROCLUSTER_ERRORS}
+   * @param parameters the values of the placeholders in its template
+   * @param details the cause, the reason, and an override for the status
    */
   constructor(
     code: C,
@@ -58,10 +58,7 @@ export class MicroclusterError<
   }
 }
 
-/**
- * Whether `error` was thrown by the framework, in this copy of the package or another; optionally with one
- * of `codes`.
- */
+/** Whether `error` comes from any copy of the framework and, if `codes` are given, has one of them. */
 export function isMicroclusterError<C extends MicroclusterErrorCode>(
   error: unknown,
   ...codes: readonly C[]

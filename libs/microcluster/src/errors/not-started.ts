@@ -1,4 +1,4 @@
-/** What everybody is told who comes before the start hooks are over. */
+/** The error for a request that arrives before the Nest lifecycle hooks have finished. */
 import { MicroclusterError } from './microcluster-error.js';
 
 export function notStarted(): MicroclusterError {

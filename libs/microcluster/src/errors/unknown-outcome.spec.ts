@@ -31,7 +31,7 @@ const WRAPPERS: readonly ((cause: Error) => Error)[] = [
   (cause) => new MicroclusterError('BAD_REQUEST', { reason: 'No' }, { cause }),
 ];
 
-describe('an error of the database', () => {
+describe('a database error', () => {
   it.each(Object.entries(DQLITE_ERRORS))('%s is reported by its outcome', (code, { outcome }) => {
     const error: DqliteError = Reflect.construct(DqliteError, [code, {}]);
     for (const outer of WRAPPERS) {
@@ -45,7 +45,7 @@ describe('an error of the database', () => {
     }
   });
 
-  it('is not unknown once the client has found out that nothing was committed', () => {
+  it('is not unknown once the client has verified that nothing was committed', () => {
     const resolved = new DqliteError('LEADERSHIP_LOST', { address: 'a:1' }, { cause: unknown });
     expect(describeError(resolved)).toMatchObject({ status: 503, code: 'LEADERSHIP_LOST' });
   });
@@ -64,7 +64,7 @@ async function clientOf(listener: RequestListener): Promise<MicroclusterClient> 
   return new MicroclusterClient({ socketPath });
 }
 
-/** What forwarding a request with `?target=` to `client` fails with. */
+/** Forwards a request with `?target=` to `client`, and returns the error. */
 function forward(client: MicroclusterClient, method: string, signal: AbortSignal) {
   const proxy = new TargetProxy({
     identity: { name: 'c1' },

@@ -6,7 +6,7 @@ import { fieldsOf, ORIGINAL_EVENT, textOf } from './log-fields.js';
 type Level = 'log' | 'error' | 'warn' | 'debug' | 'verbose' | 'fatal';
 
 export interface EventLoggerOptions {
-  /** Adds no enumerable field, for a logger whose owner reads the events as data. Default `false`. */
+  /** Omits the enumerable `msg` field, for a logger that consumes the events as data. Default `false`. */
   readonly exactFields?: boolean;
 }
 

@@ -1,15 +1,15 @@
-/** Writing the fields of one event, as text or as JSON. */
+/** Formats the fields of a log event as text or as JSON. */
 
 /** An event and its fields, in the order in which they were given. */
 type Fields = readonly (readonly [name: string, value: unknown])[];
 
-/** What Nest calls a level, by the name that collectors of logs know. */
+/** Maps Nest's level names to the names that log collectors expect. */
 const LEVEL_NAMES: Readonly<Record<string, string>> = { log: 'info' };
 
-/** On an event that `eventLogger` has adapted for other loggers: the event as it was logged. */
+/** The key under which `eventLogger` keeps the original event after adapting it for other loggers. */
 export const ORIGINAL_EVENT = Symbol('original event');
 
-/** The fields of a message that is an event; `undefined` for every other one. */
+/** The fields of an event, or `undefined` if the message is not an event. */
 export function fieldsOf(message: unknown): Fields | undefined {
   if (typeof message !== 'object' || message === null || !('event' in message)) return undefined;
   const event = ORIGINAL_EVENT in message ? Object(message[ORIGINAL_EVENT]) : message;
@@ -26,8 +26,8 @@ export function textOf(fields: Fields, showStacks: boolean): string {
 }
 
 /**
- * One JSON object in one line: `time`, `level` and `context` first, then the fields of the event, or
- * `message`. A field of an event never replaces one of these three.
+ * Formats a record as one line of JSON: `time`, `level` and `context`, followed by the event's fields or by `message`.
+ * An event field never overwrites one of the first three.
  */
 export function jsonOf(record: Readonly<Record<string, unknown>>, showStacks: boolean): string {
   const { level, timestamp, context, message, pid: _pid, stack, error, ...rest } = record;

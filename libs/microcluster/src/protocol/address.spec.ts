@@ -16,7 +16,7 @@ describe('Address', () => {
     ['[::ffff:a00:1]:80', '[::ffff:10.0.0.1]:80'],
     ['[0:0:0:0:0:0:0:0]:0', '[::]:0'],
     ['[1::]:80', '[1::]:80'],
-  ])('reads %s as %s', (text, canonical) => {
+  ])('parses %s as %s', (text, canonical) => {
     expect(Address.parse(text).toString()).toBe(canonical);
   });
 
@@ -28,7 +28,7 @@ describe('Address', () => {
     ['0.0.0.0:80', '[::1]:80', false],
     ['[::]:80', '[::1]:80', true],
     ['[::]:80', '127.0.0.1:80', true],
-  ])('bound to %s takes connections to %s: %j', (bound, dialled, takes) => {
+  ])('a socket bound to %s accepts connections to %s: %j', (bound, dialled, takes) => {
     expect(Address.parse(bound).covers(Address.parse(dialled))).toBe(takes);
   });
 
@@ -49,25 +49,25 @@ describe('Address', () => {
     '[::1]:80 ',
     'http://10.0.0.1:80',
     ':8443',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(() => Address.parse(text)).toThrow(`Invalid address "${text}"`);
   });
 
-  it('takes the default port only when told to', () => {
+  it('uses a default port only if one is given', () => {
     expect(Address.parse('10.0.0.1', { defaultPort: 8443 }).toString()).toBe('10.0.0.1:8443');
     expect(Address.parse('::1', { defaultPort: 8443 }).toString()).toBe('[::1]:8443');
     expect(Address.parse('fe80::1%eth0', { defaultPort: 1 }).toString()).toBe('[fe80::1%eth0]:1');
     expect(Address.parse('[::1]', { defaultPort: 8443 }).toString()).toBe('[::1]:8443');
   });
 
-  it('gives what sockets and headers want', () => {
+  it('formats the address for sockets and headers', () => {
     const address = Address.parse('[fe80::1%eth0]:8443');
     expect(address.host).toBe('fe80::1%eth0');
     expect(address.toHostHeader()).toBe('[fe80::1]:8443');
     expect(JSON.stringify({ address })).toBe('{"address":"[fe80::1%eth0]:8443"}');
   });
 
-  it('knows that two spellings are one address', () => {
+  it('treats two spellings of an address as equal', () => {
     expect(sameAddress('[fe80::1%eth0]:8443', '[FE80:0::1%eth0]:8443')).toBe(true);
     expect(sameAddress('[fe80::1%eth0]:8443', '[fe80::1%eth1]:8443')).toBe(false);
     expect(sameAddress('', '')).toBe(true);
@@ -86,13 +86,13 @@ describe('Address', () => {
         expect(Address.parse(canonical).toString()).toBe(canonical);
         const short = parts.map((part) => part.toString(16)).join(':');
         expect(Address.parse(`[${short}]:${port}`).toString()).toBe(canonical);
-        // The platform's own idea of the address, which writes mapped addresses in hexadecimal.
+        // Compare with Node's URL parser, which writes IPv4-mapped addresses in hexadecimal.
         expect(new URL(`http://${canonical}`).hostname).toBe(new URL(`http://[${short}]`).hostname);
       }),
     );
   });
 
-  it('throws nothing but its own error', () => {
+  it('throws only InvalidValueError', () => {
     const texts = fc.oneof(fc.string(), fc.stringMatching(/^[[\]0-9a-f:.%]{0,50}$/));
     fc.assert(
       fc.property(texts, (text) => {

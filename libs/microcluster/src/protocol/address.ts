@@ -1,12 +1,12 @@
-/** Addresses: a literal IP and a port with one canonical text, equal when the texts are (protocol.md, "Data types"). */
+/** An address is a literal IP and a port with one canonical string form (protocol.md, "Data types"). */
 import { isIPv4, isIPv6 } from 'node:net';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { quoted, wordFault } from './operator-input/typed-word.js';
 
-/** The port that a listener takes when its address names none (protocol.md, "Listeners"). */
+/** The port of a listener whose address has none (protocol.md, "Listeners"). */
 export const DEFAULT_PORT = 8443;
 
-/** Whether what a server listens on is a unix socket, named by its absolute path, rather than an {@link Address}. */
+/** Whether a listen address is the absolute path of a Unix socket rather than an {@link Address}. */
 export function isSocketPath(text: string): boolean {
   return text.startsWith('/');
 }
@@ -17,8 +17,8 @@ const URL_SCHEME = /^[a-z]+:\/\//i;
 const ZONE = /^[^\s/\\%[\]"'<>\p{Cc}]{1,64}$/u;
 
 /**
- * An `ip:port` value. Two addresses mean the same endpoint exactly when their {@link Address.toString}
- * texts are equal: `[FE80:0::1%eth0]:8443` reads as `[fe80::1%eth0]:8443`.
+ * An `ip:port` value. Two addresses are the same endpoint if and only if {@link Address.toString} returns the same
+ * string. For example, `[FE80:0::1%eth0]:8443` parses to `[fe80::1%eth0]:8443`.
  */
 export class Address {
   private constructor(
@@ -31,10 +31,10 @@ export class Address {
   ) {}
 
   /**
-   * Parses `ip:port`; hostnames are rejected.
+   * Parses `ip:port`. Hostnames are rejected.
    *
-   * @param options.defaultPort taken when the text has no port; without it, a missing port is an error.
-   * @throws InvalidValueError when the text is no such address.
+   * @param options.defaultPort used if the text has no port. Without it, a missing port is an error.
+   * @throws InvalidValueError if the text is not a valid address
    */
   static parse(text: string, options: { readonly defaultPort?: number } = {}): Address {
     const read = Address.read(text, options);
@@ -44,7 +44,7 @@ export class Address {
     );
   }
 
-  /** The address, or why the text is none: an exception would cost more than all the rest. */
+  /** Returns the address, or the reason why it is invalid. Throwing an exception would cost more than the parsing. */
   private static read(text: string, options: { readonly defaultPort?: number }): Address | string {
     const fault = wordFault(text);
     if (fault !== undefined) return `it ${fault}`;
@@ -68,7 +68,7 @@ export class Address {
     return new Address(canonicalIpv6(ip), port, zone);
   }
 
-  /** As {@link Address.parse}, but `undefined` when the text is no address. */
+  /** Like {@link Address.parse}, but returns `undefined` for an invalid address. */
   static tryParse(
     text: string,
     options: { readonly defaultPort?: number } = {},
@@ -77,7 +77,7 @@ export class Address {
     return read instanceof Address ? read : undefined;
   }
 
-  /** The IP with its zone, without brackets: what `net.connect` and `listen` take. */
+  /** The IP with its zone and without brackets, as `net.connect` and `listen` expect it. */
   get host(): string {
     return this.zone === '' ? this.ip : `${this.ip}%${this.zone}`;
   }
@@ -87,22 +87,22 @@ export class Address {
     return this.ip.includes(':');
   }
 
-  /** Whether it means every IP of a machine: good for listening, not for calling. */
+  /** Whether this is a wildcard address, which a server can listen on but a client cannot connect to. */
   get isWildcard(): boolean {
     return ['0.0.0.0', '::', '::ffff:0.0.0.0'].includes(this.ip);
   }
 
-  /** The canonical text. */
+  /** The canonical string form. */
   toString(): string {
     return this.isIpv6 ? `[${this.host}]:${this.port}` : `${this.ip}:${this.port}`;
   }
 
-  /** The text for a `Host` header: canonical, without the zone (protocol.md, "Trust"). */
+  /** The value for a `Host` header: the canonical form without the zone (protocol.md, "Trust"). */
   toHostHeader(): string {
     return this.isIpv6 ? `[${this.ip}]:${this.port}` : this.toString();
   }
 
-  /** Whether a socket that is bound to this address accepts the connections that are made to `other`. */
+  /** Whether a socket bound to this address accepts connections to `other`. */
   covers(other: Address): boolean {
     if (this.port !== other.port) return false;
     const coversFamily = this.ip === '::' || (this.ip === '0.0.0.0' && !other.isIpv6);
@@ -119,22 +119,22 @@ export class Address {
 }
 
 /**
- * The canonical text of an address; the empty text, which stands for 'no address', stays as it is.
+ * Returns the canonical form of an address. The empty string means "no address" and is returned unchanged.
  *
- * @throws InvalidValueError when the text is neither.
+ * @throws InvalidValueError if the text is neither empty nor a valid address
  */
 export function canonicalAddress(text: string): string {
   return text === '' ? '' : Address.parse(text).toString();
 }
 
-/** Whether two texts mean the same address; a text that is no address equals only itself. */
+/** Whether two strings are the same address. An invalid address equals only itself. */
 export function sameAddress(a: string, b: string): boolean {
   return (
     a === b || (Address.tryParse(a)?.toString() ?? a) === (Address.tryParse(b)?.toString() ?? b)
   );
 }
 
-/** An IPv6 address without brackets and port, in the shape of a match. */
+/** Matches an IPv6 address without brackets and port, and returns the same shape as a regular expression match. */
 function bareIpv6(text: string): readonly [string, string] | null {
   return isIPv6(text.split('%', 1)[0] ?? '') ? [text, text] : null;
 }

@@ -1,4 +1,4 @@
-/** The JSON bodies and replies of the Core API: every schema is given what almost is one of its objects. */
+/** Fuzzes every schema of the Core API with almost valid JSON. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -12,7 +12,7 @@ import { encodeBody, parseBody } from './parse-body.js';
 import * as events from './cluster-events.js';
 import * as schemas from './schemas.js';
 
-/** Longest error text that a caller is told, characters. */
+/** The maximum length of an error message, in characters. */
 const MAX_TEXT = 2_000;
 
 const local = { name: 'c1', address: '10.0.0.1:8443', certificate: SAMPLE_CERTIFICATE };
@@ -28,7 +28,7 @@ const member = {
 };
 const keyPair = { cert: SAMPLE_CERTIFICATE, key: 'a key', ca: '' };
 
-/** Real objects; every schema is given each of them, its own and those of others. */
+/** Valid objects. Every schema is tested with all of them, including those of other schemas. */
 const objects = [
   member,
   { new_member: local },
@@ -96,7 +96,7 @@ const body = fc.oneof(
   value.map((it) => stringifyJson(it)),
 );
 
-/** @returns the text of the refusal; undefined where it was accepted */
+/** @returns the error message, or `undefined` if the input was accepted */
 function refusalOf(parse: () => void): string | undefined {
   const fault = faultOf(parse);
   if (fault === undefined) return undefined;
@@ -105,7 +105,7 @@ function refusalOf(parse: () => void): string | undefined {
 }
 
 describe.each(known)('%s', (_, schema) => {
-  it('takes a body that it can write again, or refuses it in a sentence', () => {
+  it('accepts a body that round-trips, or rejects it with a short message', () => {
     fc.assert(
       fc.property(body, (text) => {
         const refusal = refusalOf(() => {
@@ -119,7 +119,7 @@ describe.each(known)('%s', (_, schema) => {
     );
   });
 
-  it('refuses a body of megabytes in a sentence too', () => {
+  it('keeps the message short for a body of several megabytes', () => {
     const long = 'x'.repeat(1_000_000);
     for (const name of ['name', 'address', 'certificate', 'last_heartbeat', long]) {
       const text = JSON.stringify({ [name]: { [long]: long }, address: long, extensions: [1] });
@@ -130,7 +130,7 @@ describe.each(known)('%s', (_, schema) => {
 });
 
 describe('parseJson', () => {
-  it('takes what JSON.parse takes and nothing else, with the same values but for long integers', () => {
+  it('accepts the same input as JSON.parse, with the same values except for long integers', () => {
     fc.assert(
       fc.property(body, (text) => {
         let expected: unknown;

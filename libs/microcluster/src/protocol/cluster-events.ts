@@ -1,26 +1,26 @@
-/** What happens to a cluster, as `GET /core/1.0/events` streams it: one schema for each kind of event. */
+/** The schemas of the cluster events that `GET /core/1.0/events` streams. */
 import { z } from 'zod';
 import { timeSchema } from './scalars.js';
 
 const nullableText = z.string().nullable();
 
 const schemaVersions = z.object({
-  /** Number of the framework's own schema update. */
+  /** The version of the framework's schema. */
   internal: z.number(),
-  /** Number of the application's schema updates. */
+  /** The number of application migrations. */
   external: z.number(),
 });
 
 const common = {
-  /** Names the event towards the member that reported it; `Last-Event-ID` to go on after it. */
+  /** The event's ID on the member that reported it. Send it as `Last-Event-ID` to resume after this event. */
   id: z.string(),
-  /** When the reporting member noticed. */
+  /** When the reporting member observed the event. */
   time: timeSchema,
   /** Name of the member that the event is about. */
   member: z.string(),
 };
 
-/** A member has joined: it answers for itself, and is part of the replication. */
+/** A member has joined: it serves requests and takes part in replication. */
 const memberJoined = z.object({
   type: z.literal('member-joined'),
   ...common,
@@ -35,11 +35,11 @@ const memberLeft = z.object({
   type: z.literal('member-left'),
   ...common,
   address: z.string(),
-  /** The role that it had last. */
+  /** The member's last role. */
   role: z.string(),
 });
 
-/** The replication gave a member another role. */
+/** A member's Raft role has changed. */
 const roleChanged = z.object({
   type: z.literal('role-changed'),
   ...common,
@@ -47,7 +47,7 @@ const roleChanged = z.object({
   to: z.string(),
 });
 
-/** Another member leads, or none; `member` is the new leader, or the old one where there is none now. */
+/** The leader has changed. `member` is the new leader, or the previous one if there is no leader now. */
 const leaderChanged = z.object({
   type: z.literal('leader-changed'),
   ...common,
@@ -55,22 +55,22 @@ const leaderChanged = z.object({
   to: nullableText,
 });
 
-/** A member has left the leader's heartbeats unanswered in two rounds. */
+/** A member has missed two rounds of the leader's heartbeats. */
 const memberOffline = z.object({
   type: z.literal('member-offline'),
   ...common,
-  /** When it answered last, by the leader's clock. */
+  /** When the member last responded, by the leader's clock. */
   last_heartbeat: timeSchema,
 });
 
-/** A member that was offline answers heartbeats again. */
+/** An offline member responds to heartbeats again. */
 const memberOnline = z.object({
   type: z.literal('member-online'),
   ...common,
   last_heartbeat: timeSchema,
 });
 
-/** A member has come up with a newer schema. */
+/** A member has started with a newer schema. */
 const schemaUpgraded = z.object({
   type: z.literal('schema-upgraded'),
   ...common,
@@ -78,7 +78,7 @@ const schemaUpgraded = z.object({
   to: schemaVersions,
 });
 
-/** A member shows another certificate. */
+/** A member presents a new certificate. */
 const certificateUpdated = z.object({
   type: z.literal('certificate-updated'),
   ...common,
@@ -101,32 +101,32 @@ export const clusterEventSchema = z.discriminatedUnion('type', [
   certificateUpdated,
 ]);
 
-/** Something that happened to the cluster. */
+/** A cluster event. */
 export type ClusterEvent = z.output<typeof clusterEventSchema>;
 
-/** The kinds of events. */
+/** The event types. */
 export type ClusterEventType = ClusterEvent['type'];
 
-/** The event of one kind. */
+/** The event with the given type. */
 export type ClusterEventOf<Type extends ClusterEventType> = Extract<ClusterEvent, { type: Type }>;
 
-/** First in a stream that could not go on where it was asked to: events may be missing before what follows. */
+/** The first message of a stream that could not resume at the requested event. Events may have been missed. */
 export const eventGapSchema = z.object({
   type: z.literal('gap'),
   time: timeSchema,
-  /** The event after which the stream was to go on. */
+  /** The ID of the event after which the stream was to resume. */
   after: z.string(),
 });
 export type EventGap = z.output<typeof eventGapSchema>;
 
-/** What a stream of events carries. */
+/** A message in an event stream. */
 export const streamedEventSchema = z.discriminatedUnion('type', [
   ...clusterEventSchema.options,
   eventGapSchema,
 ]);
 export type StreamedEvent = ClusterEvent | EventGap;
 
-/** Whether this release knows events of that kind; newer ones may report more. */
+/** Whether this release knows the event's type. Newer releases may add types. */
 export function isKnownEvent(value: unknown): boolean {
   const type: unknown = Object(value)['type'];
   return streamedEventSchema.options.some((option) => option.shape.type.value === type);

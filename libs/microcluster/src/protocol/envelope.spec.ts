@@ -9,12 +9,12 @@ describe('successEnvelope', () => {
     );
   });
 
-  it('has {} for nothing and null for null', () => {
+  it('writes {} for undefined and null for null', () => {
     expect(successEnvelope(undefined)).toContain('"metadata":{}}');
     expect(successEnvelope(null)).toContain('"metadata":null}');
   });
 
-  it('has the status that the handler asked for', () => {
+  it('includes the status that the handler chose', () => {
     expect(successEnvelope([], 201)).toContain('"status_code":201');
   });
 });
@@ -26,7 +26,7 @@ describe('errorEnvelope', () => {
     );
   });
 
-  it('carries details for programs', () => {
+  it('carries machine-readable details', () => {
     expect(errorEnvelope(400, 'x', { field: 'name' })).toContain('"metadata":{"field":"name"}}');
   });
 });

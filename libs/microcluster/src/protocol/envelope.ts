@@ -1,15 +1,15 @@
-/** The two envelopes in which every answer of the Core API travels (protocol.md, "Envelope"). */
+/** The success and error envelopes of Core API responses (protocol.md, "Envelope"). */
 import { stringifyJson } from './json.js';
 
-/** The Content-Type of every answer in an envelope. */
+/** The Content-Type of every response with an envelope. */
 export const ENVELOPE_CONTENT_TYPE = 'application/json';
 
 /**
- * The body of a successful answer, ending in one newline.
+ * The body of a success response. It ends with one newline.
  *
- * @param metadata the payload; `undefined` ("returns nothing") becomes `{}`, `null` stays `null`
- * @param status HTTP status of the answer, default 200
- * @throws TypeError when the payload cannot be written as JSON
+ * @param metadata the payload. `undefined` becomes `{}`, and `null` stays `null`.
+ * @param status the HTTP status, default 200
+ * @throws TypeError if the payload cannot be serialized as JSON
  */
 export function successEnvelope(metadata: unknown, status = 200): string {
   const payload = stringifyJson(metadata === undefined ? {} : metadata);
@@ -17,12 +17,12 @@ export function successEnvelope(metadata: unknown, status = 200): string {
 }
 
 /**
- * The body of a failed answer, ending in two newlines, with `<`, `>` and `&` escaped.
+ * The body of an error response. It ends with two newlines, and `<`, `>` and `&` are escaped.
  *
- * @param status HTTP status of the answer
- * @param text what went wrong, for an operator
- * @param metadata details for programs; Go clients ignore it
- * @throws TypeError when `metadata` cannot be written as JSON
+ * @param status the HTTP status
+ * @param text the error message
+ * @param metadata machine-readable details, which Go clients ignore
+ * @throws TypeError if `metadata` cannot be serialized as JSON
  */
 export function errorEnvelope(status: number, text: string, metadata: unknown = null): string {
   const error = stringifyJson(text, { escapeHtml: true });

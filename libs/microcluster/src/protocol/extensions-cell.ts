@@ -1,8 +1,6 @@
 /** The column `api_extensions`: JSON with Go's quirk that a list of one is a bare string (protocol.md, "Tables"). */
 
-/**
- * The value to bind: the text `[]` for an empty list, else the bytes of the JSON.
- */
+/** The value to bind: the string `[]` for an empty list, and otherwise the JSON as bytes. */
 export function encodeExtensionsCell(extensions: readonly string[]): string | Buffer {
   if (extensions.length === 0) return '[]';
   const [only] = extensions;
@@ -10,10 +8,10 @@ export function encodeExtensionsCell(extensions: readonly string[]): string | Bu
 }
 
 /**
- * Reads the column, stored as text or as a blob.
+ * Parses the column, which is stored as text or as a blob.
  *
- * @returns the list, or `undefined` for JSON `null`, a member that stored none.
- * @throws TypeError when the cell is no list of strings.
+ * @returns the list, or `undefined` for JSON `null`, which means that the member stored no list
+ * @throws TypeError if the cell is not a list of strings
  */
 export function decodeExtensionsCell(cell: unknown): readonly string[] | undefined {
   const text = cell instanceof Uint8Array ? Buffer.from(cell).toString('utf8') : cell;

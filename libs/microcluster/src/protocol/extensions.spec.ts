@@ -26,13 +26,13 @@ describe('the registry', () => {
     [['a__b'], 'is not valid'],
     [['a-b'], 'is not valid'],
     [['internal:mine'], 'is not valid'],
-  ])('refuses %j', (names, message) => {
+  ])('rejects %j', (names, message) => {
     expect(() => buildExtensions(names)).toThrow(message);
   });
 });
 
-describe('comparing', () => {
-  it('is about number, names and order', () => {
+describe('comparing extensions', () => {
+  it('considers their number, names and order', () => {
     expect(extensionsEqual(['a', 'b'], ['a', 'b'])).toBe(true);
     expect(extensionsEqual(['a', 'b'], ['b', 'a'])).toBe(false);
     expect(compareExtensions(['a'], ['b'])).toBe('own-behind');
@@ -40,7 +40,7 @@ describe('comparing', () => {
     expect(compareExtensions(['a'], ['a'])).toBe('equal');
   });
 
-  it('tells a joiner how it differs', () => {
+  it('describes how a joining member differs', () => {
     expect(describeExtensionsMismatch(['a', 'b'], ['a', 'b'])).toBeUndefined();
     expect(describeExtensionsMismatch(['a', 'b'], ['a'])).toBe(
       'The source ([a b]) and target ([a]) registries have different number of extensions',
@@ -67,11 +67,11 @@ describe('the column', () => {
     expect(decodeExtensionsCell('[]')).toEqual([]);
   });
 
-  it('may hold null, a member without a list', () => {
+  it('may hold null for a member without a list', () => {
     expect(decodeExtensionsCell('null')).toBeUndefined();
   });
 
-  it.each(['', '[1]', '{}', '7', 7, null, Buffer.from('[')])('refuses %s', (cell) => {
+  it.each(['', '[1]', '{}', '7', 7, null, Buffer.from('[')])('rejects %s', (cell) => {
     expect(() => decodeExtensionsCell(cell)).toThrow(TypeError);
   });
 });

@@ -8,10 +8,10 @@ export const INTERNAL_EXTENSIONS: readonly string[] = Object.freeze([
 
 const EXTERNAL_NAME = /^[a-z0-9]+(_[a-z0-9]+)*$/;
 
-/** Why a list of extensions was refused. */
+/** A list of extensions is invalid. */
 export class ExtensionsError extends Error {
   override readonly name = 'ExtensionsError';
-  /** HTTP status of the reply when a request brought the list. */
+  /** The HTTP status of the response if the list came from a request. */
   readonly status = 400;
 }
 
@@ -36,12 +36,12 @@ export function buildExtensions(external: readonly string[]): readonly string[] 
   return Object.freeze([...registered]);
 }
 
-/** Whether two registries hold the same names at the same places. */
+/** Whether two registries have the same names in the same order. */
 export function extensionsEqual(source: readonly string[], target: readonly string[]): boolean {
   return source.length === target.length && source.every((name, index) => name === target[index]);
 }
 
-/** How a joiner's extensions (`target`) differ from ours, in words for the operator; `undefined` when equal. */
+/** Describes how a joining member's extensions (`target`) differ from ours. Returns `undefined` if they are equal. */
 export function describeExtensionsMismatch(
   source: readonly string[],
   target: readonly string[],
@@ -56,7 +56,7 @@ export function describeExtensionsMismatch(
 /** Outcome of comparing a member's stored extensions with ours at start (protocol.md, "Schema versions"). */
 export type ExtensionsComparison = 'equal' | 'member-behind' | 'own-behind';
 
-/** Compares the list another member stored with our own; `undefined` is a member that stored none. */
+/** Compares another member's stored list with ours. `undefined` means that the member stored no list. */
 export function compareExtensions(
   own: readonly string[],
   member: readonly string[] | undefined,

@@ -1,4 +1,4 @@
-/** What a function throws, as a value that tests can assert on. */
+/** Captures what a function throws, so that tests can assert on it. */
 
 /** @returns the error, or undefined when `run` returns */
 export function faultOf(run: () => unknown): unknown {

@@ -1,17 +1,20 @@
-/** Objects read as Go reads them: keys in any case, `null` and missing fields as zero values (protocol.md, "Data types"). */
+/**
+ * Parses objects as Go does: keys are case-insensitive, and `null` and missing fields are zero values (protocol.md,
+ * "Data types").
+ */
 import { z } from 'zod';
 
 type JsonObject = z.ZodRecord<z.ZodString, z.ZodUnknown>;
 
-/** Between a JSON object and its parsed form; writes exactly the keys of `Shape`, in their order. */
+/** A codec between a JSON object and its parsed form. It writes exactly the keys of `Shape`, in order. */
 export type GoObject<Shape extends z.ZodRawShape> = z.ZodPipe<
   z.ZodCodec<JsonObject, JsonObject>,
   z.ZodObject<Shape>
 >;
 
 /**
- * An object of the wire format. A key that differs from the declared one only in case is accepted, unless
- * the exact one is present too; unknown keys are dropped; `null` means 'missing' for fields with a default.
+ * Declares an object of the wire format. A key that differs only in case is accepted, unless the exact key is present
+ * too. Unknown keys are dropped. For a field with a default, `null` counts as missing.
  */
 export function goObject<Shape extends z.ZodRawShape>(shape: Shape): GoObject<Shape> {
   const names = new Map(Object.keys(shape).map((name) => [name.toLowerCase(), name]));

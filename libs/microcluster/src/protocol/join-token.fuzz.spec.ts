@@ -1,4 +1,4 @@
-/** Join tokens as a person may have damaged them, or a stranger may have made them. */
+/** Fuzzes the parser with damaged and forged join tokens. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutated, mutatedText } from '../../../dqlite/test/fuzz/mutated.fixture.js';
@@ -21,7 +21,7 @@ const damaged = fc.oneof(
 );
 
 describe('a damaged join token', () => {
-  it('is read as a whole token, or refused without a word of its secret', () => {
+  it('parses to a complete token, or is rejected without revealing its secret', () => {
     fc.assert(
       fc.property(damaged, (sent) => {
         const fault = faultOf(() => {

@@ -21,7 +21,7 @@ describe('join tokens', () => {
     );
   });
 
-  it('are read back, with white space around them and addresses made canonical', () => {
+  it('round-trip, ignoring surrounding white space and canonicalizing addresses', () => {
     expect(decodeJoinToken(encodeJoinToken(token))).toEqual(token);
     const text = textOf({
       Secret: token.secret.toUpperCase(),
@@ -61,8 +61,8 @@ describe('join tokens', () => {
     ['out of a table', (text: string) => `| c2 | ${text} |`],
     ['with the command', (text: string) => `root@c1:~# microctl tokens add c2\n${text}`],
     ['with half of its padding', (text: string) => text.replace(/==$/, '=')],
-  ])('are read %s', (_how, copy) => {
-    // Of each length there is, since that decides the padding.
+  ])('are parsed %s', (_how, copy) => {
+    // Use three lengths, because the length determines the base64 padding.
     for (const address of ['10.0.0.1:8443', '10.0.0.1:84', '10.0.0.1:844']) {
       const one = { ...token, joinAddresses: [address] };
       expect(decodeJoinToken(copy(encodeJoinToken(one)))).toEqual(one);
@@ -89,7 +89,7 @@ describe('join tokens', () => {
     [textOf({ ...token, join_addresses: [] }), /at least one member/],
     [textOf({ ...token, join_addresses: ['host:1'] }), /Invalid address "host:1"/],
     [textOf({ ...token, join_addresses: [''] }), /join_addresses.0/],
-  ])('refuse %#', (text, message) => {
+  ])('reject invalid input %#', (text, message) => {
     expect(() => decodeJoinToken(text)).toThrow(message);
   });
 
@@ -100,7 +100,7 @@ describe('join tokens', () => {
     );
   });
 
-  it('throw nothing but an error for the sender, whatever the text', () => {
+  it('throw only InvalidValueError for any input', () => {
     const garbage = fc.oneof(
       fc.string(),
       fc.base64String(),

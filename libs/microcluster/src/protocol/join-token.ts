@@ -1,4 +1,4 @@
-/** The text of a join token: base64 of compact JSON (protocol.md, "Join token"). */
+/** Encodes and decodes join tokens, which are base64 of compact JSON (protocol.md, "Join token"). */
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
@@ -23,16 +23,19 @@ const joinTokenSchema = goObject({
     .min(1, { error: 'must name at least one member' }),
 });
 
-/** What may have been copied before a token, which begins with the base64 of `{"`: a name, a prompt, `Token:`. */
+/**
+ * Matches text that was copied before the token, such as a name, a prompt or `Token:`. A token starts with `eyJ`, the
+ * base64 of `{"`.
+ */
 const BEFORE = /^[^]*?(?<![A-Za-z0-9+/])(?=eyJ)/;
 
-/** What an operator carries from a cluster to a joiner. */
+/** The token that an operator copies from a cluster to a joining member. */
 export interface JoinToken {
-  /** 64 hexadecimal digits that authorise one join. */
+  /** 64 hexadecimal digits that authorize one join. */
   readonly secret: string;
-  /** Fingerprint of the cluster certificate that the joiner must meet. */
+  /** The fingerprint of the cluster certificate that the joining member must verify. */
   readonly fingerprint: string;
-  /** Members that the joiner may ask, in this order. */
+  /** The members to contact, in order. */
   readonly joinAddresses: readonly string[];
 }
 
@@ -41,7 +44,7 @@ export function generateTokenSecret(): string {
   return randomBytes(32).toString('hex');
 }
 
-/** The token's text. */
+/** Encodes a token as a string. */
 export function encodeJoinToken(token: JoinToken): string {
   const { secret, fingerprint, joinAddresses } = token;
   const json = JSON.stringify({ secret, fingerprint, join_addresses: joinAddresses });
@@ -49,9 +52,9 @@ export function encodeJoinToken(token: JoinToken): string {
 }
 
 /**
- * Reads a token's text, also where copying has wrapped it, quoted it, lost its padding or taken more.
+ * Decodes a token. It tolerates line wrapping, quotes, missing padding and surrounding text from copy and paste.
  *
- * @throws InvalidValueError when it is none. The text never contains the token, which is a secret.
+ * @throws InvalidValueError if the token is invalid. The message never contains the token, which is a secret.
  */
 export function decodeJoinToken(text: string): JoinToken {
   const pasted = readPastedBase64(text.replace(BEFORE, ''));
@@ -64,7 +67,7 @@ export function decodeJoinToken(text: string): JoinToken {
   };
 }
 
-/** Says which part of a damaged token is gone, since that is what to look for. */
+/** The error says which part of a damaged token is missing, so that the operator knows what to copy again. */
 function parseJson(json: string): unknown {
   try {
     return JSON.parse(json);

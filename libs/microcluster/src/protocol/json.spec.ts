@@ -18,17 +18,17 @@ describe('parseJson', () => {
     expect(parseJson(text)).toEqual(JSON.parse(text));
   });
 
-  it('takes integers that no 64-bit type holds for numbers, however long they are', () => {
+  it('parses integers beyond 64 bits as numbers, whatever their length', () => {
     expect(parseJson('[18446744073709551615,-9223372036854775808]')).toEqual([
       18446744073709551615n,
       -9223372036854775808n,
     ]);
-    // Parsing digits exactly takes quadratic time: a body of some megabytes would stop the daemon for seconds.
+    // Exact parsing takes quadratic time, so a body of a few megabytes would block the daemon for seconds.
     expect(parseJson(`[${'9'.repeat(1_000_000)}]`)).toEqual([Infinity]);
     expect(parseJson('[123456789012345678901]')).toEqual([1.2345678901234568e20]);
   });
 
-  it('reads a text of tens of megabytes beside a long integer, as the dump of a database is', () => {
+  it('parses a string of tens of megabytes next to a long integer, as in a database dump', () => {
     const dump = `INSERT INTO "t" VALUES(1234567890123456);\n${'x'.repeat(20_000_000)}${'\\"x'.repeat(1_000_000)}`;
     const value = parseJson(JSON.stringify({ id: 1, dump }).replace('1', '12345678901234567890'));
 
@@ -36,7 +36,7 @@ describe('parseJson', () => {
     expect(Object(value).dump === dump).toBe(true);
   });
 
-  it('reads exactly what it wrote', () => {
+  it('round-trips with stringifyJson', () => {
     const json = fc.letrec<{ value: unknown }>((tie) => ({
       value: fc.oneof(
         { depthSize: 'small' },
@@ -60,7 +60,7 @@ describe('parseJson', () => {
     );
   });
 
-  it('refuses exactly the texts that are not JSON, with an error for the sender', () => {
+  it('throws InvalidValueError for exactly the strings that are not JSON', () => {
     const texts = fc.oneof(fc.string(), fc.stringMatching(/^[{}[\]",:0-9e.\\-]{0,60}$/));
     fc.assert(
       fc.property(texts, (text) => {
@@ -81,12 +81,12 @@ describe('stringifyJson', () => {
     );
   });
 
-  it('leaves out undefined, and writes null for it in a list and at the top', () => {
+  it('omits undefined in objects, and writes null for it in arrays and at the top level', () => {
     expect(stringifyJson({ a: undefined, b: [undefined, 1] })).toBe('{"b":[null,1]}');
     expect(stringifyJson(undefined)).toBe('null');
   });
 
-  it('writes null for the items that a list does not have', () => {
+  it('writes null for the holes of a sparse array', () => {
     expect(stringifyJson([Array(2), []])).toBe('[[null,null],[]]');
   });
 
@@ -94,24 +94,24 @@ describe('stringifyJson', () => {
     expect(stringifyJson({ at: new Date(0) })).toBe('{"at":"1970-01-01T00:00:00.000Z"}');
   });
 
-  it('escapes the line separators that Go escapes, and replaces half characters', () => {
+  it('escapes the line separators that Go escapes, and replaces lone surrogates', () => {
     expect(stringifyJson('\u2028\u2029')).toBe('"\\u2028\\u2029"');
     expect(stringifyJson('a\ud800b')).toBe('"a\ufffdb"');
   });
 
-  it('refuses what JSON cannot carry', () => {
+  it('rejects values that JSON cannot represent', () => {
     const cycle: { self?: unknown } = {};
     cycle.self = cycle;
     expect(() => stringifyJson(cycle)).toThrow(/contains itself/);
     expect(() => stringifyJson({ x: Number.NaN })).toThrow(/NaN at "x"/);
   });
 
-  it('writes one value twice in different places', () => {
+  it('allows the same object in two places', () => {
     const shared = { n: 1 };
     expect(stringifyJson([shared, shared])).toBe('[{"n":1},{"n":1}]');
   });
 
-  it('is what JSON.parse reads back', () => {
+  it('round-trips with JSON.parse', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const expected: unknown = JSON.parse(JSON.stringify(value));

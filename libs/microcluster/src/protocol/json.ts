@@ -1,10 +1,16 @@
-/** JSON in which integers beyond 2^53 survive as `bigint`, in both directions, written as Go writes it. */
+/** Parses and writes JSON as Go does, with integers beyond 2^53 as `bigint`. */
 import { randomUUID } from 'node:crypto';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 
-/** The beginning of a string, or a number that starts with at least 16 digits; group 2 is what makes it no integer. */
+/**
+ * Matches the start of a string, or a number with at least 16 leading digits. Group 2 is set if the number is not an
+ * integer.
+ */
 const STRING_OR_LONG_NUMBER = /"|-?(\d{16,})([.eE])?/g;
-/** Digits of the greatest number of 64 bits; longer ones are no value of ours and would take long to convert. */
+/**
+ * The number of digits in the largest 64-bit integer. The protocol has no longer values, and converting them would be
+ * slow.
+ */
 const MAX_DIGITS = 20;
 
 /**
@@ -24,7 +30,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Whether arrays and objects are more than `depth` deep in each other; fast, also where it is not JSON. */
+/** Whether arrays and objects are nested more than `depth` levels deep. It is fast even if the text is not JSON. */
 export function isNestedDeeper(text: string, depth: number): boolean {
   let open = 0;
   for (let at = 0; at < text.length; at += 1) {
@@ -41,7 +47,7 @@ export function isNestedDeeper(text: string, depth: number): boolean {
   return false;
 }
 
-/** How {@link stringifyJson} writes. */
+/** Options of {@link stringifyJson}. */
 export interface JsonTextOptions {
   /** Write `<`, `>` and `&` as `\u003c`, `\u003e` and `\u0026`, as Go does by default. Default `false`. */
   readonly escapeHtml?: boolean;
@@ -50,17 +56,17 @@ export interface JsonTextOptions {
 /**
  * Writes compact JSON as Go's encoder does (protocol.md, "Envelope").
  *
- * `bigint` becomes an integer of any length; U+2028 and U+2029 are escaped and lone surrogates replaced, as
- * Go does. Otherwise as `JSON.stringify`, except that `undefined` at the top is `null`.
+ * A `bigint` becomes an integer of any length. As in Go, U+2028 and U+2029 are escaped and lone surrogates are
+ * replaced. Otherwise it behaves like `JSON.stringify`, except that a top-level `undefined` becomes `null`.
  *
- * @throws TypeError for a cycle or a number that JSON cannot carry
+ * @throws TypeError for a cycle or a number that JSON cannot represent
  */
 export function stringifyJson(value: unknown, options: JsonTextOptions = {}): string {
   const text = write(value, '', []) ?? 'null';
   return options.escapeHtml === true ? text.replace(/[<>&]/g, escapeUnicode) : text;
 }
 
-/** Parses text that is known to be JSON. Long integers travel through `JSON.parse` as marked strings. */
+/** Parses valid JSON. Long integers pass through `JSON.parse` as marked strings. */
 function reviveIntegers(text: string): unknown {
   const mark = randomUUID();
   const parts: string[] = [];
@@ -75,7 +81,10 @@ function reviveIntegers(text: string): unknown {
   );
 }
 
-/** Where integers are that a `number` cannot hold. Walks over strings instead of matching them, which takes a stack. */
+/**
+ * Finds the integers that a `number` cannot hold. It skips strings by scanning, because matching a long string with a
+ * regular expression would overflow the stack.
+ */
 function* longIntegers(text: string): Generator<{ readonly start: number; readonly end: number }> {
   const pattern = new RegExp(STRING_OR_LONG_NUMBER);
   for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
@@ -86,7 +95,7 @@ function* longIntegers(text: string): Generator<{ readonly start: number; readon
       pattern.lastIndex = endOfString(text, end);
       continue;
     }
-    // The tail of a fraction or an exponent, such as 0.1234567890123456, is no integer.
+    // The tail of a fraction or an exponent, such as in 0.1234567890123456, is not an integer.
     const isInteger = fraction === undefined && !/[\d.eE+]/.test(text[start - 1] ?? '');
     if (!isInteger || digits.length > MAX_DIGITS || Number.isSafeInteger(Number(found))) continue;
     yield { start, end };
@@ -100,7 +109,7 @@ function endOfString(text: string, from: number): number {
   return quote === -1 ? text.length : quote + 1;
 }
 
-/** Whether an odd number of backslashes stands before `at`. */
+/** Whether an odd number of backslashes precedes `at`. */
 function isEscaped(text: string, at: number): boolean {
   let first = at;
   while (text[first - 1] === '\\') first -= 1;
@@ -128,7 +137,7 @@ function write(input: unknown, key: string, parents: object[]): string | undefin
   }
 }
 
-/** Applies `toJSON`, which Date and many libraries' objects have. BigInt has none of its own. */
+/** Applies `toJSON`, which `Date` and many library objects have. `bigint` has none. */
 function unwrap(value: unknown, key: string): unknown {
   if (typeof value !== 'object' || value === null || !('toJSON' in value)) return value;
   return typeof value.toJSON === 'function' ? Reflect.apply(value.toJSON, value, [key]) : value;
@@ -161,7 +170,7 @@ function writeEntries(value: object, parents: object[]): string {
   return text === '' ? '{}' : `${text}}`;
 }
 
-/** Surrogates, and the line ends that JSON allows and JavaScript did not: characters that `JSON.stringify` leaves alone. */
+/** The characters that may need different output than `JSON.stringify` produces: surrogates, U+2028 and U+2029. */
 const WRITTEN_OTHERWISE = /[\u2028\u2029\ud800-\udfff]/;
 
 function quote(text: string): string {

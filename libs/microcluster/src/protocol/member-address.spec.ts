@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Address } from './address.js';
 import { parseMemberAddress, requireReachable } from './member-address.js';
 
-it('the address of a member is one that others can call', () => {
+it('rejects wildcard, multicast and broadcast addresses for a member', () => {
   expect(parseMemberAddress('[FD00:0::1]:9000').toString()).toBe('[fd00::1]:9000');
   for (const text of ['0.0.0.0:9000', '[::]:9000', '[0:0::0]:9000', '[::ffff:0.0.0.0]:9000']) {
     expect(() => parseMemberAddress(text, ['10.0.0.7', 'fd00::7'])).toThrow(
@@ -15,7 +15,7 @@ it('the address of a member is one that others can call', () => {
   }
 });
 
-it('a member is not on loopback when its cluster is on other machines', () => {
+it('rejects a loopback address if the cluster is on other machines', () => {
   const own = ['10.0.0.7', 'fd00::7'];
   const tryWith = (text: string, ...others: string[]) =>
     requireReachable(Address.parse(text), others, own);

@@ -1,10 +1,10 @@
-/** The address of a member: one at which the others reach it. */
+/** Validates that other members can reach a member's address. */
 import { BlockList } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address } from './address.js';
 
-/** No single machine has one of these. */
+/** Multicast and broadcast addresses. */
 const OF_GROUPS = new BlockList();
 OF_GROUPS.addSubnet('224.0.0.0', 4, 'ipv4');
 OF_GROUPS.addSubnet('ff00::', 8, 'ipv6');
@@ -15,10 +15,11 @@ LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4');
 LOOPBACK.addAddress('::1', 'ipv6');
 
 /**
- * Parses the address that a member is to have. `0.0.0.0` and `[::]` can be listened on, but lead a caller to itself.
+ * Parses the address of a new member. A server can listen on `0.0.0.0` or `[::]`, but a peer that connects to them
+ * reaches itself.
  *
- * @param examples IPs that could be meant
- * @throws InvalidValueError when it is no address, one of these two, or that of a group
+ * @param examples IPs to suggest in the error message
+ * @throws InvalidValueError for an invalid, wildcard, multicast or broadcast address
  */
 export function parseMemberAddress(text: string, examples: readonly string[] = []): Address {
   const address = Address.parse(text);
@@ -29,19 +30,19 @@ export function parseMemberAddress(text: string, examples: readonly string[] = [
   );
 }
 
-/** Whether the text is an address that leads every machine to itself. */
+/** Whether the text is a loopback address. */
 export function isLoopback(text: string): boolean {
   const address = Address.tryParse(text);
   return address !== undefined && LOOPBACK.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
 }
 
 /**
- * Refuses a loopback address for a member whose cluster is on other machines: they would call themselves there, and the
- * join would wait for them until its time is over.
+ * Rejects a loopback address for a member whose cluster is on other machines. Those would connect to themselves, and
+ * the join would time out.
  *
- * @param others addresses of the cluster's members
- * @param own IPs of this machine
- * @throws InvalidValueError that names some of them
+ * @param others the addresses of the cluster's members
+ * @param own the IPs of this machine
+ * @throws InvalidValueError that suggests some of `own`
  */
 export function requireReachable(
   address: Address,
@@ -57,14 +58,14 @@ export function requireReachable(
   );
 }
 
-/** Two of the IPs, with the port of the address, as the end of a sentence. */
+/** Formats up to two IPs with the address's port, to end an error message. */
 function suchAs(ips: readonly string[], { port }: Address): string {
   const examples = ips.slice(0, 2).map((ip) => (ip.includes(':') ? `[${ip}]` : ip));
   if (examples.length === 0) return '';
   return `, such as ${examples.map((ip) => `${ip}:${port}`).join(' or ')}`;
 }
 
-/** The IPs by which other machines may reach this one. */
+/** The IPs at which other machines may be able to reach this one. */
 export function ownIps(): readonly string[] {
   return Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])

@@ -31,11 +31,11 @@ describe('names', () => {
     ['../etc', 'Name must be 1-63 characters long'],
     ['a/b', 'Name can only contain alphanumeric and hyphen characters'],
     ['é', 'Name can only contain alphanumeric and hyphen characters'],
-  ])('refuses %j: %s', (name, fault) => {
+  ])('rejects %j: %s', (name, fault) => {
     expect(nameFault(name)).toBe(fault);
   });
 
-  it('says whose name is wrong', () => {
+  it('says which kind of name is invalid', () => {
     expect(() => parseMemberName('c_1')).toThrow(
       'Cluster member name "c_1" is not a valid FQDN: Name can only contain alphanumeric and hyphen characters',
     );
@@ -43,7 +43,7 @@ describe('names', () => {
     expect(() => parseServerName('1')).toThrow('Server name "1" is not a valid FQDN:');
   });
 
-  it('never lets a name leave its directory', () => {
+  it('accepts no name that allows path traversal', () => {
     fc.assert(
       fc.property(fc.string(), (name) => {
         const isPlain = /^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$/.test(name);

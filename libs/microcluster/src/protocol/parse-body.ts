@@ -1,18 +1,18 @@
-/** Applies a schema to outside data and turns whatever is wrong into one readable sentence. */
+/** Validates external data with a schema, and reports all problems in one readable message. */
 import { z } from 'zod';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { parseJson, stringifyJson } from './json.js';
 import { visible } from './operator-input/typed-word.js';
 
-/** At most this many faults are listed in one error text. */
+/** The maximum number of problems in one error message. */
 const MAX_FAULTS = 5;
-/** Longest text of one fault, characters: what was sent may be quoted in it, and may be megabytes. */
+/** The maximum length of one problem in characters. It may quote the input, which can be megabytes long. */
 const MAX_FAULT_LENGTH = 300;
 
 /**
- * Parses a JSON value (the body of a request, the metadata of a reply).
+ * Parses a JSON value, such as a request body or the metadata of a response.
  *
- * @param what names the value in the error text, such as `TokenRequest`
+ * @param what names the value in the error message, such as `TokenRequest`
  * @throws InvalidValueError `Invalid TokenRequest: expire_after must be ...`
  */
 export function parseValue<Schema extends z.ZodType>(
@@ -26,11 +26,15 @@ export function parseValue<Schema extends z.ZodType>(
   const faults = issues.slice(0, MAX_FAULTS).map(({ path, message }) => describe(path, message));
   const listed = faults.join('; ');
   const rest = issues.length > MAX_FAULTS ? `; and ${issues.length - MAX_FAULTS} more` : '';
-  // Some faults are sentences with a point of their own.
+  // Some problems already end with a period.
   throw new InvalidValueError(`Invalid ${what}: ${listed}${rest}`.replace(/\.?$/, '.'));
 }
 
-/** Parses JSON text by a schema. @throws InvalidValueError as {@link parseValue} */
+/**
+ * Parses JSON text with a schema.
+ *
+ * @throws InvalidValueError as {@link parseValue} does
+ */
 export function parseBody<Schema extends z.ZodType>(
   schema: Schema,
   text: string,
@@ -55,7 +59,7 @@ export function encodeBody<Schema extends z.ZodType>(
   return stringifyJson(encodeValue(schema, value));
 }
 
-/** One line, whatever was sent. */
+/** Formats a problem on one line, whatever the input contains. */
 function describe(path: readonly PropertyKey[], message: string): string {
   const text = path.length === 0 ? `it ${message}` : `${path.map(String).join('.')} ${message}`;
   const cut = text.length > MAX_FAULT_LENGTH ? `${text.slice(0, MAX_FAULT_LENGTH)}...` : text;

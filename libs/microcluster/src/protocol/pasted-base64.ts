@@ -1,20 +1,20 @@
-/** Base64 as people paste it: without what copying has added, and with what it has left out. */
+/** Decodes pasted base64. It ignores extra characters from copying, and tolerates missing padding. */
 
-/** Blanks and line ends of all scripts, and what has no width: byte-order marks, zero-width spaces, soft hyphens. */
+/** All Unicode white space and zero-width characters: byte order marks, zero-width spaces, soft hyphens. */
 const INVISIBLE = /[\s\p{Cf}]+/gu;
-/** Quotes and brackets of all kinds, the end of a sentence, the stars of a chat. */
+/** Leading and trailing quotes, brackets, punctuation and Markdown asterisks. */
 const AROUND = /^[^A-Za-z0-9+/]+|[^A-Za-z0-9+/=]+$/gu;
-/** What mail programs put before each line that they quote. */
+/** The prefix that mail programs add to quoted lines. */
 const QUOTATION = /^[\s>]+/gm;
 const FOREIGN = /[^A-Za-z0-9+/]/u;
 
-/** What a pasted text holds. */
+/** The result of decoding pasted text. */
 export type Pasted =
   | { readonly bytes: Buffer }
-  /** Why it is no base64, as the end of a sentence that begins with the name of the thing. */
+  /** Why the text is not base64, as the end of an error message. */
   | { readonly fault: string };
 
-/** Reads it. A fault quotes no more of the text, which may be a secret, than one character that does not belong there. */
+/** The text may be a secret, so an error quotes at most one invalid character from it. */
 export function readPastedBase64(text: string): Pasted {
   const digits = text
     .replace(QUOTATION, '')
@@ -28,7 +28,7 @@ export function readPastedBase64(text: string): Pasted {
     return { fault: `it is not base64, since it has ${JSON.stringify(foreign)} in it` };
   }
   const bytes = Buffer.from(digits, 'base64');
-  // The last digit holds bits of no byte where characters were lost or added.
+  // If characters were lost or added, the last digit has leftover bits.
   if (bytes.toString('base64').replace(/=+$/, '') !== digits) {
     return { fault: 'characters of it are missing, or were added' };
   }

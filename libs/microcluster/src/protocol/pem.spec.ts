@@ -5,7 +5,7 @@ import { encodeValue, parseValue } from './parse-body.js';
 import { certificatesIn, privateKeyIn } from './pem.js';
 import { keyPairSchema } from './schemas.js';
 
-it('a pair is parsed and sent without the key that the file of its certificate holds as well', async () => {
+it('strips a private key from the certificate fields when parsing and encoding a key pair', async () => {
   const { certificate, privateKey } = await generateKeyPair();
   for (const both of [
     certificate + privateKey,
@@ -25,7 +25,7 @@ it('a pair is parsed and sent without the key that the file of its certificate h
   }
 });
 
-it('what is no certificate stays as it is, for whoever refuses it', () => {
+it('returns text without a certificate unchanged, so that the caller can reject it', () => {
   for (const text of ['', 'no certificate', '0\x82\x01']) expect(certificatesIn(text)).toBe(text);
 });
 
@@ -39,7 +39,7 @@ describe('a pair is read from a file', () => {
     ['in one long line', (text: string) => text.replace(/(?<=\w)\n(?=\w)/g, '')],
   ])('%s', async (_how, change) => {
     const { certificate, privateKey } = await generateKeyPair();
-    // No end of line between the files that were joined, as editors leave it out.
+    // No newline between the concatenated files, because editors often omit the final one.
     const joined = change(`${privateKey.trimEnd()}${certificate.trimEnd()}${certificate}`);
     expect(certificatesIn(joined)).toBe(certificate + certificate);
     expect(privateKeyIn(joined)).toBe(privateKey);

@@ -1,29 +1,29 @@
 /**
- * What a PEM text holds. Only its markers and digits count: shells, YAML files and editors change blanks and line ends,
- * which OpenSSL takes for damage.
+ * Extracts blocks from PEM text. Only the markers and the base64 digits count, because shells, YAML files and editors
+ * change white space in ways that OpenSSL rejects.
  */
 
-/** No digit is a hyphen, so that this ends at the next marker. */
+/** Base64 has no hyphens, so a match ends at the next marker. */
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END \1-----/g;
 const CERTIFICATE = /^(?:X509 |TRUSTED )?CERTIFICATE$/;
 const PRIVATE_KEY = /^[A-Z0-9 ]*PRIVATE KEY$/;
-/** White space, and the line ends that an environment variable or JSON has in its place. */
+/** White space, and the escaped line breaks found in environment variables and JSON. */
 const BETWEEN_DIGITS = /\s|\\[rnt]/g;
 
 /**
- * The certificates of a PEM text and nothing else: many programs keep the private key in the same file, and what is
- * taken for a certificate is shown to everybody. A text without a certificate stays as it is, for whoever refuses it.
+ * Returns only the certificates in a PEM text. Many programs keep the private key in the same file, and certificates
+ * are public. Text without a certificate is returned unchanged, so that the caller can reject it.
  */
 export function certificatesIn(text: string): string {
   return certificateBlocks(text).join('') || text;
 }
 
-/** Each certificate of a PEM text, in their order. */
+/** The certificates in a PEM text, in order. */
 export function certificateBlocks(text: string): readonly string[] {
   return blocksOf(text, CERTIFICATE);
 }
 
-/** The first private key of a PEM text, and nothing else; without one that can be read, the text as it is. */
+/** Returns only the first private key in a PEM text, or the unchanged text if it has no readable key. */
 export function privateKeyIn(text: string): string {
   return blocksOf(text, PRIVATE_KEY)[0] ?? text;
 }
@@ -33,7 +33,7 @@ export function holdsPrivateKey(text: string): boolean {
   return labelsIn(text).some((label) => PRIVATE_KEY.test(label));
 }
 
-/** What kinds of things are in the text, by the names that PEM gives them: `PKCS7`, `PRIVATE KEY`. */
+/** The distinct PEM labels in the text, such as `PKCS7` or `PRIVATE KEY`. */
 export function labelsIn(text: string): readonly string[] {
   const found = text.matchAll(/-----BEGIN ([A-Z0-9 ]{1,64})-----/g);
   return [...new Set(Array.from(found, ([, label = '']) => label))];

@@ -1,4 +1,4 @@
-/** Writing an envelope to a plain Node response, where no framework is in between. */
+/** Writes an envelope directly to a Node response, without Fastify or Nest. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { describeError, type ErrorReport } from '../errors/error-mapping.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from './envelope.js';
@@ -6,10 +6,10 @@ import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from './envelop
 /** Name of the header that carries the machine-readable code of an error. Go clients ignore it. */
 export const ERROR_CODE_HEADER = 'X-Microcluster-Error';
 
-/** Name of the header that carries the reason of an error, where its code does not say it. */
+/** Name of the header that carries the reason of an error, which refines its code. */
 export const ERROR_REASON_HEADER = 'X-Microcluster-Reason';
 
-/** The headers that name an error for programs. */
+/** The headers that carry the code and the reason of an error. */
 export function errorHeaders({
   code,
   reason,
@@ -21,24 +21,24 @@ export function errorHeaders({
 }
 
 /**
- * How much of a body that nobody asked for is read away, bytes, so that the client sees our answer instead of a
- * reset connection.
+ * The maximum number of bytes to drain from an unread request body. Draining lets the client read the response instead
+ * of seeing a connection reset.
  */
 const MAX_UNREAD_BODY = 16 * 1024 * 1024;
 
-/** Answers with a success envelope. Does nothing when an answer has begun. */
+/** Sends a success envelope. Does nothing if the response has already started. */
 export function answerSuccess(response: ServerResponse, metadata: unknown, status = 200): void {
   answer(response, status, successEnvelope(metadata, status));
 }
 
-/** Answers with the error envelope of `error` and returns how it was described. */
+/** Sends the error envelope for `error`, and returns its report. */
 export function answerError(response: ServerResponse, error: unknown): ErrorReport {
   const report = describeError(error);
   answerReport(response, report);
   return report;
 }
 
-/** Answers with the error envelope of an error that was described before. */
+/** Sends the error envelope for an existing report. */
 export function answerReport(response: ServerResponse, report: ErrorReport): void {
   if (response.headersSent || response.writableEnded) return;
   response.setHeader('X-Content-Type-Options', 'nosniff');
@@ -52,11 +52,11 @@ function answer(response: ServerResponse, status: number, text: string): void {
   response.statusCode = status;
   response.setHeader('Content-Type', ENVELOPE_CONTENT_TYPE);
   response.setHeader('Content-Length', Buffer.byteLength(text));
-  // Node sends a text together with the headers, and bytes in a write of their own.
+  // Node sends a string in the same write as the headers, but a buffer in a separate write.
   response.end(text);
 }
 
-/** Reads away what is left of a body, and cuts a client that goes on sending for long. */
+/** Drains the rest of a request body, and disconnects a client that sends too much. */
 export function discardBody(request: IncomingMessage): void {
   if (request.complete || request.destroyed) return;
   let discarded = 0;
@@ -65,7 +65,7 @@ export function discardBody(request: IncomingMessage): void {
     if (discarded > MAX_UNREAD_BODY) request.socket.destroy();
   });
   request.on('error', () => {
-    // The client went away in the middle of its body; the answer has been written.
+    // The client disconnected in the middle of its body. The response has already been written.
   });
   request.resume();
 }

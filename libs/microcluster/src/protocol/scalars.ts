@@ -1,4 +1,4 @@
-/** Schemas of the wire format's scalar types, between their JSON form and ours (protocol.md, "Data types"). */
+/** Codecs for the scalar types of the wire format (protocol.md, "Data types"). */
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { isInvalidValueError } from '../errors/invalid-value-error.js';
@@ -9,7 +9,7 @@ import { formatTime, parseTime } from './time.js';
 
 const text = z.string({ error: 'must be a string' });
 
-/** A string; missing means the empty one. */
+/** A string. Missing means empty. */
 export const textSchema = text.default('');
 
 /** A flag; missing means false. */
@@ -43,7 +43,7 @@ export const timeSchema = z.codec(text, z.date(), {
   encode: formatTime,
 });
 
-/** An `ip:port` address in its canonical text, or the empty text. */
+/** An `ip:port` address in canonical form, or the empty string. */
 export const addressSchema = z
   .codec(text, text, {
     decode: (value, context) =>
@@ -52,7 +52,7 @@ export const addressSchema = z
   })
   .default('');
 
-/** As {@link addressSchema} where something listens: a missing port is 8443 (protocol.md, "Listeners"). */
+/** Like {@link addressSchema}, for a listener: a missing port is 8443 (protocol.md, "Listeners"). */
 export const listenAddressSchema = z
   .codec(text, text, {
     decode: (value, context) =>
@@ -80,17 +80,17 @@ export const failureDomainSchema = z.codec(
   },
 );
 
-/** Certificates as PEM, without the private key that their file may hold as well. */
+/** Certificates as PEM. A private key in the same text is removed. */
 export const certificatesSchema = z
   .codec(text, text, { decode: certificatesIn, encode: certificatesIn })
   .default('');
 
-/** A private key as PEM, without what else its file may hold. */
+/** A private key as PEM. Anything else in the text is removed. */
 export const privateKeySchema = z
   .codec(text, text, { decode: privateKeyIn, encode: privateKeyIn })
   .default('');
 
-/** A certificate as PEM; normalised, so that equal certificates have equal texts. */
+/** A certificate as PEM, normalized so that equal certificates are equal strings. */
 export const certificateSchema = z.codec(text, text, {
   decode: (value, context) => {
     try {
@@ -107,14 +107,16 @@ export const certificateSchema = z.codec(text, text, {
   encode: (certificate) => certificate,
 });
 
-/** API extensions: one element is a bare string in JSON, any other number an array; `null` is refused. */
+/**
+ * API extensions. In JSON, a single extension is a bare string, and any other number is an array. `null` is rejected.
+ */
 export const extensionsSchema = z.codec(
   z.union([text, z.array(text)], { error: 'must be a string or an array of strings' }),
   z.array(text),
   { decode: decodeExtensions, encode: encodeExtensions },
 );
 
-/** The list that JSON means: a bare string is a list of one. */
+/** Decodes the JSON form: a bare string is a list of one. */
 export function decodeExtensions(json: string | string[]): string[] {
   return typeof json === 'string' ? [json] : json;
 }
@@ -125,7 +127,7 @@ export function encodeExtensions(extensions: readonly string[]): string | string
   return extensions.length === 1 && first !== undefined ? first : [...extensions];
 }
 
-/** Runs a parser; an {@link InvalidValueError} becomes an issue of the schema and the result undefined. */
+/** Runs a parser. If it throws an {@link InvalidValueError}, adds a Zod issue and returns `undefined`. */
 function refuseInvalid<T>(
   context: z.core.ParsePayload,
   input: unknown,

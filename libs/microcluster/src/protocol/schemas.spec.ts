@@ -72,7 +72,7 @@ describe('ClusterMember', () => {
     [{ ...local, extensions: [], last_heartbeat: 'soon' }, /Invalid time "soon"/],
     [[], /Invalid member: it must be an object/],
     [null, /Invalid member: it must be an object/],
-  ])('refuses %#', (value, message) => {
+  ])('rejects invalid input %#', (value, message) => {
     expect(() => parseValue(schemas.clusterMemberSchema, value, 'member')).toThrow(message);
   });
 });
@@ -97,7 +97,7 @@ describe('durations', () => {
     expect(parseBody(schemas.tokenRequestSchema, json, 'TokenRequest')).toEqual(request);
   });
 
-  it.each(['9223372036854775808', '1.5', '"3h"', '-9223372036854775809'])('refuse %s', (json) => {
+  it.each(['9223372036854775808', '1.5', '"3h"', '-9223372036854775809'])('reject %s', (json) => {
     const text = `{"name":"c2","expire_after":${json}}`;
     expect(() => parseBody(schemas.tokenRequestSchema, text, 'TokenRequest')).toThrow(
       /Invalid TokenRequest: expire_after must/,
@@ -106,7 +106,7 @@ describe('durations', () => {
 });
 
 describe('TokenResponse', () => {
-  it('keeps the capital key on output and takes any case on input', () => {
+  it('writes the capitalized key, and accepts it in any case', () => {
     const response: schemas.TokenResponse = {
       cluster_cert: SAMPLE_CERTIFICATE,
       cluster_key: 'key',
@@ -120,7 +120,7 @@ describe('TokenResponse', () => {
     expect(parseBody(schemas.tokenResponseSchema, folded, 'TokenResponse')).toEqual(response);
   });
 
-  it('takes null for the collections that Go leaves nil', () => {
+  it('accepts null for the collections that Go leaves nil', () => {
     const text = `{"cluster_cert":${certificateJson},"cluster_key":"","cluster_members":null,"ClusterAdditionalCerts":null,"trusted_member":{"certificate":${certificateJson}}}`;
     const response = parseBody(schemas.tokenResponseSchema, text, 'TokenResponse');
     expect(response.cluster_members).toEqual([]);
@@ -176,7 +176,7 @@ describe('SQL results', () => {
 describe('every schema', () => {
   const all = Object.entries(schemas).flatMap(([name, schema]) => [[name, schema] as const]);
 
-  it.each(all)('%s: garbage is refused with a clear 400, never anything else', (name, schema) => {
+  it.each(all)('%s: rejects garbage with InvalidValueError and a clear message', (name, schema) => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const fault = faultOf(() => parseValue(schema, value, name));
@@ -187,7 +187,7 @@ describe('every schema', () => {
     );
   });
 
-  it.each(all)('%s: what parses survives a round trip', (name, schema) => {
+  it.each(all)('%s: a parsed value round-trips', (name, schema) => {
     const keys = [
       'name',
       'address',

@@ -24,14 +24,14 @@ const memberLocalShape = {
   certificate: certificateSchema,
 };
 
-/** Who a member is: what a trust store keeps of it. */
+/** The identity of a member, as a trust store keeps it. */
 export const clusterMemberLocalSchema = goObject(memberLocalShape);
 export type ClusterMemberLocal = z.output<typeof clusterMemberLocalSchema>;
 
-/** A member as the member table shows it; with `secret`, a request to join. */
+/** A row of the member table. With `secret`, it is a join request. */
 export const clusterMemberSchema = goObject({
   ...memberLocalShape,
-  /** `PENDING`, `voter`, `stand-by`, `spare`, or the empty text. */
+  /** `PENDING`, `voter`, `stand-by`, `spare`, or the empty string. */
   role: textSchema,
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
@@ -39,24 +39,24 @@ export const clusterMemberSchema = goObject({
   /** `ONLINE`, `UNREACHABLE`, `UPGRADING`, `NEEDS UPGRADE`, `UPGRADE FAILED`. */
   status: textSchema,
   extensions: extensionsSchema,
-  /** Secret of the join token in a request to join, empty in every reply. */
+  /** The secret of the join token in a join request. Empty in every response. */
   secret: textSchema,
 });
 export type ClusterMember = z.output<typeof clusterMemberSchema>;
 
-/** Reply of `GET /core/1.0/cluster`; Go writes an empty list as null. */
+/** Response of `GET /core/1.0/cluster`. Go writes an empty list as null. */
 export const clusterMembersSchema = z.array(clusterMemberSchema).nullable();
 
-/** A step of a removal that was not taken, and why. */
+/** A skipped step of a removal, with the reason. */
 export const skippedStepSchema = goObject({ step: textSchema, reason: textSchema });
 export type SkippedStep = z.output<typeof skippedStepSchema>;
 
-/** Reply of `DELETE /core/1.0/cluster/{name}`: ours names the steps that were skipped, Go's is empty. */
+/** Response of `DELETE /core/1.0/cluster/{name}`. It lists the skipped steps, and is empty from a Go member. */
 export const removalReplySchema = goObject({
   skipped: z.array(skippedStepSchema).optional(),
 });
 
-/** Reply of `GET /core/1.0`. */
+/** Response of `GET /core/1.0`. */
 export const serverSchema = goObject({
   name: textSchema,
   address: addressSchema,
@@ -77,8 +77,8 @@ export const controlSchema = goObject({
 export type Control = z.output<typeof controlSchema>;
 
 /**
- * Body of `POST /core/control/tokens`; `expire_after` 0 never expires. With `any_name`, which members in Go do
- * not know, the joiner may have another name than the token.
+ * Body of `POST /core/control/tokens`. With `expire_after` 0, the token never expires. With `any_name`, which Go
+ * members do not support, the joining member can have a different name than the token.
  */
 export const tokenRequestSchema = goObject({
   name: textSchema,
@@ -92,18 +92,18 @@ export const tokenRecordSchema = goObject({
   name: textSchema,
   token: textSchema,
   expires_at: timeSchema.default(zeroTime),
-  /** Present when the joiner may have another name than the token. */
+  /** Present if the joining member can have a different name than the token. */
   any_name: z.boolean().optional(),
 });
 export type TokenRecord = z.output<typeof tokenRecordSchema>;
 
-/** Reply of `GET /core/control/tokens`; Go writes an empty list as null. */
+/** Response of `GET /core/control/tokens`. Go writes an empty list as null. */
 export const tokenRecordsSchema = z.array(tokenRecordSchema).nullable();
 
 /** The certificate that a member is about to use. */
 export const announcedCertificateSchema = goObject({ certificate: certificateSchema });
 
-/** A key pair as it travels: PEM texts; an empty `ca` means none. */
+/** A key pair on the wire, as PEM. An empty `ca` means none. */
 export const keyPairSchema = goObject({
   cert: certificatesSchema,
   key: privateKeySchema,
@@ -111,7 +111,7 @@ export const keyPairSchema = goObject({
 });
 export type WireKeyPair = z.output<typeof keyPairSchema>;
 
-/** What an authorised joiner receives. */
+/** The response to an authorized join request. */
 export const tokenResponseSchema = goObject({
   cluster_cert: certificateSchema,
   cluster_key: textSchema,
@@ -146,13 +146,13 @@ export type HeartbeatInfo = z.output<typeof heartbeatInfoSchema>;
 export const serverConfigSchema = goObject({ address: addressSchema });
 export type ServerConfig = z.output<typeof serverConfigSchema>;
 
-/** Body and reply of `daemon/servers`: configurations by server name. */
+/** Request and response body of `daemon/servers`: the configurations by server name. */
 export const serverConfigsSchema = z.record(z.string(), serverConfigSchema, {
   error: 'must be an object',
 });
 export type ServerConfigs = z.output<typeof serverConfigsSchema>;
 
-/** As {@link serverConfigsSchema} in a change, where a missing port is 8443. */
+/** Like {@link serverConfigsSchema}, for an update: a missing port is 8443. */
 export const serverListenConfigsSchema = z.record(
   z.string(),
   goObject({ address: listenAddressSchema }),
@@ -170,7 +170,7 @@ export const serversBodySchema = z.pipe(
   serverListenConfigsSchema,
 );
 
-/** What `daemon.yaml` holds. */
+/** The content of `daemon.yaml`. */
 export const daemonConfigSchema = goObject({
   name: textSchema,
   address: addressSchema,
@@ -180,7 +180,7 @@ export const daemonConfigSchema = goObject({
 });
 export type DaemonConfig = z.output<typeof daemonConfigSchema>;
 
-/** Body of `PUT|PATCH daemon/config`: a missing key is one that is not to be changed. */
+/** Body of `PUT|PATCH daemon/config`. A missing key leaves that setting unchanged. */
 export const daemonConfigPatchSchema = goObject({
   name: z.string({ error: 'must be a string' }).optional(),
   address: addressSchema.unwrap().optional(),
@@ -189,7 +189,7 @@ export const daemonConfigPatchSchema = goObject({
 });
 export type DaemonConfigPatch = z.output<typeof daemonConfigPatchSchema>;
 
-/** Reply of `GET /core/internal/sql`. */
+/** Response of `GET /core/internal/sql`. */
 export const sqlDumpSchema = goObject({ text: textSchema });
 export type SqlDump = z.output<typeof sqlDumpSchema>;
 
@@ -197,7 +197,7 @@ export type SqlDump = z.output<typeof sqlDumpSchema>;
 export const sqlQuerySchema = goObject({ query: textSchema });
 export type SqlQuery = z.output<typeof sqlQuerySchema>;
 
-/** Result of one statement; cells are numbers (`bigint` beyond 2^53), texts, booleans or null. */
+/** The result of one statement. Cells are numbers (`bigint` beyond 2^53), strings, booleans or null. */
 export const sqlResultSchema = goObject({
   type: z.enum(['select', 'exec']),
   columns: z.array(z.string()).nullable(),
@@ -206,7 +206,7 @@ export const sqlResultSchema = goObject({
 });
 export type SqlResult = z.output<typeof sqlResultSchema>;
 
-/** Reply of `POST /core/internal/sql`. */
+/** Response of `POST /core/internal/sql`. */
 export const sqlBatchSchema = goObject({ Results: z.array(sqlResultSchema).nullable() });
 export type SqlBatch = z.output<typeof sqlBatchSchema>;
 

@@ -10,7 +10,7 @@ describe('parseTime', () => {
     ['2024-10-22T11:22:33+02:00', '2024-10-22T09:22:33.000Z'],
     ['2024-10-22T11:22:33.5-00:30', '2024-10-22T11:52:33.500Z'],
     ['2024-02-29t00:00:00z', '2024-02-29T00:00:00.000Z'],
-  ])('reads %s', (text, expected) => {
+  ])('parses %s', (text, expected) => {
     expect(parseTime(text).toISOString()).toBe(expected);
   });
 
@@ -32,10 +32,10 @@ describe('parseTime', () => {
     '2024-01-01T00:00:00+24:00',
     '2024-01-01 00:00:00Z',
     '2024-01-01T00:00:00.Z',
-    // Their zones lead to years that nobody could read back.
+    // Their offsets move these outside the years 0 to 9999.
     '0000-01-01T00:00:00+00:01',
     '9999-12-31T23:59:59-00:01',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(() => parseTime(text)).toThrow(`Invalid time "${text}"`);
   });
 
@@ -54,7 +54,7 @@ describe('parseTime', () => {
     );
   });
 
-  it('throws nothing but its own error', () => {
+  it('throws only InvalidValueError', () => {
     fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[0-9TZ:.+-]{0,40}$/)), (text) => {
         const fault = faultOf(() => parseTime(text));

@@ -7,7 +7,7 @@ const ZERO_TIME_MS = -62_135_596_800_000;
 const RFC_3339 =
   /^(\d{4}-\d{2}-\d{2})[Tt](\d{2}:\d{2}:\d{2})(?:\.(\d{1,18}))?([Zz]|[+-]\d{2}:\d{2})$/;
 
-/** A fresh `Date` that stands for 'never' or 'not yet': Go's zero time. */
+/** A new `Date` with Go's zero time, which means "never" or "not yet". */
 export function zeroTime(): Date {
   return new Date(ZERO_TIME_MS);
 }
@@ -18,10 +18,10 @@ export function isZeroTime(time: Date): boolean {
 }
 
 /**
- * Parses an RFC 3339 time. Digits below the millisecond are cut off.
+ * Parses an RFC 3339 time, truncated to milliseconds.
  *
- * @throws InvalidValueError when the text is no such time, the day does not exist, or its zone leads out of the
- *   years 0 to 9999, which are all that the wire format can write.
+ * @throws InvalidValueError if the text is invalid, the day does not exist, or the offset moves the time outside the
+ * years 0 to 9999, which are all that the wire format can represent
  */
 export function parseTime(text: string): Date {
   const invalid = () =>

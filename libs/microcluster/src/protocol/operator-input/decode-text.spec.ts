@@ -4,7 +4,7 @@ import { decodeText, decodeWithoutLoss } from './decode-text.js';
 const TEXT = "INSERT INTO note VALUES ('Grüße, 世界');\n";
 const utf16 = Buffer.from(TEXT, 'utf16le');
 
-describe('a text of an operator', () => {
+describe('text from an operator', () => {
   it.each([
     ['UTF-8', Buffer.from(TEXT)],
     ['UTF-8 with a mark', Buffer.from(`\ufeff${TEXT}`)],
@@ -12,7 +12,7 @@ describe('a text of an operator', () => {
     ['UTF-16 in the other order', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
     ['UTF-16 without a mark', utf16],
     ['UTF-16 in the other order without a mark', Buffer.from(utf16).swap16()],
-  ])('is read from %s', (_encoding, bytes) => {
+  ])('is decoded from %s', (_encoding, bytes) => {
     expect(decodeWithoutLoss(bytes, 'The file')).toBe(TEXT);
     expect(decodeText(bytes)).toBe(TEXT);
   });
@@ -21,7 +21,7 @@ describe('a text of an operator', () => {
     expect(decodeWithoutLoss(Buffer.from(text), 'The file')).toBe(text);
   });
 
-  it('is refused with its line where a character would be lost', () => {
+  it('is rejected with the line number if a character would be lost', () => {
     const bytes = Buffer.from("SELECT 1;\nSELECT 'Grüße';\nSELECT 2;", 'latin1');
     expect(() => decodeWithoutLoss(bytes, 'patch.global.sql')).toThrow(
       'patch.global.sql is not UTF-8 (line 2); save it as UTF-8',
@@ -31,7 +31,7 @@ describe('a text of an operator', () => {
     expect(() => decodeWithoutLoss(utf16.subarray(0, -1), 'It')).toThrow('It is damaged UTF-16');
   });
 
-  it('may lose characters where only ASCII counts', () => {
+  it('may lose non-ASCII characters in decodeText', () => {
     expect(decodeText(Buffer.from('friendlyName: Jörg\nabc', 'latin1'))).toContain('\nabc');
   });
 });

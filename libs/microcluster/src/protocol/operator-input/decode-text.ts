@@ -1,4 +1,4 @@
-/** Text in the encodings in which editors, shells and spreadsheets save it. */
+/** Decodes text in the encodings that editors, shells and spreadsheets use. */
 import { isUtf8 } from 'node:buffer';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 
@@ -7,18 +7,18 @@ type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 const NEWLINE = 0x0a;
 
 /**
- * The text without its byte-order mark: UTF-8, or UTF-16. What is in neither encoding is replaced by U+FFFD, so this
- * is for texts of which only ASCII counts, such as certificates; for others there is {@link decodeWithoutLoss}.
+ * Decodes UTF-8 or UTF-16 and strips the byte order mark. Invalid bytes become U+FFFD, so use this only if just the
+ * ASCII content matters, as in certificates. Otherwise use {@link decodeWithoutLoss}.
  */
 export function decodeText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
 /**
- * As {@link decodeText}, for text that is kept.
+ * Like {@link decodeText}, for text that will be stored.
  *
- * @param source the subject of the sentence in an error
- * @throws InvalidValueError when a character would be lost, naming the line
+ * @param source names the input at the start of the error message
+ * @throws InvalidValueError with the line number if a character would be lost
  */
 export function decodeWithoutLoss(bytes: Uint8Array, source: string): string {
   const encoding = encodingOf(bytes);
@@ -29,7 +29,7 @@ export function decodeWithoutLoss(bytes: Uint8Array, source: string): string {
   }
 }
 
-/** As {@link decodeWithoutLoss}, for a text that arrives in chunks. The first chunk decides the encoding. */
+/** Like {@link decodeWithoutLoss}, for text that arrives in chunks. The first chunk determines the encoding. */
 export async function* decodeChunksWithoutLoss(
   chunks: AsyncIterable<Uint8Array>,
   source: string,
@@ -64,7 +64,7 @@ function undecodable(source: string, encoding: Encoding, line: number): Error {
   return new InvalidValueError(`${source} ${problem}`);
 }
 
-/** By the mark, or by a zero byte in the first character, which no text has in UTF-8. */
+/** Detects UTF-16 by its byte order mark, or by a zero byte in the first character, which UTF-8 text never has. */
 function encodingOf([first, second]: Uint8Array): Encoding {
   if (first === undefined || second === undefined) return 'utf-8';
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
@@ -72,7 +72,10 @@ function encodingOf([first, second]: Uint8Array): Encoding {
   return 'utf-8';
 }
 
-/** The number of the first line that is not UTF-8; no character of UTF-8 has the byte of a newline in it. */
+/**
+ * The number of the first line that is not valid UTF-8. Splitting at newline bytes is safe, because no multi-byte
+ * character contains one.
+ */
 function firstForeignLine(bytes: Uint8Array): number {
   let line = 1;
   let start = 0;

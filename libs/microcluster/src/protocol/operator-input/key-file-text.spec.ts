@@ -8,14 +8,14 @@ const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 const ed25519 = generateKeyPairSync('ed25519').privateKey;
 
 describe('a file with certificates or a key', () => {
-  it('is taken as it is when it is text, whatever wrote it', () => {
+  it('is returned unchanged if it is text, in any supported encoding', () => {
     expect(decodeKeyFile(Buffer.from(SAMPLE_CERTIFICATE), 'a.crt')).toBe(SAMPLE_CERTIFICATE);
     const wide = Buffer.from(`\ufeff${SAMPLE_CERTIFICATE}`, 'utf16le');
     expect(decodeKeyFile(wide, 'a.crt')).toBe(SAMPLE_CERTIFICATE);
     expect(decodeKeyFile(Buffer.alloc(0), 'a.crt')).toBe('');
   });
 
-  it('becomes PEM when it is a certificate in DER', () => {
+  it('is converted to PEM if it is a DER certificate', () => {
     const { raw } = new X509Certificate(SAMPLE_CERTIFICATE);
     expect(decodeKeyFile(raw, 'a.cer')).toBe(SAMPLE_CERTIFICATE);
   });
@@ -26,11 +26,11 @@ describe('a file with certificates or a key', () => {
     ['EC, PKCS#8', ec, ec.export({ format: 'der', type: 'pkcs8' })],
     ['EC, SEC 1', ec, ec.export({ format: 'der', type: 'sec1' })],
     ['Ed25519', ed25519, ed25519.export({ format: 'der', type: 'pkcs8' })],
-  ])('becomes PEM when it is a private key in DER: %s', (_, key, der) => {
+  ])('is converted to PEM if it is a DER private key: %s', (_, key, der) => {
     expect(createPrivateKey(decodeKeyFile(der, 'a.key')).equals(key)).toBe(true);
   });
 
-  it('is refused with its cause when a password or another tool is needed', () => {
+  it('is rejected with a hint if it needs a password or another tool', () => {
     const locked = rsa.export({
       format: 'der',
       type: 'pkcs8',

@@ -1,19 +1,19 @@
-/** Files with certificates or a key, as the tools of other systems write them. */
+/** Reads certificate and key files in the formats that common tools write. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { decodeText } from './decode-text.js';
 
-/** The outermost element of whatever DER holds of certificates and keys, and the mark of a length in several bytes. */
+/** The DER tag that every certificate and key starts with, and the bit that marks a multi-byte length. */
 const SEQUENCE = 0x30;
 const LONG_FORM = 0x80;
-/** How a private key may lie in DER, the usual way first. */
+/** The DER encodings of a private key, most common first. */
 const KEY_FORMS = ['pkcs8', 'pkcs1', 'sec1'] as const;
 
 /**
- * The text of a PEM file. One in DER, which Windows writes where nothing else is chosen, becomes PEM.
+ * Returns the content of a file as PEM. DER, the default export format on Windows, is converted.
  *
- * @param source the subject of the sentence in an error
- * @throws InvalidValueError when the file is binary, but neither a certificate nor a key that is readable as it is
+ * @param source names the input at the start of the error message
+ * @throws InvalidValueError if the file is binary but is neither a certificate nor an unencrypted key
  */
 export function decodeKeyFile(bytes: Buffer, source: string): string {
   const text = isDer(bytes) ? (certificateOf(bytes) ?? privateKeyOf(bytes)) : decodeText(bytes);
@@ -23,7 +23,7 @@ export function decodeKeyFile(bytes: Buffer, source: string): string {
   );
 }
 
-/** Whatever is a certificate or a key has more than 127 bytes, or is a short key, which begins with its version. */
+/** A DER certificate or key is either longer than 127 bytes, or a short key that starts with its version number. */
 function isDer([first, second = 0, third]: Buffer): boolean {
   return first === SEQUENCE && ((second & LONG_FORM) !== 0 || third === 0x02);
 }
@@ -42,7 +42,7 @@ function privateKeyOf(bytes: Buffer): string | undefined {
       const key = createPrivateKey({ key: bytes, format: 'der', type });
       return key.export({ format: 'pem', type: 'pkcs8' }).toString();
     } catch {
-      // Another form, or none.
+      // Try the next encoding.
     }
   }
   return undefined;

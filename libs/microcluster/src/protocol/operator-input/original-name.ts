@@ -1,8 +1,8 @@
-/** Sees through what browsers, editors and file managers do to the name of a file. */
+/** Undoes the changes that browsers, editors and file managers make to a file name. */
 
 /**
- * The name as it was before it was saved: `report (1).sql.txt` is `report.sql`, and so are `report - Copy.sql` and the
- * `report.sql.1` of wget. In lower case, since some systems do not tell letters by it.
+ * Guesses the original name of a saved file. `report (1).sql.txt`, `report - Copy.sql` and wget's `report.sql.1` all
+ * become `report.sql`. The result is lowercase, because some file systems are case-insensitive.
  */
 export function originalName(name: string): string {
   return name

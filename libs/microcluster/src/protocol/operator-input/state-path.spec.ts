@@ -10,7 +10,7 @@ describe('the path of a state directory', () => {
     ['/var/lib/items of today/', '/var/lib/items of today'],
     ['here', path.resolve('here')],
     ['./~/here', path.resolve('~/here')],
-  ])('%j is taken as it is', (text, directory) => {
+  ])('%j is accepted', (text, directory) => {
     expect(stateDirectoryPath(text)).toBe(directory);
   });
 
@@ -31,11 +31,11 @@ describe('the path of a state directory', () => {
     ['file:///var/lib/itemsd', 'URL'],
     ['/var/lib/itemsd;', 'punctuation'],
     ['/var/lib/itemsd # on the second disk', 'comment'],
-  ])('%j cannot be meant, and is refused', (text, reason) => {
+  ])('%j is rejected as a likely mistake', (text, reason) => {
     expect(() => stateDirectoryPath(text)).toThrow(reason);
   });
 
-  it('may be any where a member lives', async () => {
+  it("may be unusual if it already holds a member's state", async () => {
     const odd = `${await mkdtemp(path.join(tmpdir(), 'state-'))}/member `;
     onTestFinished(() => rm(path.dirname(odd), { recursive: true }));
     await mkdir(odd);
@@ -45,7 +45,7 @@ describe('the path of a state directory', () => {
   });
 
   it.each(['database', 'daemon.yaml', 'truststore/'])(
-    'is no part of a member, such as %s',
+    'must not be an entry of another state directory, such as %s',
     async (part) => {
       const directory = await mkdtemp(path.join(tmpdir(), 'state-'));
       onTestFinished(() => rm(directory, { recursive: true }));

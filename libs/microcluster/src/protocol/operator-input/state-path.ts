@@ -1,4 +1,4 @@
-/** Reads the path of a state directory as shells, service files and containers hand it over. */
+/** Validates the path of a state directory from a shell, a service file or a container definition. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
@@ -7,10 +7,11 @@ import { quoted, wordFault } from './typed-word.js';
 const PARTS = ['certificates', 'control.socket', 'daemon.yaml', 'database', 'truststore'];
 
 /**
- * The absolute path of a state directory. One that cannot be meant would be made, and a member of years would start in
- * it as a new daemon; where a member lives in it all the same, it stays there.
+ * Returns the absolute path of a state directory. It rejects a path that is probably a mistake, because the daemon
+ * would create that directory and an existing member would start without its state. Any path that already holds a
+ * member's state is accepted.
  *
- * @throws InvalidValueError that shows the path, and says what is wrong with it
+ * @throws InvalidValueError that quotes the path and explains what is wrong with it
  */
 export function stateDirectoryPath(text: string): string {
   const directory = path.resolve(text);
@@ -19,14 +20,17 @@ export function stateDirectoryPath(text: string): string {
   throw new InvalidValueError(`The path of the state directory, ${quoted(text)}, ${fault}`);
 }
 
-/** One name too many, as completion adds it: a new member would be made within the files of the present one. */
+/**
+ * Detects an extra path segment, such as tab completion adds. It would create a new member inside the existing state
+ * directory.
+ */
 function partFault(directory: string): string | undefined {
   const { dir, base } = path.parse(directory);
   if (!PARTS.includes(base) || !existsSync(path.join(dir, 'daemon.yaml'))) return undefined;
   return `is a part of the state directory ${dir}; give that`;
 }
 
-/** What a shell or systemd would have replaced or taken away, and what is around a path where it was copied. */
+/** Detects syntax that a shell or systemd should have expanded, and characters that were copied along with the path. */
 function shellFault(text: string): string | undefined {
   if (/^~|\$[\w{(]/.test(text)) return 'has in it what only a shell replaces; write it in full';
   if (text.includes('\\')) return 'has a backslash, which only a shell takes away; leave it out';

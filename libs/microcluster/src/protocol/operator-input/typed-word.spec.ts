@@ -9,7 +9,7 @@ it.each([
   ['\ufeffc1', '"\\u{feff}c1"'],
   ['3\u00a0h\u200b', '"3\\u{a0}h\\u{200b}"'],
   ['x'.repeat(1_000), `"${'x'.repeat(200)}..."`],
-])('a text is quoted with what cannot be seen in it: %j', (text, shown) => {
+])('quoted() escapes invisible characters: %j', (text, shown) => {
   expect(quoted(text)).toBe(shown);
 });
 
@@ -17,7 +17,7 @@ it.each([
   [['1', 'true', 'Yes', 'ON\r'], true],
   [['', '0', 'False', 'no', 'off '], false],
   [['2', 'monday.mcb'], undefined],
-])('%j is a switch that says %s', (words, meaning) => {
+])('%j parses as the boolean %s', (words, meaning) => {
   for (const word of words) expect(switchIn(word)).toBe(meaning);
 });
 
@@ -25,6 +25,6 @@ it.each([
   ['/var/lib/itemsd', '/var/lib/itemsd'],
   ['/var/lib/items of today', "'/var/lib/items of today'"],
   ["/srv/Anna's $HOME", "'/srv/Anna'\\''s $HOME'"],
-])('%j is %s in a command', (text, word) => {
+])('%j is quoted as %s for a shell', (text, word) => {
   expect(shellWord(text)).toBe(word);
 });

@@ -1,12 +1,12 @@
-/** Says what is wrong with a text that a parser of YAML has refused. */
+/** Describes a YAML syntax error. */
 import { YAMLParseError } from 'yaml';
 import { errorMessage } from '../../errors/causes.js';
 import { quoted } from './typed-word.js';
 
 /**
- * The parser's reason and the line that it means, since tabs and odd spaces are not to be seen in an editor.
+ * Returns the parser's message and the quoted line, because tabs and unusual spaces are invisible in an editor.
  *
- * @param error what the parser has thrown
+ * @param error the error that the parser threw
  */
 export function yamlFault(error: unknown, text: string): string {
   const [reason = ''] = errorMessage(error).split('\n', 1);
