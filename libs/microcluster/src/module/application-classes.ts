@@ -3,6 +3,7 @@ import type { Type } from '@nestjs/common';
 import type { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { getMetadataArgsStorage } from 'typeorm';
+import { isProvided } from '../compat/nest/container.js';
 
 /** Every controller. */
 export function controllersIn(discovery: DiscoveryService): readonly Type[] {
@@ -14,11 +15,10 @@ export function controllersIn(discovery: DiscoveryService): readonly Type[] {
 
 /** The entities that modules ask for by `TypeOrmModule.forFeature(...)`: those whose repository some module provides. */
 export function featureEntities(modules: ModulesContainer): readonly Type[] {
-  const all = [...modules.values()];
   return getMetadataArgsStorage()
     .tables.map(({ target }) => target)
     .filter((target) => isClass(target))
-    .filter((target) => all.some(({ providers }) => providers.has(getRepositoryToken(target))));
+    .filter((target) => isProvided(modules, getRepositoryToken(target)));
 }
 
 function isClass(found: unknown): found is Type {

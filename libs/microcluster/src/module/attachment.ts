@@ -5,6 +5,7 @@ import { viewOfApplication } from '../cluster/hooks/application-view.js';
 import { StartHooks } from '../cluster/hooks/start-hooks.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
+import { findGateways } from '../compat/nest/gateways.js';
 import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EVENTS_PATH, EventsEndpoints } from '../core-api/events.endpoints.js';
 import { metricsRoute } from '../core-api/metrics.endpoints.js';
@@ -15,7 +16,6 @@ import { DeclaredServers } from '../http/servers/declared-servers.js';
 import { Metrics } from '../operations/metrics/metrics.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
-import { placeGateways } from './gateway-placements.js';
 import { forwardTargets } from './target-forwarding.js';
 
 /** Done once, when the application is initialised and before its routes are registered. */
@@ -54,7 +54,9 @@ export class Attachment {
     for (const { name, resources } of this.declared.all) {
       for (const controller of resources) adapter.assignServer(controller, name);
     }
-    placeGateways(adapter, this.discovery, this.application);
+    for (const { type, path, isSocketIo } of findGateways(this.discovery, this.application)) {
+      adapter.assignGateway(type, path, isSocketIo);
+    }
   }
 
   private accept(tunnel: Tunnel): void {

@@ -8,15 +8,27 @@ import {
   type OnModuleInit,
   type Provider,
 } from '@nestjs/common';
-import { DiscoveryModule, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
+import {
+  ApplicationConfig,
+  DiscoveryModule,
+  HttpAdapterHost,
+  ModulesContainer,
+} from '@nestjs/core';
 import { StartHooks } from '../cluster/hooks/start-hooks.js';
-import { SHUTDOWN_HOOKS, START_HOOKS, wrapHooks } from '../cluster/hooks/wrap-nest-hooks.js';
+import { NEST_COMPATIBILITY_CHECK } from '../compat/nest/compatibility-check.js';
+import { installFallbackFilter } from '../compat/nest/exception-filters.js';
+import {
+  SHUTDOWN_HOOKS,
+  STARTUP_HOOKS,
+  startFirstAndStopLast,
+  wrapHooks,
+  type RunHook,
+} from '../compat/nest/lifecycle-hooks.js';
 import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
 import { adapterOf } from './application-adapter.js';
 import { Attachment } from './attachment.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
-import { LastFilter } from './last-filter.js';
 import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
 @Global()
@@ -26,14 +38,11 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
     private readonly attachment: Attachment,
     private readonly modules: ModulesContainer,
     private readonly startHooks: StartHooks,
-    private readonly lastFilter: LastFilter,
+    private readonly config: ApplicationConfig,
+    private readonly filter: EnvelopeExceptionFilter,
     private readonly host: HttpAdapterHost,
   ) {
-    // Nest starts the most distant module first and stops it last. Global modules tie at Number.MAX_VALUE, where the
-    // order of imports would decide whether a queue consumer stops before the database closes.
-    for (const module of modules.values()) {
-      if (module.metatype === MicroclusterCoreModule) module.distance = Infinity;
-    }
+    startFirstAndStopLast(modules, MicroclusterCoreModule);
   }
 
   /** @param settings providers of `DAEMON_ARGS`, and what they need */
@@ -45,13 +54,13 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
       module: MicroclusterCoreModule,
       imports: [DiscoveryModule, ...settings.imports],
       providers: [
+        NEST_COMPATIBILITY_CHECK,
         ...settings.providers,
         ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
         Attachment,
         DaemonLifetime,
         EnvelopeExceptionFilter,
-        LastFilter,
       ],
       exports: [...settings.providers, ...DAEMON_PROVIDERS],
     };
@@ -60,7 +69,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   /** Registers no middleware: of all that Nest calls, this alone comes before the routes are registered. */
   configure(_consumer: MiddlewareConsumer): void {
     this.attachment.attach();
-    this.lastFilter.place();
+    installFallbackFilter(this.config, this.modules, this.filter);
     adapterOf(this.host).onBeforeClose(() => {
       this.wrap(SHUTDOWN_HOOKS, (...hook) => this.startHooks.runShutdownHook(...hook));
     });
@@ -68,11 +77,11 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
 
   /** Runs before the hooks of all other modules, and after Nest has created the middleware. */
   onModuleInit(): void {
-    this.wrap(START_HOOKS, (...hook) => this.startHooks.run(...hook));
+    this.wrap(STARTUP_HOOKS, (...hook) => this.startHooks.run(...hook));
     this.startHooks.begin();
   }
 
-  private wrap(methods: readonly string[], run: Parameters<typeof wrapHooks>[1]): void {
+  private wrap(methods: readonly string[], run: RunHook): void {
     wrapHooks({ modules: this.modules, except: MicroclusterCoreModule, methods }, run);
   }
 }

@@ -14,7 +14,7 @@ import {
 } from './adjust-daemon-args.js';
 import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
 import { MicroclusterCoreModule } from './microcluster-core.module.js';
-import { keepOneTick } from './process/lasting-tick.js';
+import { pinTickObjectShape } from '../compat/node/next-tick-workaround.js';
 
 /** A class that produces settings, for `useClass` and `useExisting`. */
 export interface DaemonArgsFactory {
@@ -69,7 +69,7 @@ export class MicroclusterModule {
     imports: NonNullable<DynamicModule['imports']>,
     providers: readonly Provider[],
   ): DynamicModule {
-    keepOneTick();
+    pinTickObjectShape();
     return {
       module: MicroclusterModule,
       imports: [MicroclusterCoreModule.with({ imports, providers })],

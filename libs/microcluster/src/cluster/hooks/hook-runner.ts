@@ -1,6 +1,7 @@
 /** Finds the hooks of an application, decorated or given as functions, and runs them in order. */
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
+import { providerInstances } from '../../compat/nest/container.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { ClusterState } from './cluster-state.js';
 import { HOOK_METADATA } from './hook-decorators.js';
@@ -43,19 +44,8 @@ export class HookRunner {
         await Reflect.apply(given, this.args.hooks, args);
       };
     }
-    // A provider with several tokens is found once for each of them.
-    for (const instance of new Set(this.instances())) {
+    for (const instance of providerInstances(this.discovery)) {
       yield* this.decorated(instance, name);
-    }
-  }
-
-  private *instances(): Generator<object> {
-    for (const wrapper of this.discovery.getProviders()) {
-      const instance: unknown = wrapper.instance;
-      // A request-scoped provider has no instance outside of a request.
-      if (typeof instance === 'object' && instance !== null && wrapper.isDependencyTreeStatic()) {
-        yield instance;
-      }
     }
   }
 

@@ -1,18 +1,12 @@
 /** One call of a start hook. */
 import { setImmediate } from '@microcluster/dqlite/timers';
+import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 
 /**
  * How long a hook that waits may go on to ask, milliseconds: what it does in parallel gets there by then. What comes
  * later is asked by timers that it has set, which would pile up.
  */
 const GATHERING_MS = 10_000;
-
-/** The provider, controller or module that has the hook. */
-export interface HookOwner {
-  readonly name: string;
-  /** Whether it is `other`, or was injected with it, directly or through others. */
-  needs(other: HookOwner): boolean;
-}
 
 export class StartHook {
   /** Whether Nest's start went on without it. */

@@ -2,7 +2,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { HookOwner } from './start-hook.js';
+import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 import { StartHooks } from './start-hooks.js';
 
 const MINUTE = 60_000;
@@ -20,7 +20,7 @@ afterEach(() => {
 
 /** Runs the start hook of a provider that was injected with nothing. */
 function run(name: string, hook: () => unknown): Promise<void> {
-  const owner: HookOwner = { name, needs: (other) => other === owner };
+  const owner: HookOwner = { name, dependsOn: (other) => other === owner };
   return hooks.run(owner, 'onModuleInit', hook);
 }
 

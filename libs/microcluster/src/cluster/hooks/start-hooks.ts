@@ -10,9 +10,10 @@ import {
 } from '@microcluster/dqlite/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
+import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 import { failedWith } from '../../errors/failed-with.js';
 import { QueryBacklog } from './query-backlog.js';
-import { StartHook, type HookOwner } from './start-hook.js';
+import { StartHook } from './start-hook.js';
 
 /** Hooks that use the open database longer than this are named in the log, milliseconds. */
 const SLOW_MS = 10_000;
@@ -100,7 +101,7 @@ export class StartHooks {
     const left = this.left();
     const hook = new StartHook(owner, method, left);
     // Nest calls the hooks of a provider's dependencies first, and waits for them.
-    const mustFollow = left.some((other) => owner.needs(other.owner));
+    const mustFollow = left.some((other) => owner.dependsOn(other.owner));
     this.running += 1;
     const result = this.context.run(hook, async () => {
       if (mustFollow) await this.admits();

@@ -1,6 +1,5 @@
 /** Makes the document of one listener. */
 import type { INestApplication } from '@nestjs/common';
-import { ModulesContainer } from '@nestjs/core';
 import type { SwaggerDocumentOptions } from '@nestjs/swagger';
 import { UNIX_LISTENER } from '../../http/access/listener-names.js';
 import { adapterOfApplication } from './adapter-of-application.js';
@@ -40,7 +39,7 @@ export function openApiDocument(
   const served = adapterOfApplication(app, [listener]).servedOn(listener);
   const names = schemaNames();
   const core = coreApi ? coreOperations(served.core, listener, names) : {};
-  const user = userOperations(app, app.get(ModulesContainer, { strict: false }), served, swagger);
+  const user = userOperations(app, served, swagger);
   return {
     openapi: '3.1.0',
     info: info ?? { title: `The listener ${listener}`, version: '0' },

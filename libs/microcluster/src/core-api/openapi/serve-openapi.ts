@@ -1,5 +1,6 @@
 /** Serves the documents where the user says so, and nowhere else. */
 import type { INestApplication } from '@nestjs/common';
+import { checkApplicationContainer } from '../../compat/nest/container.js';
 import { adapterOfApplication } from './adapter-of-application.js';
 import { openApiDocument, type OpenApiDocumentOptions } from './describe-listener.js';
 
@@ -29,6 +30,8 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
     throw new TypeError('serveOpenApi() needs at least one listener, such as "unix"');
   }
   const adapter = adapterOfApplication(app, listeners);
+  // Documents are generated on the first request, which is too late to learn of an incompatible Nest.
+  checkApplicationContainer(app);
   const documents = new Map<string, string>();
   adapter.serveJson({
     path,

@@ -1,7 +1,7 @@
 /** The application's own endpoints on one listener: what `@nestjs/swagger` says of them, made true to the envelope. */
 import type { INestApplication } from '@nestjs/common';
-import type { ModulesContainer } from '@nestjs/core';
 import { DocumentBuilder, SwaggerModule, type SwaggerDocumentOptions } from '@nestjs/swagger';
+import { withControllers } from '../../compat/nest/container.js';
 import type { RegisteredRoute, ServedRoutes } from '../../http/routing/route-registry.js';
 import {
   ERROR,
@@ -32,12 +32,13 @@ const JSON_TYPE = /^application\/json\b/;
 /** The operations of the controllers that `listener` serves. */
 export function userOperations(
   app: INestApplication,
-  modules: ModulesContainer,
   served: ServedRoutes,
   options: SwaggerDocumentOptions,
 ): UserOperations {
   const config = new DocumentBuilder().setOpenAPIVersion('3.1.0').build();
-  const described = SwaggerModule.createDocument(servedOnly(app, modules, served), config, options);
+  // Two listeners may serve the same path, which one document of all controllers could not express.
+  const view = withControllers(app, (controller) => served.serves(controller));
+  const described = SwaggerModule.createDocument(view, config, options);
   const paths: Record<string, Record<string, OpenApiOperation>> = {};
   for (const [path, item] of Object.entries(described.paths)) {
     for (const [method, operation] of Object.entries(item)) {
@@ -57,40 +58,6 @@ export function userOperations(
     ),
     securitySchemes: { ...described.components?.securitySchemes },
   };
-}
-
-/**
- * The application as Swagger's scanner sees it, with nothing but the controllers of one listener: two
- * listeners may own the same path, which a document of all of them could not tell apart.
- */
-function servedOnly(
-  app: INestApplication,
-  modules: ModulesContainer,
-  served: ServedRoutes,
-): INestApplication {
-  const kept = new Map(
-    [...modules].map(([key, module]) => [
-      key,
-      Object.create(module, {
-        controllers: {
-          value: new Map(
-            [...module.controllers].filter(
-              ([, { metatype }]) => typeof metatype === 'function' && served.serves(metatype),
-            ),
-          ),
-        },
-      }),
-    ]),
-  );
-  const container: unknown = Reflect.get(app, 'container');
-  if (typeof container !== 'object' || container === null) {
-    throw new TypeError('This version of Nest keeps its modules elsewhere; it cannot be described');
-  }
-  const getModules = () => Object.assign(kept, { applicationId: modules.applicationId });
-  const view: INestApplication = Object.create(app, {
-    container: { value: Object.create(container, { getModules: { value: getModules } }) },
-  });
-  return view;
 }
 
 /** `/items/:id` is `/items/{id}`; a wildcard has any name. */

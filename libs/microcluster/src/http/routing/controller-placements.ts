@@ -1,7 +1,7 @@
 /** Turns what decorators and the `servers` map say about a controller into constraints on its routes. */
 import { RequestMethod, type Type } from '@nestjs/common';
-import { HTTP_CODE_METADATA, METHOD_METADATA } from '@nestjs/common/constants.js';
 import type { RouteOptions } from 'fastify';
+import { hasHttpCode, requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
   flagsOn,
@@ -148,8 +148,5 @@ export class ControllerPlacements {
 
 /** Whether Nest would answer 201 where the framework answers 200. */
 function isPlainPost(method: object): boolean {
-  return (
-    Reflect.getMetadata(METHOD_METADATA, method) === RequestMethod.POST &&
-    !Reflect.hasMetadata(HTTP_CODE_METADATA, method)
-  );
+  return requestMethodOf(method) === RequestMethod.POST && !hasHttpCode(method);
 }

@@ -36,7 +36,7 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     if (isHttp(host)) super.catch(exception, host);
   }
 
-  /** Answers what is no `HttpException`. {@link answerFor} makes it a method of other filters, too. */
+  /** Handles an error that is not an `HttpException`. `installFallbackFilter()` also puts this method on other filters. */
   override handleUnknownError(
     this: BaseExceptionFilter,
     exception: unknown,
@@ -61,15 +61,6 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     if (adapter.isHeadersSent(response)) adapter.end(response);
     else adapter.reply(response, body, body.statusCode);
   }
-}
-
-/**
- * Has `filter`, which extends Nest's own, answer as the framework does where it leaves the answer to that with
- * `super.catch`.
- */
-export function answerFor(filter: BaseExceptionFilter): void {
-  if (filter.handleUnknownError !== BaseExceptionFilter.prototype.handleUnknownError) return;
-  filter.handleUnknownError = EnvelopeExceptionFilter.prototype.handleUnknownError;
 }
 
 /** Whether a request is answered by Nest's `BaseExceptionFilter` alone, which knows nothing of the framework. */

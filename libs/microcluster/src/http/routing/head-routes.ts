@@ -1,7 +1,7 @@
 /** HEAD requests: Fastify answers them by the GET route of the path, unless the application has a route for them. */
 import { RequestMethod } from '@nestjs/common';
-import { METHOD_METADATA } from '@nestjs/common/constants.js';
 import type { RouteOptions } from 'fastify';
+import { requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { CLOSED_RULE } from '../access/access-rule.js';
 import type { RouteAccess } from './route-access.js';
 
@@ -25,7 +25,7 @@ export class HeadRoutes {
   ): boolean {
     if (!methodsOf(options).includes('HEAD')) return false;
     const key = `${options.url} ${distinction}`;
-    const declares: unknown = Reflect.getMetadata(METHOD_METADATA, method);
+    const declares = requestMethodOf(method);
     if (declares === RequestMethod.GET) {
       if (this.declared.has(key)) access.rule = CLOSED_RULE;
       else this.implied.set(key, access);

@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import type { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { runSecurityHook } from '../../compat/nest/security-hook.js';
 
 /** The body of an answer while the application starts, waits or stops. */
 export const UNAVAILABLE = {
@@ -28,11 +29,6 @@ export function refuseAsNest(
   request: FastifyRequest,
   reply: FastifyReply,
 ): void {
-  const secure: unknown = Reflect.get(adapter, 'securityHook');
-  try {
-    if (typeof secure === 'function') Reflect.apply(secure, undefined, [request, reply.raw]);
-  } catch {
-    // It is refused either way.
-  }
+  runSecurityHook(adapter, request, reply);
   void reply.send(error);
 }

@@ -1,6 +1,6 @@
 /** Checks the `servers` map and the decorators together, before anything listens. */
 import type { Type } from '@nestjs/common';
-import { METHOD_METADATA } from '@nestjs/common/constants.js';
+import { requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSocketPath } from '../../protocol/address.js';
 import { parseServerName } from '../../protocol/member-name.js';
@@ -129,7 +129,7 @@ function hasEndpoints(controller: Type): boolean {
   while (prototype !== null && prototype !== Object.prototype) {
     for (const { value } of Object.values(Object.getOwnPropertyDescriptors(prototype))) {
       const method: unknown = value;
-      if (typeof method === 'function' && Reflect.hasMetadata(METHOD_METADATA, method)) return true;
+      if (typeof method === 'function' && requestMethodOf(method) !== undefined) return true;
     }
     const parent: unknown = Object.getPrototypeOf(prototype);
     prototype = typeof parent === 'object' ? parent : null;

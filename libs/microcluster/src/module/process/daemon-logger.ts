@@ -1,5 +1,6 @@
 /** The log of a daemon: one line for each event, for people or for programs; how Nest assembles the application only when asked for. */
 import { ConsoleLogger, type LogLevel } from '@nestjs/common';
+import { STARTUP_LOG_CONTEXTS } from '../../compat/nest/log-contexts.js';
 import { fieldsOf, jsonOf, textOf } from '../../logging/log-fields.js';
 
 /** How much is logged: what an operator acts on, what the daemon does, or everything with stacks. */
@@ -11,15 +12,6 @@ export interface DaemonLoggerOptions {
   /** Lines for people (`text`, the default), or one JSON object in each line (`json`). */
   readonly format?: 'text' | 'json';
 }
-
-/** Where Nest reports each module, controller and route that it finds. */
-const ASSEMBLY = new Set([
-  'InstanceLoader',
-  'NestApplication',
-  'NestFactory',
-  'RouterExplorer',
-  'RoutesResolver',
-]);
 
 const LEVELS: Record<DaemonLogLevel, LogLevel[]> = {
   info: ['fatal', 'error', 'warn', 'log'],
@@ -48,7 +40,7 @@ export class DaemonLogger extends ConsoleLogger {
 
   override log(message: unknown, ...optionalParams: unknown[]): void {
     const context = optionalParams.at(-1);
-    if (typeof context === 'string' && ASSEMBLY.has(context)) {
+    if (typeof context === 'string' && STARTUP_LOG_CONTEXTS.has(context)) {
       super.debug(message, ...optionalParams);
     } else {
       super.log(message, ...optionalParams);

@@ -4,6 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { StartHooks } from '../../cluster/hooks/start-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
+import { STARTUP_ERROR_CONTEXT } from '../../compat/nest/log-contexts.js';
 import { errorMessage, stackOf } from '../../errors/causes.js';
 import { ConfigurationError, isExpectedFailure } from '../../errors/expected-failure.js';
 import { withFileHint } from '../../errors/hints.js';
@@ -244,7 +245,7 @@ function withoutStartFailures(logger: LoggerService): LoggerService {
         return typeof value === 'function' ? value.bind(target) : value;
       }
       return (message: unknown, ...rest: unknown[]) => {
-        if (rest.at(-1) === 'ExceptionHandler') target.debug?.(message, ...rest);
+        if (rest.at(-1) === STARTUP_ERROR_CONTEXT) target.debug?.(message, ...rest);
         else target.error(message, ...rest);
       };
     },

@@ -1,0 +1,108 @@
+/** Reads Nest's injection container: its `Module` and `InstanceWrapper` objects. */
+import type { INestApplication, InjectionToken, Type } from '@nestjs/common';
+import { ModulesContainer, type DiscoveryService } from '@nestjs/core';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import { requireApi, requireMethods } from '../require-api.js';
+
+/** Nest's `Module` class, which it does not export. */
+export type NestModule = NonNullable<ReturnType<ModulesContainer['get']>>;
+
+/** Nest's record of a provider, controller or module, which it does not export. */
+export type InstanceWrapper = NonNullable<ReturnType<NestModule['providers']['get']>>;
+
+/** The properties of a `Module` that hold its `InstanceWrapper`s. */
+const COLLECTIONS = ['providers', 'controllers', 'injectables', 'middlewares'] as const;
+
+const WRAPPER_METHODS = [
+  'isDependencyTreeStatic',
+  'getStaticTransientInstances',
+  'getCtorMetadata',
+  'getPropertiesMetadata',
+];
+
+/** Checks the shape of one module and of one of its wrappers. All others are instances of the same classes. */
+export function checkContainer(modules: ModulesContainer): void {
+  const [module] = modules.values();
+  requireApi(typeof module?.metatype === 'function', '@nestjs/core', 'Module.metatype');
+  requireApi(typeof module.distance === 'number', '@nestjs/core', 'Module.distance');
+  for (const name of COLLECTIONS) {
+    requireApi(module[name] instanceof Map, '@nestjs/core', `Module.${name}`);
+  }
+  // Every module is a provider of itself.
+  const wrapper = module.providers.get(module.metatype);
+  requireApi(wrapper !== undefined, '@nestjs/core', 'Module.providers');
+  requireMethods(wrapper, WRAPPER_METHODS, '@nestjs/core', 'InstanceWrapper');
+  for (const name of ['name', 'metatype', 'instance', 'isAlias', 'isTransient']) {
+    requireApi(name in wrapper, '@nestjs/core', `InstanceWrapper.${name}`);
+  }
+  requireApi(typeOrmCoreModule() !== undefined, '@nestjs/typeorm', 'TypeOrmCoreModule');
+}
+
+/** The wrappers of a module's providers, controllers, enhancers and middleware. */
+export function wrappersOf(module: NestModule): InstanceWrapper[] {
+  return COLLECTIONS.flatMap((name) => [...module[name].values()]);
+}
+
+/** The instances of all providers, each once. Request-scoped providers have no instance outside a request. */
+export function providerInstances(discovery: DiscoveryService): Set<object> {
+  const instances = new Set<object>();
+  for (const wrapper of discovery.getProviders()) {
+    const instance: unknown = wrapper.instance;
+    if (typeof instance === 'object' && instance !== null && wrapper.isDependencyTreeStatic()) {
+      instances.add(instance);
+    }
+  }
+  return instances;
+}
+
+/** Whether any module provides `token`. Unlike `ModuleRef.get()`, this works before providers are instantiated. */
+export function isProvided(modules: ModulesContainer, token: InjectionToken): boolean {
+  return [...modules.values()].some(({ providers }) => providers.has(token));
+}
+
+/** Whether a `TypeOrmModule.forRoot()` or `forRootAsync()` of the application provides `token`. */
+export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: InjectionToken): boolean {
+  // The class survives minification. The name finds the module of a second copy of the package.
+  const core = typeOrmCoreModule();
+  return [...modules.values()].some(
+    ({ metatype, providers }) =>
+      (metatype === core || metatype.name === 'TypeOrmCoreModule') && providers.has(token),
+  );
+}
+
+/** `@nestjs/typeorm` does not export the module that opens its data sources, but `forRootAsync()` imports it. */
+function typeOrmCoreModule(): Type | undefined {
+  const [core] = TypeOrmModule.forRootAsync({ useFactory: () => ({}) }).imports ?? [];
+  return core !== undefined && 'module' in core ? core.module : undefined;
+}
+
+/** Checks what {@link withControllers} needs. Only the OpenAPI entry point calls it, so no other application fails. */
+export function checkApplicationContainer(app: INestApplication): object {
+  const container: unknown = Reflect.get(app, 'container');
+  const isObject = typeof container === 'object' && container !== null;
+  requireApi(isObject, '@nestjs/core', 'NestApplication.container');
+  requireMethods(container, ['getModules'], '@nestjs/core', 'NestContainer');
+  return container;
+}
+
+/** Returns a view of `app` in which `@nestjs/swagger` finds only the controllers that `isIncluded` accepts. */
+export function withControllers(
+  app: INestApplication,
+  isIncluded: (controller: object) => boolean,
+): INestApplication {
+  const container = checkApplicationContainer(app);
+  const modules = app.get(ModulesContainer, { strict: false });
+  const filtered = new Map(
+    [...modules].map(([key, module]) => {
+      const controllers = [...module.controllers].filter(
+        ([, { metatype }]) => typeof metatype === 'function' && isIncluded(metatype),
+      );
+      return [key, Object.create(module, { controllers: { value: new Map(controllers) } })];
+    }),
+  );
+  const getModules = () => Object.assign(filtered, { applicationId: modules.applicationId });
+  const view: INestApplication = Object.create(app, {
+    container: { value: Object.create(container, { getModules: { value: getModules } }) },
+  });
+  return view;
+}

@@ -1,0 +1,50 @@
+/** Finds WebSocket gateways without importing `@nestjs/websockets`, which may not be installed. */
+import type { Type } from '@nestjs/common';
+import type { ApplicationConfig, DiscoveryService } from '@nestjs/core';
+import { requireApi, requireMethods } from '../require-api.js';
+
+/** The metadata keys of `@WebSocketGateway()`. */
+const GATEWAY_METADATA = 'websockets:is_gateway';
+const GATEWAY_OPTIONS = 'websockets:gateway_options';
+const PORT_METADATA = 'port';
+
+/** A gateway that shares the application's HTTP server. */
+export interface Gateway {
+  readonly type: Type;
+  readonly path: string;
+  readonly isSocketIo: boolean;
+}
+
+/** The decorator is not available for a probe, so this checks that each gateway has all three keys. */
+export function checkGateways(discovery: DiscoveryService, config: ApplicationConfig): void {
+  requireMethods(config, ['getIoAdapter'], '@nestjs/core', 'ApplicationConfig');
+  for (const type of providerClasses(discovery)) {
+    const has = (key: string): boolean => Reflect.hasMetadata(key, type);
+    if (!has(GATEWAY_METADATA) && !has(GATEWAY_OPTIONS)) continue;
+    for (const key of [GATEWAY_METADATA, GATEWAY_OPTIONS, PORT_METADATA]) {
+      requireApi(has(key), '@nestjs/websockets', `the gateway metadata key "${key}"`);
+    }
+  }
+}
+
+/** The gateways on the application's HTTP server. A gateway with a dedicated port listens by itself, as in plain Nest. */
+export function findGateways(discovery: DiscoveryService, config: ApplicationConfig): Gateway[] {
+  const isSocketIo = usesSocketIo(config);
+  return providerClasses(discovery)
+    .filter((type) => Reflect.getMetadata(GATEWAY_METADATA, type) === true)
+    .filter((type) => Number(Reflect.getMetadata(PORT_METADATA, type) ?? 0) === 0)
+    .map((type) => {
+      const options: { path?: string } | undefined = Reflect.getMetadata(GATEWAY_OPTIONS, type);
+      return { type, path: options?.path ?? (isSocketIo ? '/socket.io' : '/'), isSocketIo };
+    });
+}
+
+function providerClasses(discovery: DiscoveryService): Type[] {
+  const metatypes = new Set(discovery.getProviders().map(({ metatype }) => metatype));
+  return [...metatypes].filter((metatype): metatype is Type => typeof metatype === 'function');
+}
+
+function usesSocketIo(config: ApplicationConfig): boolean {
+  const adapter: unknown = config.getIoAdapter();
+  return typeof adapter === 'object' && adapter !== null && 'createIOServer' in adapter;
+}

@@ -1,0 +1,84 @@
+/** Reads and writes the metadata that Nest's decorators store on route handlers. */
+import 'reflect-metadata';
+import { HttpCode, Post, RequestMethod } from '@nestjs/common';
+import { RouteConfig } from '@nestjs/platform-fastify';
+// Namespace imports, so that a missing key reaches the check below instead of failing to link.
+import * as commonKeys from '@nestjs/common/constants.js';
+import * as fastifyKeys from '@nestjs/platform-fastify/constants.js';
+import { requireApi } from '../require-api.js';
+
+/** Applies the public decorators to a probe, and checks that the functions below can read the result. */
+export function checkRouteMetadata(): void {
+  const handler = (): void => undefined;
+  const config = {};
+  for (const decorate of [Post(), HttpCode(202), RouteConfig(config)]) {
+    decorate({}, 'handler', { value: handler });
+  }
+  requireApi(requestMethodOf(handler) === RequestMethod.POST, '@nestjs/common', 'METHOD_METADATA');
+  requireApi(hasHttpCode(handler), '@nestjs/common', 'HTTP_CODE_METADATA');
+  requireApi(
+    routeConfigOf(handler) === config,
+    '@nestjs/platform-fastify',
+    'FASTIFY_ROUTE_CONFIG_METADATA',
+  );
+}
+
+/** The HTTP method of a route handler, or `undefined` if `handler` is an ordinary method. */
+export function requestMethodOf(handler: object): RequestMethod | undefined {
+  return Reflect.getMetadata(commonKeys.METHOD_METADATA, handler);
+}
+
+/** Whether `handler` is decorated with `@HttpCode()`. */
+export function hasHttpCode(handler: object): boolean {
+  return Reflect.hasMetadata(commonKeys.HTTP_CODE_METADATA, handler);
+}
+
+/** Adds `entries` to the `@RouteConfig()` of `handler`, which Nest passes to Fastify. */
+export function extendRouteConfig(handler: object, entries: object): void {
+  const config = { ...routeConfigOf(handler), ...entries };
+  Reflect.defineMetadata(fastifyKeys.FASTIFY_ROUTE_CONFIG_METADATA, config, handler);
+}
+
+function routeConfigOf(handler: object): object | undefined {
+  return Reflect.getMetadata(fastifyKeys.FASTIFY_ROUTE_CONFIG_METADATA, handler);
+}
+
+/**
+ * Returns the route handlers of a controller, after overriding each inherited handler with a delegating copy.
+ *
+ * Nest stores route metadata on the function. Without a copy, metadata for this controller would also apply to its base
+ * class, which may be served on another listener.
+ */
+export function ownRouteHandlers(prototype: object): object[] {
+  return [...methodNames(prototype)].flatMap((name) => {
+    const method: unknown = Reflect.get(prototype, name);
+    if (typeof method !== 'function' || requestMethodOf(method) === undefined) return [];
+    return [Object.hasOwn(prototype, name) ? method : override(prototype, name, method)];
+  });
+}
+
+function methodNames(prototype: object): Set<string> {
+  const names = new Set<string>();
+  let current: object | null = prototype;
+  while (current !== null && current !== Object.prototype) {
+    for (const [name, descriptor] of Object.entries(Object.getOwnPropertyDescriptors(current))) {
+      if (name !== 'constructor' && typeof descriptor.value === 'function') names.add(name);
+    }
+    current = Object.getPrototypeOf(current);
+  }
+  return names;
+}
+
+/** Defines a method on `prototype` that calls the inherited method, and has its name and metadata. */
+function override(prototype: object, name: string, inherited: object): object {
+  function handler(this: object, ...args: unknown[]): unknown {
+    const method: unknown = Reflect.get(Object.getPrototypeOf(prototype), name);
+    return typeof method === 'function' ? Reflect.apply(method, this, args) : undefined;
+  }
+  Object.defineProperty(handler, 'name', { value: name });
+  for (const key of Reflect.getMetadataKeys(inherited)) {
+    Reflect.defineMetadata(key, Reflect.getMetadata(key, inherited), handler);
+  }
+  Object.defineProperty(prototype, name, { value: handler, writable: true, configurable: true });
+  return handler;
+}
