@@ -79,8 +79,8 @@ function peersOf(table, keyPair) {
   const identity = {
     ...keyPair,
     name: 'leader',
-    dialling: keyPair,
-    trustedCluster: [keyPair.certificate],
+    clientIdentity: keyPair,
+    trustedClusterCertificates: [keyPair.certificate],
   };
   const args = { timeouts: { request: 30_000 } };
   return new Peers(identity, { list: () => table }, args, console);

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import {
   METRICS,
   type MetricDefinition,
-} from '../../libs/microcluster/src/operations/metrics/metric-catalogue.js';
+} from '../../libs/microcluster/src/operations/metrics/metric-catalog.js';
 import { freeAddresses } from '../support/addresses.js';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';

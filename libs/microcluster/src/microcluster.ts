@@ -235,8 +235,8 @@ export class Microcluster {
    */
   async planRemoval(name: string, options?: CollectOptions): Promise<RemovalPlan> {
     const { collectFacts } = await import('./operations/doctor/collect.js');
-    const { planRemovalBy } = await import('./operations/doctor/removal-facts.js');
-    return planRemovalBy(await collectFacts(this, options), name);
+    const { planRemovalFromFacts } = await import('./operations/doctor/removal-facts.js');
+    return planRemovalFromFacts(await collectFacts(this, options), name);
   }
 
   /**

@@ -15,7 +15,7 @@ import { sourceOf, takeBackup } from '../operations/backup/take-backup.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
-import { withTrash } from '../state/wipe.js';
+import { withScratchDirectory } from '../state/wipe.js';
 
 /** What was restored: the header of the backup, and how much. */
 const RESTORED = z.looseObject({ tables: z.number(), rows: z.number() });
@@ -54,7 +54,7 @@ export class BackupEndpoints {
     this.isRestoring = true;
     try {
       const limit = AbortSignal.any([signal, this.daemon.drained]);
-      return await withTrash(this.state.path, randomUUID(), async (directory) => {
+      return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
         await writeStreamAtomic(file, bodyStream ?? Readable.from([]), 0o600);
         return this.restoreFile(file, limit);

@@ -31,14 +31,14 @@ export class EventsEndpoints {
     },
   })
   follow({ headers, query, signal, draining }: CoreRequest): RawReply {
-    this.streams.requireRoom();
+    this.streams.requireCapacity();
     const { body, sink } = serverSentEvents();
     void this.streams.serve(lastIdOf(headers, query), AbortSignal.any([signal, draining]), sink);
     return new RawReply(200, body, EVENT_STREAM_HEADERS);
   }
 
   upgrade({ request, socket, head, query, draining }: CoreUpgrade): void {
-    this.streams.requireRoom();
+    this.streams.requireCapacity();
     this.webSockets.accept(request, socket, head, (sink, gone) => {
       const after = lastIdOf(request.headers, query);
       void this.streams.serve(after, AbortSignal.any([gone, draining]), sink);

@@ -158,7 +158,7 @@ describe('server-sent events', () => {
   });
 
   it('cut a client that takes nothing, and hold no more for it than its connection does', async () => {
-    await start({ stallLimitMs: 50, maxStreams: 1 });
+    await start({ stallTimeoutMs: 50, maxStreams: 1 });
     const socket = await dialPlain({ path: daemon.socketPath });
     await exchange(socket, requestText('GET', EVENTS_PATH), /connected/);
     socket.pause();

@@ -26,7 +26,7 @@ import { importSql } from '../operations/import/import-sql.js';
 import { receiveUpload } from '../operations/import/receive-upload.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { StateDirectory } from '../state/state-directory.js';
-import { withTrash } from '../state/wipe.js';
+import { withScratchDirectory } from '../state/wipe.js';
 
 type RunningImport = z.output<typeof runningImportsSchema>[number];
 
@@ -104,7 +104,7 @@ export class ImportEndpoints {
     work: (file: string, run: ImportRun) => Promise<T>,
   ): Promise<T> {
     const { bodyStream, query, signal } = request;
-    return withTrash(this.state.path, randomUUID(), async (directory) => {
+    return withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
       const file = path.join(directory, 'import');
       const id = query.get('id') ?? '';
       try {

@@ -5,7 +5,7 @@ import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { ReportWriter } from '../operations/doctor/report-writer.js';
+import { ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
@@ -16,7 +16,7 @@ import { TrustStore } from '../state/trust/trust-store.js';
 /** Answers also while the database is closed, which is when a doctor is called. */
 @Injectable()
 export class ReportEndpoints {
-  private readonly writer: ReportWriter;
+  private readonly writer: ReportBuilder;
 
   constructor(
     @Inject(DAEMON_ARGS) args: ParsedDaemonArgs,
@@ -28,7 +28,7 @@ export class ReportEndpoints {
     schema: SchemaGate,
     records: ClusterRecords,
   ) {
-    this.writer = new ReportWriter(args, state, identity, trust, daemon, runtime, schema, records);
+    this.writer = new ReportBuilder(args, state, identity, trust, daemon, runtime, schema, records);
   }
 
   @CoreRoute('GET', REPORT_PATH, {
@@ -36,6 +36,6 @@ export class ReportEndpoints {
     doc: { summary: 'Report what this member knows, for the doctor', reply: memberReportSchema },
   })
   async report({ signal }: CoreRequest): Promise<unknown> {
-    return encodeValue(memberReportSchema, await this.writer.write(signal));
+    return encodeValue(memberReportSchema, await this.writer.build(signal));
   }
 }

@@ -20,7 +20,7 @@ import { Column, DataSource, Entity, PrimaryGeneratedColumn, type Repository } f
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CoreApi, PreInit, ServeUnix } from '../http/access/decorators.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
-import { EventLoopWatch } from '../operations/health/event-loop-watch.js';
+import { EventLoopMonitor } from '../operations/health/event-loop-monitor.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import type { SchemaUpdate } from '../settings/schema-update.js';
 import { silentLogger } from '../settings/settings.fixture.js';
@@ -259,7 +259,7 @@ describe('MicroclusterModule', () => {
   it('lets a test override a part of the daemon, for the parts that take it, too', async () => {
     const module = MicroclusterModule.forRoot({ ...settings(), entities: [Note] });
     const made = await start(module, (builder) => {
-      builder.overrideProvider(EventLoopWatch).useValue({ delayMs: 60_000, limitMs: 5_000 });
+      builder.overrideProvider(EventLoopMonitor).useValue({ delayMs: 60_000, limitMs: 5_000 });
     });
     expect((await made.inject('/core/1.0/livez')).statusCode).toBe(503);
   });

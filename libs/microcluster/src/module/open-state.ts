@@ -6,7 +6,7 @@ import { requireOwnIdentity } from '../cluster/start/holds-member.js';
 import { groupId } from '../http/listeners/unix-socket.js';
 import { recoverAtStart } from '../operations/recovery/at-start.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
-import { warnOfReadableKeys } from '../state/certificates/exposed-keys.js';
+import { warnAboutReadableKeys } from '../state/certificates/exposed-keys.js';
 import { loadKeyPair, loadOrGenerateKeyPair } from '../state/certificates/key-pair-files.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
@@ -36,7 +36,7 @@ export async function loadIdentity(
   logger: LoggerService,
 ): Promise<MemberIdentity> {
   await requireOwnIdentity(state);
-  await warnOfReadableKeys(state.path, logger);
+  await warnAboutReadableKeys(state.path, logger);
   const server = await loadOrGenerateKeyPair(state.path, 'server', { commonName: hostname() });
   const cluster = await loadKeyPair(state.path, 'cluster');
   const identity = new MemberIdentity({

@@ -45,7 +45,7 @@ export class MemberIdentity {
   nextCertificate: string | undefined;
 
   /** The certificates, PEM, that a dialled member may show; the current one first. */
-  get trustedCluster(): readonly string[] {
+  get trustedClusterCertificates(): readonly string[] {
     const { certificate } = this.cluster;
     const next = this.nextCertificate === undefined ? [] : [this.nextCertificate];
     return [...new Set([certificate, ...next, ...this.previousCertificates])];
@@ -56,7 +56,7 @@ export class MemberIdentity {
   }
 
   /** The server key pair as the replication presents it when it dials. */
-  get dialling(): TlsIdentity {
+  get clientIdentity(): TlsIdentity {
     return { certificate: this.server.certificate, privateKey: this.server.privateKey };
   }
 

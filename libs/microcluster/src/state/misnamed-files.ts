@@ -6,7 +6,7 @@ import { originalName } from '../protocol/operator-input/original-name.js';
 import { STATE_LAYOUT } from './layout.js';
 
 /** What a start looks for, by what browsers and editors make of it beside copy numbers and `.txt`. */
-const AWAITED: readonly (readonly [name: string, variants: RegExp])[] = [
+const STARTUP_FILES: readonly (readonly [name: string, variants: RegExp])[] = [
   [STATE_LAYOUT.recoveryArchive.name, /^recovery_db(?:-\d)?(?:\.(?:tar|gz|tgz|zip))+$/],
   [STATE_LAYOUT.patch.name, /^patch\.global(?:-\d)?\.sql$/],
 ];
@@ -16,12 +16,14 @@ const AWAITED: readonly (readonly [name: string, variants: RegExp])[] = [
  *
  * @throws MicroclusterError `BAD_REQUEST` that says how to name it
  */
-export async function refuseMisnamedFiles(stateDir: string): Promise<void> {
+export async function rejectMisnamedFiles(stateDir: string): Promise<void> {
   for (const file of await readdir(stateDir)) {
     const original = originalName(file);
-    const wanted = AWAITED.find(([name, variants]) => file !== name && variants.test(original));
-    if (wanted === undefined) continue;
-    const reason = `${path.join(stateDir, file)} is not read under this name; rename it to ${wanted[0]}, or remove it`;
+    const intended = STARTUP_FILES.find(
+      ([name, variants]) => file !== name && variants.test(original),
+    );
+    if (intended === undefined) continue;
+    const reason = `${path.join(stateDir, file)} is not read under this name; rename it to ${intended[0]}, or remove it`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
 }

@@ -5,10 +5,10 @@ import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/inte
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { DaemonConfig } from '../protocol/schemas.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from './daemon-config.js';
-import { giveToOwner } from './give-to-owner.js';
+import { restoreOwnership } from './restore-ownership.js';
 import { STATE_DIRECTORY_MODE, STATE_LAYOUT } from './layout.js';
-import { refuseMisnamedFiles } from './misnamed-files.js';
-import { closingCommand, findOpenPlaces } from './open-places.js';
+import { rejectMisnamedFiles } from './misnamed-files.js';
+import { chmodCommand, findInsecurePaths } from './insecure-paths.js';
 import { acquireStateLock, type StateLock } from './state-lock.js';
 import { finishWipe, wipeState } from './wipe.js';
 
@@ -43,14 +43,15 @@ export class StateDirectory {
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     await createDirectory(root, STATE_DIRECTORY_MODE);
-    await refuseOpenPlaces(root, controlGroup);
+    await rejectInsecurePaths(root, controlGroup);
     const lock = acquireStateLock(root);
     const state = new StateDirectory(root, lock);
     try {
       state.undeleted = await finishWipe(root);
-      await refuseMisnamedFiles(root);
-      await state.createParts();
-      for (const part of [root, ...state.parts]) await removeTemporaryFiles(part);
+      await rejectMisnamedFiles(root);
+      await state.createSubdirectories();
+      for (const subdirectory of [root, ...state.subdirectories])
+        await removeTemporaryFiles(subdirectory);
     } catch (error) {
       lock.release();
       throw error;
@@ -105,38 +106,42 @@ export class StateDirectory {
     try {
       await wipeState(this.path, keepAs);
     } finally {
-      await this.createParts();
+      await this.createSubdirectories();
     }
   }
 
   /** Lets other daemons have the directory, also where root has run this one by hand; idempotent. */
   async close(): Promise<void> {
     // Whoever may not give them away, as in some containers, goes on as root.
-    await giveToOwner(this.path).catch(() => undefined);
+    await restoreOwnership(this.path).catch(() => undefined);
     this.lock.release();
   }
 
-  private get parts(): string[] {
+  private get subdirectories(): string[] {
     return [this.databasePath, this.truststorePath, this.certificatesPath];
   }
 
-  private async createParts(): Promise<void> {
-    for (const part of this.parts) {
-      await createDirectory(part, 0o700).catch(async (cause: unknown) => {
-        const place = await readlink(part).catch(() => undefined);
-        if (place === undefined) throw cause;
-        const reason = `it is a link to ${place}, which is not there; mount its disk`;
-        throw new MicroclusterError('STATE_FILE_UNREADABLE', { file: part, reason }, { cause });
+  private async createSubdirectories(): Promise<void> {
+    for (const subdirectory of this.subdirectories) {
+      await createDirectory(subdirectory, 0o700).catch(async (cause: unknown) => {
+        const target = await readlink(subdirectory).catch(() => undefined);
+        if (target === undefined) throw cause;
+        const reason = `it is a link to ${target}, which is not there; mount its disk`;
+        throw new MicroclusterError(
+          'STATE_FILE_UNREADABLE',
+          { file: subdirectory, reason },
+          { cause },
+        );
       });
     }
   }
 }
 
 /** Before anything in it is read: a file there can be an order. */
-async function refuseOpenPlaces(root: string, controlGroup?: number): Promise<void> {
-  const open = await findOpenPlaces(root, controlGroup);
+async function rejectInsecurePaths(root: string, controlGroup?: number): Promise<void> {
+  const open = await findInsecurePaths(root, controlGroup);
   const [first] = open;
   if (first === undefined) return;
-  const reason = `${first.who} may write to ${first.path} (mode ${first.mode}), and so make this member trust anybody; look for what is not its own there, and run: ${closingCommand(open)}`;
+  const reason = `${first.writers} may write to ${first.path} (mode ${first.mode}), and so make this member trust anybody; look for what is not its own there, and run: ${chmodCommand(open)}`;
   throw new MicroclusterError('FAILED', { reason });
 }

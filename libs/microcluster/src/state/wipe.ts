@@ -14,7 +14,7 @@ import {
   STATE_LAYOUT,
   type StateSubdirectory,
 } from './layout.js';
-import { moveAside } from './placed-directory.js';
+import { moveDatabaseInto } from './database-directory.js';
 import { textFormat } from './state-file.js';
 
 const DATABASE = STATE_LAYOUT.database.name;
@@ -41,8 +41,8 @@ const journal = new Journal({
  *   then letters, digits, `-` and `_`
  */
 export async function wipeState(root: string, keepAs = ''): Promise<void> {
-  await journal.run(root, keepAs, () => moveAway(root, keepAs));
-  await emptyTrash(root);
+  await journal.run(root, keepAs, () => moveStateOut(root, keepAs));
+  await deleteScratchDirectories(root);
 }
 
 /**
@@ -51,8 +51,8 @@ export async function wipeState(root: string, keepAs = ''): Promise<void> {
  * @returns the directories of these that cannot be deleted, as where root's command was killed in one
  */
 export async function finishWipe(root: string): Promise<readonly string[]> {
-  await journal.resume(root, (keepAs) => moveAway(root, keepAs));
-  return emptyTrash(root);
+  await journal.resume(root, (keepAs) => moveStateOut(root, keepAs));
+  return deleteScratchDirectories(root);
 }
 
 /**
@@ -61,7 +61,7 @@ export async function finishWipe(root: string): Promise<readonly string[]> {
  *
  * @param name of its own among all that are lent at once
  */
-export async function withTrash<T>(
+export async function withScratchDirectory<T>(
   root: string,
   name: string,
   work: (directory: string) => Promise<T>,
@@ -76,15 +76,15 @@ export async function withTrash<T>(
 }
 
 /** From here to the removal of the decision every step can be repeated. */
-async function moveAway(root: string, keepAs: string): Promise<void> {
+async function moveStateOut(root: string, keepAs: string): Promise<void> {
   const trash = path.join(
     root,
     keepAs === '' ? fileNameOf(STATE_LAYOUT.scratch, randomUUID()) : keepAs,
   );
   await mkdir(trash, { mode: 0o700, recursive: true });
   for (const name of await memberFilesIn(root, '')) {
-    if (name === DATABASE) await moveAside(path.join(root, name), trash);
-    else await moveFileAway(path.join(root, name), path.join(trash, name));
+    if (name === DATABASE) await moveDatabaseInto(path.join(root, name), trash);
+    else await moveAcrossMounts(path.join(root, name), path.join(trash, name));
   }
   for (const directory of SHARED_SUBDIRECTORIES) {
     const from = path.join(root, directory);
@@ -92,7 +92,7 @@ async function moveAway(root: string, keepAs: string): Promise<void> {
     const to = path.join(trash, directory);
     await mkdir(to, { mode: 0o700, recursive: true });
     for (const name of await memberFilesIn(root, directory)) {
-      await moveFileAway(path.join(from, name), path.join(to, name));
+      await moveAcrossMounts(path.join(from, name), path.join(to, name));
     }
     if (await isPresent(from)) await syncDirectory(from);
   }
@@ -100,28 +100,28 @@ async function moveAway(root: string, keepAs: string): Promise<void> {
 }
 
 /** What systems say of a file that is mounted, or on another disk, or on one that is read-only. */
-const ELSEWHERE = ['EXDEV', 'EBUSY', 'EROFS'];
+const MOUNT_ERRORS = ['EXDEV', 'EBUSY', 'EROFS'];
 
 /**
  * Containers mount certificates, or a directory of them. What can be deleted there is; the rest belongs to whoever mounts it,
  * and is no reason for the daemon not to start again.
  */
-async function moveFileAway(file: string, target: string): Promise<void> {
-  const isElsewhere = (error: unknown) => ELSEWHERE.some((code) => isSystemError(error, code));
+async function moveAcrossMounts(file: string, target: string): Promise<void> {
+  const isMountError = (error: unknown) => MOUNT_ERRORS.some((code) => isSystemError(error, code));
   try {
     await rename(file, target);
   } catch (error) {
-    if (!isElsewhere(error)) throw error;
+    if (!isMountError(error)) throw error;
     await copyFileAtomic(file, target);
     await rm(file, { recursive: true, force: true }).catch((failure: unknown) => {
-      if (!isElsewhere(failure)) throw failure;
+      if (!isMountError(failure)) throw failure;
     });
   }
 }
 
 /** What cannot be deleted now is tried again at the next opening: it is no reason for a member to stay down. */
-async function emptyTrash(root: string): Promise<readonly string[]> {
-  const left: string[] = [];
+async function deleteScratchDirectories(root: string): Promise<readonly string[]> {
+  const undeleted: string[] = [];
   // One whose database is on another disk has a part of it there.
   for (const directory of [path.join(root, DATABASE), root]) {
     if (!(await isPresent(directory))) continue;
@@ -129,11 +129,11 @@ async function emptyTrash(root: string): Promise<readonly string[]> {
       if (!STATE_LAYOUT.scratch.pattern.test(name)) continue;
       const trash = path.join(directory, name);
       await rm(trash, { recursive: true, force: true, maxRetries: 3 }).catch(() =>
-        left.push(trash),
+        undeleted.push(trash),
       );
     }
   }
-  return left;
+  return undeleted;
 }
 
 /** The names of the member's entries in one directory of the state directory `root`. */

@@ -296,7 +296,7 @@ export class SimulatedMember {
     return {
       scheduler,
       life: this.life,
-      identity: this.identity.dialling,
+      identity: this.identity.clientIdentity,
       listenerAt: (address) => {
         const member = memberAt(address);
         return member?.isUp === true && member.identity.hasCluster ? member : undefined;

@@ -5,7 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
-import { dnsNamesOf, isWithinValidity, keyPairFault } from '../../state/certificates/inspect.js';
+import { dnsNamesOf, isWithinValidity, keyPairProblem } from '../../state/certificates/inspect.js';
 import { handshakeFault, type Role } from './rehearsal.js';
 
 /** The requirements for a certificate's names and validity period. */
@@ -34,7 +34,7 @@ export function checkKeyPair(name: string, wire: WireKeyPair, demands: KeyPairDe
     ...(wire.ca === '' ? {} : { ca: wire.ca }),
   };
   const fault =
-    keyPairFault(pair) ?? authorityFault(pair) ?? useFault(pair) ?? nameFault(pair, demands);
+    keyPairProblem(pair) ?? authorityFault(pair) ?? useFault(pair) ?? nameFault(pair, demands);
   if (fault !== undefined) refuse(`Failed to load TLS certificate "${name}": ${fault}`);
   if (!isWithinValidity(pair.certificate, demands.now)) {
     const { validFrom, validTo } = new X509Certificate(pair.certificate);

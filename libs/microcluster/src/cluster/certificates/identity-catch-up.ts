@@ -24,7 +24,10 @@ const SETTLED_AFTER = 10 * 60_000;
 export interface IdentityCatchUpDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly state: Pick<StateDirectory, 'path'>;
-  readonly identity: Pick<MemberIdentity, 'name' | 'server' | 'trustedCluster' | 'hasCluster'>;
+  readonly identity: Pick<
+    MemberIdentity,
+    'name' | 'server' | 'trustedClusterCertificates' | 'hasCluster'
+  >;
   readonly peers: Pick<Peers, 'ask' | 'others'>;
   readonly logger: Pick<LoggerService, 'log'>;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
@@ -77,7 +80,7 @@ export class IdentityCatchUp {
       const client = new MicroclusterClient({
         address,
         identity: pair,
-        trusted: identity.trustedCluster,
+        trusted: identity.trustedClusterCertificates,
         timeoutMs: args.timeouts.probe,
         ...routeTo(address, args),
       });

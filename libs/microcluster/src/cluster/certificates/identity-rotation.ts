@@ -109,8 +109,8 @@ export class IdentityRotation {
     }
     const fault = sharedKeyFault(pair.certificate, [
       ...commonKeysOf(
-        identity.trustedCluster,
-        await loadAdditionalKeyPairs(state.certificatesPath, 'leave out'),
+        identity.trustedClusterCertificates,
+        await loadAdditionalKeyPairs(state.certificatesPath, 'skip'),
       ),
       ...ownKeysOf(trust.list().filter((member) => member.name !== name)),
     ]);

@@ -78,9 +78,9 @@ describe('a previous certificate', () => {
     const { identity, local, round } = await memberBeside(second);
     await local.replace('cluster', second);
     await round();
-    expect(identity.trustedCluster).toContain(first.certificate);
+    expect(identity.trustedClusterCertificates).toContain(first.certificate);
     await round();
-    expect(identity.trustedCluster).toEqual([second.certificate]);
+    expect(identity.trustedClusterCertificates).toEqual([second.certificate]);
   });
 
   it('stays on disk if the second check happens during the next rotation', async () => {
@@ -101,7 +101,7 @@ describe('a previous certificate', () => {
 
     await local.forgetPrevious(fingerprintOf(second.certificate));
 
-    expect(identity.trustedCluster).toContain(second.certificate);
+    expect(identity.trustedClusterCertificates).toContain(second.certificate);
     await round();
     expect(other.sent).toEqual([
       `/core/1.0/cluster/certificates/cluster?replaces=${fingerprintOf(second.certificate)}`,
@@ -124,7 +124,9 @@ describe('a member that already presents the announced certificate', () => {
       await round();
 
       expect(other.sent).toEqual([]);
-      expect(identity.trustedCluster).toEqual([second, third, first].map((one) => one.certificate));
+      expect(identity.trustedClusterCertificates).toEqual(
+        [second, third, first].map((one) => one.certificate),
+      );
     },
   );
 

@@ -3,7 +3,7 @@
  */
 import { z } from 'zod';
 import type { KeyPair } from '../../state/certificates/generate.js';
-import { keyPairFault } from '../../state/certificates/inspect.js';
+import { keyPairProblem } from '../../state/certificates/inspect.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 
@@ -22,7 +22,7 @@ export async function writePendingIdentity(directory: string, pair: KeyPair): Pr
 /** Returns the stored key pair, or `undefined` if there is no valid one. */
 export async function readPendingIdentity(directory: string): Promise<KeyPair | undefined> {
   const pair = await file.read(directory);
-  return pair !== undefined && keyPairFault(pair) === undefined ? pair : undefined;
+  return pair !== undefined && keyPairProblem(pair) === undefined ? pair : undefined;
 }
 
 export async function removePendingIdentity(directory: string): Promise<void> {

@@ -66,7 +66,7 @@ export async function requireOwnKey(
   { server, cluster }: Pick<MemberIdentity, 'server' | 'cluster'>,
   members: readonly KnownMember[] = [],
 ): Promise<void> {
-  const servers = await loadAdditionalKeyPairs(state.certificatesPath, 'leave out');
+  const servers = await loadAdditionalKeyPairs(state.certificatesPath, 'skip');
   const others = [...commonKeysOf([cluster.certificate], servers), ...ownKeysOf(members)];
   const fault = sharedKeyFault(server.certificate, others);
   if (fault === undefined) return;

@@ -36,8 +36,8 @@ function makeRounds(): Rounds {
       beginRound: step('send heartbeats', 'done'),
       missHeartbeats: step('miss heartbeats', undefined),
     },
-    watch: { see: () => happened.push('note roles') },
-    observer: { look: () => happened.push('report events') },
+    watch: { recordRound: () => happened.push('note roles') },
+    observer: { poll: () => happened.push('report events') },
     reaper: {
       look: () => {
         happened.push('reap');

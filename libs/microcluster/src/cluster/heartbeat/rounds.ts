@@ -12,9 +12,9 @@ export interface RoundsDeps {
   readonly runtime: Pick<MemberRuntime, 'onRound'>;
   readonly heartbeats: Pick<HeartbeatService, 'beginRound' | 'missHeartbeats'>;
   /** Records the leader and the members' roles. */
-  readonly watch: { see(round: EngineRound): void };
+  readonly watch: { recordRound(round: EngineRound): void };
   /** Reports what has changed in the cluster. */
-  readonly observer: { look(): void };
+  readonly observer: { poll(): void };
   /** Removes members that never finished joining. */
   readonly reaper: { look(round: EngineRound, signal: AbortSignal): Promise<void> };
   readonly logger: Pick<LoggerService, 'warn'>;
@@ -28,11 +28,11 @@ export class Rounds {
 
   private async follow(round: EngineRound): Promise<void> {
     const { daemon, watch, observer, reaper } = this.deps;
-    watch.see(round);
+    watch.recordRound(round);
     // A leader that waits for an upgrade sends no heartbeats.
     const { open } = daemon.databaseStatus();
     if (open) await (round.isLeader ? this.lead(round) : this.listen());
-    observer.look();
+    observer.poll();
     if (open && round.isLeader) void reaper.look(round, daemon.signal);
   }
 

@@ -3,7 +3,7 @@ import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
-import { keepFoundKeys } from '../../state/certificates/found-keys.js';
+import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { requireUsable } from '../certificates/rehearsal.js';
@@ -90,7 +90,7 @@ export function firstSteps(
     {
       done: `${operation}:noted`,
       async run() {
-        await keepFoundKeys(state.path);
+        await backUpOperatorKeys(state.path);
         await beginInitialisation(state.path, { operation, name });
       },
     },

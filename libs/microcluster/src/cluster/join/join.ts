@@ -8,7 +8,7 @@ import { ownIps, requireReachable } from '../../protocol/member-address.js';
 import type { TokenResponse } from '../../protocol/schemas.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
-import { receivedAuthority } from '../../state/certificates/received-authority.js';
+import { parseReceivedCa } from '../../state/certificates/received-ca.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { requireOwnKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
@@ -137,7 +137,7 @@ async function storeCertificates(
         reason: `The cluster sent an additional certificate with the unusable name ${JSON.stringify(name)}`,
       });
     }
-    const ca = receivedAuthority(pair.ca);
+    const ca = parseReceivedCa(pair.ca);
     if (ca === undefined && pair.ca !== '') logger.warn({ event: 'authority-unreadable', name });
     await writeKeyPair(state.certificatesPath, name, {
       certificate: pair.cert,

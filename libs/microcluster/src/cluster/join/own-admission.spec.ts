@@ -42,7 +42,7 @@ async function member(...answers: readonly Answer[]) {
 
 function join(joinAddresses: readonly string[]): Promise<unknown> {
   const deps = {
-    identity: { dialling: joiner, server: joiner },
+    identity: { clientIdentity: joiner, server: joiner },
     schema: { versions: { internal: 6, external: 0 }, extensions: [] },
     args: {
       timeouts: {

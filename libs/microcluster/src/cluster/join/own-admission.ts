@@ -34,7 +34,7 @@ const RETRY_PAUSE = 1_000;
 const WITHDRAWAL_LIMIT = 60_000;
 
 export interface JoinerDeps {
-  readonly identity: Pick<MemberIdentity, 'dialling' | 'server'>;
+  readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
   readonly schema: Pick<SchemaGate, 'versions' | 'extensions'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: LoggerService;

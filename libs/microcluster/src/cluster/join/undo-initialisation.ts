@@ -5,10 +5,10 @@
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import {
-  keepFoundFiles,
-  putBackFoundKeys,
-  settleFoundKeys,
-} from '../../state/certificates/found-keys.js';
+  backUpOperatorFiles,
+  restoreOperatorKeys,
+  finishOperatorKeyBackup,
+} from '../../state/certificates/operator-keys.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import { endInitialisation } from './initialisation-note.js';
@@ -18,11 +18,11 @@ import { endInitialisation } from './initialisation-note.js';
  */
 export async function undoInitialisation(deps: ForgetDeps): Promise<void> {
   const { state } = deps;
-  await keepFoundFiles(state.path);
+  await backUpOperatorFiles(state.path);
   await forgetMember(deps);
   await putBackKeys(deps);
   await endInitialisation(state.path);
-  await settleFoundKeys(state.path, currentDate());
+  await finishOperatorKeyBackup(state.path, currentDate());
 }
 
 /** Restores the key pairs that the operator provided, if any, to an uninitialized daemon. */
@@ -30,7 +30,7 @@ export async function putBackKeys({
   state,
   identity,
 }: Pick<ForgetDeps, 'state' | 'identity'>): Promise<void> {
-  identity.server = (await putBackFoundKeys(state.path)) ?? identity.server;
+  identity.server = (await restoreOperatorKeys(state.path)) ?? identity.server;
 }
 
 /** Logs where the operator's replaced key pairs are kept. A failure here is no reason to roll back a member. */
@@ -42,7 +42,7 @@ export async function settleKeys({
   readonly logger: LoggerService;
 }): Promise<void> {
   try {
-    const keptIn = await settleFoundKeys(state.path, currentDate());
+    const keptIn = await finishOperatorKeyBackup(state.path, currentDate());
     if (keptIn !== undefined) logger.warn({ event: 'key-files-replaced', keptIn });
   } catch (error) {
     logger.warn({ event: 'key-files-not-settled', error });

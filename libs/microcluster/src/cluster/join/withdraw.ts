@@ -7,7 +7,7 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 
 export interface WithdrawalDeps {
-  readonly identity: Pick<MemberIdentity, 'dialling'>;
+  readonly identity: Pick<MemberIdentity, 'clientIdentity'>;
   readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>;
   readonly logger: LoggerService;
 }
@@ -26,7 +26,7 @@ export function clientOf(
 ): MicroclusterClient {
   return new MicroclusterClient({
     address,
-    identity: identity.dialling,
+    identity: identity.clientIdentity,
     trusted: certificate,
     timeoutMs: args.timeouts.request,
     ...routeTo(address, args),

@@ -210,9 +210,9 @@ export class MemberRuntime {
   private tunnelTrust(): TunnelTrust {
     const { cluster } = this.deps.identity;
     return {
-      identity: this.deps.identity.dialling,
+      identity: this.deps.identity.clientIdentity,
       serving: { certificate: cluster.certificate, privateKey: cluster.privateKey },
-      trustedServers: [...this.deps.identity.trustedCluster],
+      trustedServers: [...this.deps.identity.trustedClusterCertificates],
       trustedPeers: this.deps.trust.certificates(),
       blockedAddresses: this.deps.trust
         .list()

@@ -53,8 +53,8 @@ export class Peers implements OnApplicationShutdown {
   private target(address: string) {
     return {
       address,
-      identity: this.identity.dialling,
-      trusted: this.identity.trustedCluster,
+      identity: this.identity.clientIdentity,
+      trusted: this.identity.trustedClusterCertificates,
       ...routeTo(address, this.args),
     } satisfies MemberTarget;
   }

@@ -5,7 +5,7 @@ import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
-import { withTrash } from '../../state/wipe.js';
+import { withScratchDirectory } from '../../state/wipe.js';
 import { readContents } from '../schema/read-contents.js';
 import type { AppliedUpdates } from '../schema/schema-updates.js';
 import { blamesUpdate } from './blames-update.js';
@@ -76,7 +76,7 @@ async function copyAndApply(
     // One state of the database, however long it takes to read, and no writer waits.
     await connection.begin('deferred', options);
     const records = readContents(connection, options);
-    return await withTrash(stateDir, randomUUID(), (directory) =>
+    return await withScratchDirectory(stateDir, randomUUID(), (directory) =>
       withCopy(directory, sql.name, records, signal, async (copy) => {
         await connection.rollback();
         return apply(copy, signal);

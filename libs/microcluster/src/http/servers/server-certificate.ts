@@ -5,7 +5,10 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { ownIps } from '../../protocol/member-address.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
-import { incompletePair, namelessPair } from '../../state/certificates/incomplete-pair.js';
+import {
+  describeIncompletePair,
+  describeGenericPair,
+} from '../../state/certificates/incomplete-pair.js';
 import { loadKeyPair, loadOrGenerateKeyPair } from '../../state/certificates/key-pair-files.js';
 import { isPresent } from '../../state/file-presence.js';
 import type { DeclaredServer } from './declared-servers.js';
@@ -39,7 +42,7 @@ export async function chooseCertificate(
 ): Promise<ChosenCertificate> {
   const { name } = server;
   const custom = await loadKeyPair(directory, name);
-  const nameless = custom === undefined ? await namelessPair(directory, name) : undefined;
+  const nameless = custom === undefined ? await describeGenericPair(directory, name) : undefined;
   if (server.dedicatedCertificate) {
     const keyPair =
       custom ??
@@ -51,7 +54,7 @@ export async function chooseCertificate(
     return { source: 'dedicated', keyPair, ...(nameless !== undefined && { unused: nameless }) };
   }
   if (custom !== undefined) return { source: 'custom', keyPair: custom };
-  const unused = (await incompletePair(directory, name)) ?? nameless;
+  const unused = (await describeIncompletePair(directory, name)) ?? nameless;
   if (unused === undefined) return { source: 'core', keyPair: core };
   if (await isPresent(path.join(directory, `${name}.crt`))) {
     // Showing another certificate than the one that was put there would go unnoticed for too long.

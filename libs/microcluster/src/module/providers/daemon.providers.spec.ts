@@ -2,8 +2,8 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { CertificateUpkeep } from '../../cluster/certificates/upkeep.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
-import { ObservedMoments } from '../../operations/events/observed-moments.js';
-import { EventLoopWatch } from '../../operations/health/event-loop-watch.js';
+import { ObserverTriggers } from '../../operations/events/observer-triggers.js';
+import { EventLoopMonitor } from '../../operations/health/event-loop-monitor.js';
 import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
 import { TestApplication } from '../application.fixture.js';
 import { DaemonLifetime } from '../daemon-lifetime.js';
@@ -14,21 +14,21 @@ afterEach(() => {
 
 it("runs the lifecycle hooks of the daemon's providers in a fixed order", async () => {
   const expected = [
-    vi.spyOn(EventLoopWatch.prototype, 'onModuleInit'),
+    vi.spyOn(EventLoopMonitor.prototype, 'onModuleInit'),
     vi.spyOn(MetricsListener.prototype, 'onModuleInit'),
     vi.spyOn(ScheduledBackups.prototype, 'onApplicationBootstrap'),
-    vi.spyOn(ObservedMoments.prototype, 'onApplicationBootstrap'),
+    vi.spyOn(ObserverTriggers.prototype, 'onApplicationBootstrap'),
     vi.spyOn(CertificateUpkeep.prototype, 'onApplicationBootstrap'),
     vi.spyOn(DaemonLifetime.prototype, 'onApplicationBootstrap'),
     vi.spyOn(CertificateUpkeep.prototype, 'beforeApplicationShutdown'),
     vi.spyOn(DaemonLifetime.prototype, 'beforeApplicationShutdown'),
-    vi.spyOn(ObservedMoments.prototype, 'beforeApplicationShutdown'),
+    vi.spyOn(ObserverTriggers.prototype, 'beforeApplicationShutdown'),
     vi.spyOn(ScheduledBackups.prototype, 'beforeApplicationShutdown'),
     vi.spyOn(MetricsListener.prototype, 'onApplicationShutdown'),
     vi.spyOn(DaemonLifetime.prototype, 'onApplicationShutdown'),
-    vi.spyOn(ObservedMoments.prototype, 'onApplicationShutdown'),
+    vi.spyOn(ObserverTriggers.prototype, 'onApplicationShutdown'),
     vi.spyOn(Peers.prototype, 'onApplicationShutdown'),
-    vi.spyOn(EventLoopWatch.prototype, 'onApplicationShutdown'),
+    vi.spyOn(EventLoopMonitor.prototype, 'onApplicationShutdown'),
   ];
 
   {

@@ -8,7 +8,7 @@ import { ClusterEvents } from '../../operations/events/cluster-events.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { EventStreams } from '../../operations/events/event-streams.js';
-import { ObservedMoments } from '../../operations/events/observed-moments.js';
+import { ObserverTriggers } from '../../operations/events/observer-triggers.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -53,7 +53,7 @@ export const EVENT_PROVIDERS: Provider[] = [
         logger: args.logger,
         self: () => identity.name,
         memberStatus: () => {
-          if (!daemon.isMember) return 'forgotten';
+          if (!daemon.isMember) return 'uninitialized';
           return daemon.databaseStatus().transactions && runtime.isOpen ? 'open' : 'closed';
         },
         replication: (signal) => runtime.opened.view(signal),
@@ -64,9 +64,9 @@ export const EVENT_PROVIDERS: Provider[] = [
         now: () => currentDate(),
       });
       // The trust store changes as soon as a member joins or leaves, so these events need not wait for the next poll.
-      trust.onChange(() => observer.look());
+      trust.onChange(() => observer.poll());
       return observer;
     },
   },
-  ObservedMoments,
+  ObserverTriggers,
 ];

@@ -12,7 +12,7 @@ import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { randomDelay, SchemaAutoUpdate } from '../../cluster/upgrade/schema-auto-update.js';
 import { ClusterObserver } from '../../operations/events/cluster-observer.js';
-import { ClusterWatch } from '../../operations/metrics/cluster-watch.js';
+import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
@@ -63,7 +63,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
         now: () => currentDate(),
         onRound: (roles, signal) => hooks.run('heartbeat', { signal }, roles),
         onNewerSchema: (newest) => updates.notice(newest),
-        onReceived: () => observer.look(),
+        onReceived: () => observer.poll(),
       }),
   },
   {
@@ -74,7 +74,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       Daemon,
       MemberRuntime,
       HeartbeatService,
-      ClusterWatch,
+      LeadershipTracker,
       ClusterObserver,
       Reaper,
     ],
@@ -84,7 +84,7 @@ export const HEARTBEAT_PROVIDERS: Provider[] = [
       daemon: Daemon,
       runtime: MemberRuntime,
       heartbeats: HeartbeatService,
-      watch: ClusterWatch,
+      watch: LeadershipTracker,
       observer: ClusterObserver,
       reaper: Reaper,
     ) =>

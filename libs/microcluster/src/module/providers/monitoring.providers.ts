@@ -9,9 +9,12 @@ import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
-import { EVENT_LOOP_LIMIT_MS, EventLoopWatch } from '../../operations/health/event-loop-watch.js';
+import {
+  MAX_EVENT_LOOP_DELAY_MS,
+  EventLoopMonitor,
+} from '../../operations/health/event-loop-monitor.js';
 import { Health } from '../../operations/health/health.js';
-import { ClusterWatch } from '../../operations/metrics/cluster-watch.js';
+import { LeadershipTracker } from '../../operations/metrics/leadership-tracker.js';
 import { MetricsListener } from '../../operations/metrics/metrics-listener.js';
 import { Metrics } from '../../operations/metrics/metrics.js';
 import { takeSnapshot } from '../../operations/metrics/snapshot.js';
@@ -20,8 +23,8 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 
 export const MONITORING_PROVIDERS: Provider[] = [
-  ClusterWatch,
-  { provide: EventLoopWatch, useFactory: () => new EventLoopWatch(EVENT_LOOP_LIMIT_MS) },
+  LeadershipTracker,
+  { provide: EventLoopMonitor, useFactory: () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS) },
   {
     provide: Health,
     inject: [
@@ -31,7 +34,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       ListenerSet,
       Daemon,
       MemberRuntime,
-      EventLoopWatch,
+      EventLoopMonitor,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -40,7 +43,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       listeners: ListenerSet,
       daemon: Daemon,
       runtime: MemberRuntime,
-      eventLoop: EventLoopWatch,
+      eventLoop: EventLoopMonitor,
     ) =>
       new Health({
         daemon,
@@ -61,7 +64,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       MemberRuntime,
       StartHooks,
       EngineSlot,
-      ClusterWatch,
+      LeadershipTracker,
       HeartbeatService,
     ],
     useFactory: (
@@ -72,7 +75,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       startHooks: StartHooks,
       slot: EngineSlot,
-      watch: ClusterWatch,
+      watch: LeadershipTracker,
       heartbeats: HeartbeatService,
     ) => {
       const metrics = new Metrics(

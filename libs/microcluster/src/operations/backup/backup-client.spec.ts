@@ -23,9 +23,9 @@ describe('the limit of a backup', () => {
     const socketPath = path.join(target, 'control.socket');
     const server = await startRecordingServer({ path: socketPath });
     try {
-      server.answer = (_request, reply) => {
-        reply.writeHead(200);
-        reply.write('half of a back');
+      server.answer = (_request, response) => {
+        response.writeHead(200);
+        response.write('half of a back');
         return undefined;
       };
       const timeoutMs = 1_000;

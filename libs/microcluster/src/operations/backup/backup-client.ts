@@ -23,7 +23,7 @@ export interface BackUpOptions {
 
 const PATH = '/core/control/backup';
 /** Of smaller pieces there would be more, and each goes through two event loops. */
-const SENT_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Writes a backup to `file`.
@@ -37,16 +37,16 @@ export async function backUpTo(
   file: string,
   options: BackUpOptions,
 ): Promise<BackupHeader> {
-  const limit = startDeadline(options.timeoutMs);
-  const signals = [limit.signal, ...(options.signal === undefined ? [] : [options.signal])];
+  const deadline = startDeadline(options.timeoutMs);
+  const signals = [deadline.signal, ...(options.signal === undefined ? [] : [options.signal])];
   try {
     return await writeBackup(stateDir, client, file, AbortSignal.any(signals));
   } catch (error) {
-    if (options.signal?.aborted === true || !limit.signal.aborted) throw error;
+    if (options.signal?.aborted === true || !deadline.signal.aborted) throw error;
     const text = `The backup ${file} was not written within ${options.timeoutMs} ms; check that the daemon is alive, or allow it more time`;
     throw MicroclusterClientError.local('TIMEOUT', text, error);
   } finally {
-    limit.clear();
+    deadline.clear();
   }
 }
 
@@ -73,7 +73,7 @@ export async function restoreFrom(
     await client.request('POST', '/core/control/restore', {
       timeoutMs: 0,
       ...options,
-      body: createReadStream(file, { highWaterMark: SENT_BYTES }),
+      body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
     }),
   );
   const { tables, rows, ...header } = outcome;
@@ -87,20 +87,20 @@ async function writeBackup(
   file: string,
   signal: AbortSignal,
 ): Promise<BackupHeader> {
-  let reply: RawReply;
+  let response: RawReply;
   try {
-    reply = await client.raw('GET', PATH, { timeoutMs: 0, signal });
+    response = await client.raw('GET', PATH, { timeoutMs: 0, signal });
   } catch (error) {
     if (!isClientError(error, 'UNREACHABLE')) throw error;
     const { takeOfflineBackup } = await import('./offline-backup.js');
     return takeOfflineBackup(stateDir, file, '', signal);
   }
-  if (reply.status !== 200) throw await refusal(reply);
+  if (response.status !== 200) throw await errorFromResponse(response);
   const { writeBackupFile } = await import('./write-backup-file.js');
-  return writeBackupFile(file, reply.body, signal);
+  return writeBackupFile(file, response.body, signal);
 }
 
-async function refusal({ status, statusText, body }: RawReply): Promise<unknown> {
+async function errorFromResponse({ status, statusText, body }: RawReply): Promise<unknown> {
   const chunks: Buffer[] = [];
   for await (const chunk of body) chunks.push(Buffer.from(chunk));
   try {

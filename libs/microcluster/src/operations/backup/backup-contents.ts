@@ -3,13 +3,13 @@ import { createReadStream } from 'node:fs';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
-import { notIntact } from './backup-format.js';
+import { invalidBackupError } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
-import { readTextBackup } from './text-backup.js';
+import { readTextBackup } from './legacy/text-backup.js';
 
 /** Reading a large table may take this long, milliseconds. */
-const STATEMENT_LIMIT = 60 * 60_000;
+const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 
 /**
  * What is in a backup that was verified.
@@ -32,13 +32,13 @@ export async function* backupContents(
   try {
     const opened = await openFileDatabase(engine, file, 'read');
     ({ close } = opened);
-    const options = { signal, deadlineMs: STATEMENT_LIMIT };
+    const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
     for await (const record of readContents(opened.connection, options)) {
       // An older backup has zeros there, whatever the database had.
       if (exact || record.kind !== 'header') yield record;
     }
   } catch (cause) {
-    throw isDqliteError(cause, 'SQL') ? notIntact(source, cause) : cause;
+    throw isDqliteError(cause, 'SQL') ? invalidBackupError(source, cause) : cause;
   } finally {
     await close();
   }

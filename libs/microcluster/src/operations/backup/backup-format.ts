@@ -31,7 +31,7 @@ export const endSchema = z.object({
 });
 
 /** The error for a file that is none, is damaged or was cut off. @param source names it */
-export function notIntact(source: string, cause: unknown): MicroclusterError {
+export function invalidBackupError(source: string, cause: unknown): MicroclusterError {
   if (cause instanceof MicroclusterError) return cause;
   const detail = errorMessage(cause);
   const reason = `${source} is no intact backup: ${detail}; use another one`;

@@ -30,7 +30,7 @@ import { openFileDatabase } from './file-database.js';
 import { restoreBackup } from './restore-backup.js';
 import { alterBackup } from './sqlite-backup.fixture.js';
 import { takeBackup } from './take-backup.js';
-import { writeTextBackup } from './text-backup.fixture.js';
+import { writeTextBackup } from './legacy/text-backup.fixture.js';
 import { isBackup, verifyBackup } from './verify-backup.js';
 
 const signal = AbortSignal.timeout(120_000);
@@ -106,13 +106,13 @@ const textHeader = { created: 'once', application: '1.0.0', member: 'c1', schema
 const backUpAsText = (database: OpenDatabase) => writeTextBackup(file, database.engine, textHeader);
 
 /** Somebody writes as soon as the first rows are read. */
-class WrittenMeanwhile extends ForwardingEngine {
+class ConcurrentlyWrittenEngine extends ForwardingEngine {
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return new ReaderBesideWriter(await super.acquire(options), this.inner);
+    return new ConcurrentlyWrittenConnection(await super.acquire(options), this.inner);
   }
 }
 
-class ReaderBesideWriter extends ForwardingConnection {
+class ConcurrentlyWrittenConnection extends ForwardingConnection {
   private written: Promise<unknown> | undefined;
 
   constructor(
@@ -148,7 +148,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   it('is one state of the database, although it is written meanwhile', async () => {
     const { engine } = database;
     await engine.run(`INSERT INTO items (name) VALUES ('before')`);
-    await writeStreamAtomic(file, await take(new WrittenMeanwhile(engine)), 0o600);
+    await writeStreamAtomic(file, await take(new ConcurrentlyWrittenEngine(engine)), 0o600);
     expect(await namesIn(database, 'items')).toEqual(['before', 'meanwhile']);
     expect(await readdir(directory)).toEqual(['backup']);
     expect((await stat(file)).mode & 0o777).toBe(0o600);
@@ -235,7 +235,10 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   });
 
   it('that a release made before is restored as it was', async () => {
-    await writeFile(file, await readFile(new URL('version-1.fixture.jsonl', import.meta.url)));
+    await writeFile(
+      file,
+      await readFile(new URL('legacy/version-1.fixture.jsonl', import.meta.url)),
+    );
     await restore(database);
     const { rows } = await database.engine.run(
       'SELECT CAST(id AS TEXT), hex(name), quote(blob), quote(number) FROM items ORDER BY id',
@@ -289,7 +292,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     await database.engine.run(`INSERT INTO items (name) VALUES ('kept')`);
     await backUp(database);
     const intact = await readFile(file);
-    const refused = async (bytes: Buffer, reason: string) => {
+    const expectRejected = async (bytes: Buffer, reason: string) => {
       await writeFile(file, bytes);
       await expect(restore(database)).rejects.toMatchObject({
         code: 'BAD_REQUEST',
@@ -298,12 +301,12 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     };
     const changed = Buffer.from(intact);
     changed.write('forged', intact.indexOf('kept') - 2);
-    await refused(changed, 'its checksum is wrong');
-    await refused(intact.subarray(0, -1), 'it was cut off, or changed by another program');
-    await refused(intact.subarray(0, 8192), 'it was cut off, or changed by another program');
+    await expectRejected(changed, 'its checksum is wrong');
+    await expectRejected(intact.subarray(0, -1), 'it was cut off, or changed by another program');
+    await expectRejected(intact.subarray(0, 8192), 'it was cut off, or changed by another program');
     const newer = intact.toString('latin1').replace('"version":2', '"version":3');
-    await refused(Buffer.from(newer, 'latin1'), 'it was made by a newer release');
-    await refused(Buffer.alloc(0), 'it is empty');
+    await expectRejected(Buffer.from(newer, 'latin1'), 'it was made by a newer release');
+    await expectRejected(Buffer.alloc(0), 'it is empty');
     expect(await namesIn(database, 'items')).toEqual(['kept']);
   });
 
@@ -420,7 +423,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
 
   const insert = `INSERT INTO core_token_records (name, secret) VALUES ('x', 'y')`;
   const uses = /uses core_\w+, a part of the cluster itself/;
-  const makesNone = /does not make one/;
+  const doesNotCreate = /does not make one/;
 
   it.each<[string, Forged, RegExp]>([
     ['a trigger', { sql: `CREATE TRIGGER x AFTER INSERT ON items BEGIN ${insert}; END` }, uses],
@@ -437,7 +440,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
     [
       'a temporary trigger',
       { sql: `CREATE TEMP TRIGGER x AFTER INSERT ON items BEGIN SELECT 1; END` },
-      makesNone,
+      doesNotCreate,
     ],
     [
       'a view',
@@ -457,7 +460,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
     [
       'a table that claims to be another',
       { type: 'table', table: 'x', sql: 'CREATE TABLE core_new (secret TEXT)' },
-      makesNone,
+      doesNotCreate,
     ],
     [
       'an index on the members',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { dueIn, scheduledName, surplus } from './decide-schedule.js';
+import { dueIn, scheduledName, expiredBackups } from './decide-schedule.js';
 
 const at = (text: string): number => Date.parse(text);
 const HOUR = 3_600_000;
@@ -42,8 +42,8 @@ describe('the schedule of backups', () => {
     ];
     const names = [third, ...others, first, second].map(String);
     expect(first).toBe('backup-2026-01-01T101112Z-0123abcd.mcb');
-    expect(surplus(names, at('2026-01-03T10:11:12Z'), settings)).toEqual([first]);
-    expect(surplus(names, at('2026-01-04T00:00:00Z'), { ...settings, keep: 5 })).toEqual([]);
+    expect(expiredBackups(names, at('2026-01-03T10:11:12Z'), settings)).toEqual([first]);
+    expect(expiredBackups(names, at('2026-01-04T00:00:00Z'), { ...settings, keep: 5 })).toEqual([]);
   });
 
   it('never gives up a new backup for those that were made before the clock was set back', () => {
@@ -52,7 +52,7 @@ describe('the schedule of backups', () => {
       name(time),
     );
     expect(
-      surplus([made, older, newer].map(String), at('2026-01-01T00:30:00.500Z'), settings),
+      expiredBackups([made, older, newer].map(String), at('2026-01-01T00:30:00.500Z'), settings),
     ).toEqual([older]);
   });
 });

@@ -14,8 +14,8 @@ export function scheduledName(time: Date, mark: string): string {
 
 /** When the schedule with this mark took the backup of this name; undefined for every other file. */
 function timeOfName(name: string, mark: string): number | undefined {
-  const [, year, month, day, hour, minute, second, its] = NAME.exec(name) ?? [];
-  if (its !== mark) return undefined;
+  const [, year, month, day, hour, minute, second, fileMark] = NAME.exec(name) ?? [];
+  if (fileMark !== mark) return undefined;
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }
 
@@ -46,7 +46,7 @@ export function dueIn(names: readonly string[], now: number, schedule: Schedule)
  * The backups that go: all but the newest, where those from the future are the oldest, as they were made before
  * the clock was set back. All other files stay, whoever put them there, backups too.
  */
-export function surplus(
+export function expiredBackups(
   names: readonly string[],
   now: number,
   { keep, mark }: Schedule,

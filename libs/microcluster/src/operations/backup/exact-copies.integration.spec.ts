@@ -32,7 +32,7 @@ import { takeBackup } from './take-backup.js';
 const FACTOR = Number(process.env['COPY_RUNS'] ?? 1);
 const ADDRESS = '127.0.0.1:1';
 const { signal } = new AbortController();
-const isApplications = (table: string): boolean => TABLE_REGISTRY.isApplicationTable(table);
+const isApplicationTable = (table: string): boolean => TABLE_REGISTRY.isApplicationTable(table);
 
 let root: string;
 beforeAll(async () => {
@@ -53,7 +53,7 @@ function forGeneratedDatabases(
 
 function describeAll(engine: SqlEngine, generated: GeneratedDatabase): Promise<unknown> {
   return withConnection(engine, signal, (connection) =>
-    describeDatabase(connection, generated, isApplications),
+    describeDatabase(connection, generated, isApplicationTable),
   );
 }
 
@@ -61,7 +61,7 @@ function describeAll(engine: SqlEngine, generated: GeneratedDatabase): Promise<u
 async function create(engine: SqlEngine, generated: GeneratedDatabase): Promise<unknown> {
   await withConnection(engine, signal, async (connection) => {
     await connection.begin('immediate');
-    await dropContents(connection, isApplications, {});
+    await dropContents(connection, isApplicationTable, {});
     for (const statement of generated.statements) await connection.run(statement);
     await connection.commit();
   });

@@ -31,7 +31,7 @@ export async function openFileDatabase(
   }
   if (mode === 'write') {
     const { connection, close } = await openEmbedded(file);
-    return { connection, close: () => close().then(() => forgetLog(file)) };
+    return { connection, close: () => close().then(() => clearWalMode(file)) };
   }
   // This engine writes to what it opens.
   const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
@@ -64,7 +64,7 @@ async function openEmbedded(file: string): Promise<FileDatabase> {
 }
 
 /** Else every program that opens the file would make a write-ahead log beside it: bytes 18 and 19 ask for one. */
-async function forgetLog(file: string): Promise<void> {
+async function clearWalMode(file: string): Promise<void> {
   const handle = await open(file, 'r+');
   try {
     await handle.write(Buffer.from([1, 1]), 0, 2, 18);

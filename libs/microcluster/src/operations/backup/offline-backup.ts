@@ -15,17 +15,17 @@ import { openSolitaryNode } from '../../database/engine/solitary-node.js';
 import { EMBEDDED_FILE, requireEmbeddedFile } from '../../database/engine/sqlite-runtime.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
-import { isOfDatabase } from '../../state/placed-directory.js';
-import { withTrash } from '../../state/wipe.js';
+import { isDatabaseFile } from '../../state/database-directory.js';
+import { withScratchDirectory } from '../../state/wipe.js';
 import { completeInterrupted } from '../recovery/at-start.js';
-import { requireData, withoutData } from '../recovery/require-data.js';
-import { withStoppedState } from '../recovery/running-daemon.js';
+import { requireData, spareHasNoDataError } from '../recovery/require-data.js';
+import { withOfflineLock } from '../recovery/offline-lock.js';
 import type { BackupHeader } from './backup-format.js';
 import { takeBackup } from './take-backup.js';
 import { writeBackupFile } from './write-backup-file.js';
 
 /** Files of the daemon that would make the copy somebody else's, or refuse to start. */
-const NOT_COPIED = new Set(['node.lock', 'join', 'removed', 'recovering']);
+const EXCLUDED_FILES = new Set(['node.lock', 'join', 'removed', 'recovering']);
 
 /**
  * Backs the database of a stopped member up. Entries at the end of its log that no majority had acknowledged
@@ -47,11 +47,11 @@ export async function takeOfflineBackup(
     const reason = `No member's database in "${stateDir}": check the path, or run microctl init first`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
-  return withStoppedState(stateDir, async () => {
+  return withOfflineLock(stateDir, async () => {
     await completeInterrupted(stateDir);
-    await requireOwnData(path.join(stateDir, 'database'));
-    return await withTrash(stateDir, randomUUID(), async (trash) => {
-      const copy = path.join(trash, 'database');
+    await requireLocalData(path.join(stateDir, 'database'));
+    return await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {
+      const copy = path.join(scratch, 'database');
       // Of a link there would be no copy: its membership is about to be rewritten.
       const original = await realpath(path.join(stateDir, 'database'));
       await cp(original, copy, {
@@ -59,7 +59,7 @@ export async function takeOfflineBackup(
         filter: (from) => {
           signal.throwIfAborted();
           const name = path.basename(from);
-          return from === original || (!NOT_COPIED.has(name) && isOfDatabase(name));
+          return from === original || (!EXCLUDED_FILES.has(name) && isDatabaseFile(name));
         },
       });
       const opened = await openCopy(copy, config.address, signal);
@@ -86,14 +86,15 @@ interface OpenCopy {
 }
 
 /** A spare has no data, or old data from when it had another role. */
-async function requireOwnData(database: string): Promise<void> {
+async function requireLocalData(database: string): Promise<void> {
   if ((await recordedEngine(database)) === 'sqlite') {
     if (!(await isMoveDecided(database))) requireEmbeddedFile(database);
     return;
   }
   const files = new NodeDirectory(database);
   const [own, members] = [await files.readInfo(), await files.readServers()];
-  if (members?.find(({ id }) => id === own?.id)?.role === 'spare') throw withoutData(database);
+  if (members?.find(({ id }) => id === own?.id)?.role === 'spare')
+    throw spareHasNoDataError(database);
   await requireData(database);
 }
 

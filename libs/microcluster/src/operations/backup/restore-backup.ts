@@ -47,7 +47,7 @@ export async function restoreBackup(
 ): Promise<RestoreOutcome> {
   // All of it, before the first statement: a transaction must not wait for a file that turns out to be damaged.
   const header = await verifyBackup(file, source, signal);
-  refuseNewer(header, versions, source);
+  rejectNewerSchema(header, versions, source);
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const present = await firstUpdate(executorOn(connection, options));
     if (areDifferent(header.firstUpdate, present)) {
@@ -57,8 +57,8 @@ export async function restoreBackup(
     const records = backupContents(file, source, sql.name, signal);
     const known = await schemaObjects(connection, options);
     await dropContents(connection, isReplaced, options);
-    const harmless = withoutReach(records, known, source);
-    const written = await writeContents(connection, harmless, isReplaced, options);
+    const checked = rejectClusterTableAccess(records, known, source);
+    const written = await writeContents(connection, checked, isReplaced, options);
     await connection.run(
       `DELETE FROM schemas WHERE type = 1 AND version > ${header.schema.external}`,
       [],
@@ -76,7 +76,7 @@ export async function restoreBackup(
  *
  * @throws MicroclusterError `CONFLICT` at the first object that would
  */
-async function* withoutReach(
+async function* rejectClusterTableAccess(
   records: AsyncIterable<ContentsRecord>,
   known: readonly SchemaObject[],
   source: string,
@@ -84,12 +84,12 @@ async function* withoutReach(
   for await (const record of records) {
     if (record.kind === 'object' && isReplaced(record.table)) {
       const { type, name, sql } = record;
-      const reached = clusterTablesIn(record);
+      const clusterTables = clusterTablesIn(record);
       const isKnown = known.some(
         (one) => one.type === type && one.name === name && one.sql === sql,
       );
-      if (reached.length > 0 && !isKnown) {
-        const reason = `${source} has the ${type} "${name}", which uses ${reached.join(' and ')}, a part of the cluster itself, and which the application here does not have, so nothing was changed; restore it with the release that it was made by`;
+      if (clusterTables.length > 0 && !isKnown) {
+        const reason = `${source} has the ${type} "${name}", which uses ${clusterTables.join(' and ')}, a part of the cluster itself, and which the application here does not have, so nothing was changed; restore it with the release that it was made by`;
         throw new MicroclusterError('CONFLICT', { reason });
       }
     }
@@ -101,7 +101,11 @@ function isReplaced(table: string): boolean {
   return TABLE_REGISTRY.policyOf(table).restore === 'replace';
 }
 
-function refuseNewer({ schema }: BackupHeader, versions: SchemaVersions, source: string): void {
+function rejectNewerSchema(
+  { schema }: BackupHeader,
+  versions: SchemaVersions,
+  source: string,
+): void {
   if (schema.external <= versions.external && schema.internal <= versions.internal) return;
   const describe = ({ internal, external }: SchemaVersions) => `${external} (internal ${internal})`;
   const reason = `${source} has schema version ${describe(schema)}, but this release knows only ${describe(versions)}; upgrade all members before restoring it`;
@@ -110,9 +114,9 @@ function refuseNewer({ schema }: BackupHeader, versions: SchemaVersions, source:
 
 async function requireIntegrity(connection: AnyConnection, options: CallLimits): Promise<void> {
   const { rows } = await connection.run('PRAGMA integrity_check', [], options);
-  const complaints = rows.map((row) => String(row[0])).filter((text) => text !== 'ok');
-  if (complaints.length > 0) {
-    const reason = `The restored database would not be intact (${complaints.slice(0, 3).join('; ')}), so nothing was changed`;
+  const problems = rows.map((row) => String(row[0])).filter((text) => text !== 'ok');
+  if (problems.length > 0) {
+    const reason = `The restored database would not be intact (${problems.slice(0, 3).join('; ')}), so nothing was changed`;
     throw new MicroclusterError('FAILED', { reason });
   }
   // Rows that were orphans in the backup stay so; the cluster's own tables are other ones than then.

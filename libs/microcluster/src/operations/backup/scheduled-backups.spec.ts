@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import type { LoggerService } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ScheduledBackups, type ScheduledBackupsDeps } from './scheduled-backups.js';
-import { textBackup } from './text-backup.fixture.js';
+import { textBackup } from './legacy/text-backup.fixture.js';
 
 let root: string;
 let directory: string;
@@ -120,14 +120,14 @@ describe('scheduled backups', () => {
   });
 
   it('wait for the database, and end with the daemon', async () => {
-    let questions = 0;
+    let checks = 0;
     start({
       isOpen: () => {
-        questions += 1;
+        checks += 1;
         return false;
       },
     });
-    await expect.poll(() => questions).toBeGreaterThan(2);
+    await expect.poll(() => checks).toBeGreaterThan(2);
     await running?.beforeApplicationShutdown();
     await expect(readdir(directory)).rejects.toThrow('ENOENT');
   });

@@ -14,15 +14,15 @@ import { z } from 'zod';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { StateFile, textFormat } from '../../state/state-file.js';
-import { dueIn, scheduledName, surplus, type ScheduleSettings } from './decide-schedule.js';
+import { dueIn, scheduledName, expiredBackups, type ScheduleSettings } from './decide-schedule.js';
 import { writeBackupFile } from './write-backup-file.js';
 
 /** After a failure the next attempt waits at most this long, milliseconds. */
-const RETRY = 60_000;
+const RETRY_DELAY_MS = 60_000;
 /** A file that is being written changes all the time, milliseconds. */
-const ABANDONED = 24 * 3_600_000;
+const ABANDONED_AFTER_MS = 24 * 3_600_000;
 /** Timers do not reach further, milliseconds. */
-const LONGEST_WAIT = 24 * 3_600_000;
+const MAX_TIMER_MS = 24 * 3_600_000;
 
 const markFile = new StateFile({
   entry: STATE_LAYOUT.backupMark,
@@ -76,13 +76,13 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
       () => {
         this.running = this.round(settings);
       },
-      Math.min(milliseconds, LONGEST_WAIT),
+      Math.min(milliseconds, MAX_TIMER_MS),
     ).unref();
   }
 
   private async round(settings: BackupSchedule): Promise<void> {
     const { logger } = this.deps;
-    const retry = Math.min(RETRY, settings.intervalMs);
+    const retry = Math.min(RETRY_DELAY_MS, settings.intervalMs);
     try {
       this.wait(settings, this.deps.isOpen() ? await this.takeIfDue(settings) : retry);
     } catch (error) {
@@ -98,15 +98,15 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     const { directory } = settings;
     const now = this.deps.now?.() ?? currentDate();
     await createDirectory(directory, 0o700);
-    const schedule = { ...settings, mark: await markOf(this.deps.state.path) };
+    const schedule = { ...settings, mark: await loadOrCreateMark(this.deps.state.path) };
     const left = dueIn(await readdir(directory), now.getTime(), schedule);
     if (left > 0) return left;
     // Another member may be writing its own there, or an operator.
-    await removeTemporaryFiles(directory, ABANDONED);
+    await removeTemporaryFiles(directory, ABANDONED_AFTER_MS);
     const file = path.join(directory, scheduledName(now, schedule.mark));
     await writeBackupFile(file, await take(this.closing.signal));
     // Only when the new one is safe.
-    for (const name of surplus(await readdir(directory), now.getTime(), schedule)) {
+    for (const name of expiredBackups(await readdir(directory), now.getTime(), schedule)) {
       await rm(path.join(directory, name), { force: true });
     }
     logger.log({ event: 'backup-taken', file });
@@ -118,7 +118,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
  * The mark in the names of this member's backups. It goes with the member's state, so that whoever founds a cluster anew
  * keeps the backups of the one before.
  */
-async function markOf(stateDir: string): Promise<string> {
+async function loadOrCreateMark(stateDir: string): Promise<string> {
   const stored = await markFile.read(stateDir);
   if (stored !== undefined) return stored;
   const mark = randomBytes(4).toString('hex');

@@ -16,7 +16,7 @@ export async function alterBackup(
   changes: Partial<Pick<BackupHeader, 'exact'>> = {},
 ): Promise<void> {
   const header = { ...(await verifySqliteBackup(file, file)), ...changes };
-  await cutTail(file);
+  await removeTrailer(file);
   const { connection, close } = await openFileDatabase(engine, file, 'write');
   try {
     await work(connection);
@@ -27,7 +27,7 @@ export async function alterBackup(
 }
 
 /** Leaves the pages that the header of the database counts. */
-async function cutTail(file: string): Promise<void> {
+async function removeTrailer(file: string): Promise<void> {
   const handle = await open(file, 'r+');
   try {
     const { buffer } = await handle.read(Buffer.alloc(100), 0, 100, 0);

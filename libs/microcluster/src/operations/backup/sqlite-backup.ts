@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { pipeline, Transform, type Readable } from 'node:stream';
-import { endSchema, headerSchema, notIntact, type BackupHeader } from './backup-format.js';
+import { endSchema, headerSchema, invalidBackupError, type BackupHeader } from './backup-format.js';
 
 /** How every SQLite database begins. */
 const MAGIC = Buffer.from('SQLite format 3\0');
 /** The two lines are shorter. */
-const LONGEST_TAIL = 64 * 1024;
+const MAX_TRAILER_BYTES = 64 * 1024;
 const NEWLINE = '\n';
 const READ_BYTES = 512 * 1024;
 
@@ -55,29 +55,29 @@ export async function verifySqliteBackup(
   signal?: AbortSignal,
 ): Promise<BackupHeader> {
   try {
-    const { header, end, endsAt } = await readTail(file);
+    const { header, end, endsAt } = await readTrailer(file);
     const sha256 = await hashOf(file, endsAt, signal);
     if (sha256 !== end.sha256) throw new Error('its checksum is wrong');
     return header;
   } catch (cause) {
     signal?.throwIfAborted();
-    throw notIntact(source, cause);
+    throw invalidBackupError(source, cause);
   }
 }
 
 /** What a backup says of itself, without looking whether it is whole. @throws Error when it says nothing */
 export async function readSqliteHeader(file: string): Promise<BackupHeader> {
-  return (await readTail(file)).header;
+  return (await readTrailer(file)).header;
 }
 
-interface Tail {
+interface Trailer {
   readonly header: BackupHeader;
   readonly end: { readonly sha256: string };
   /** How many bytes come before the last line. */
   readonly endsAt: number;
 }
 
-async function readTail(file: string): Promise<Tail> {
+async function readTrailer(file: string): Promise<Trailer> {
   const handle = await open(file);
   try {
     const { size } = await handle.stat();
@@ -98,7 +98,7 @@ async function readTail(file: string): Promise<Tail> {
 }
 
 async function readLast(handle: FileHandle, size: number): Promise<Buffer> {
-  const length = Math.min(size, LONGEST_TAIL);
+  const length = Math.min(size, MAX_TRAILER_BYTES);
   const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, size - length);
   return buffer.subarray(0, bytesRead);
 }

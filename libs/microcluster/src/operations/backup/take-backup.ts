@@ -22,16 +22,16 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import { withTrash } from '../../state/wipe.js';
+import { withScratchDirectory } from '../../state/wipe.js';
 import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup } from './sqlite-backup.js';
 
 /** Reading a large table may take this long, milliseconds. */
-const STATEMENT_LIMIT = 60 * 60_000;
+const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 const MIB = 1024 * 1024;
 /** Of smaller pieces there would be more, and each goes through two event loops. */
-const SENT_BYTES = MIB;
+const CHUNK_BYTES = MIB;
 
 export interface BackupSource {
   readonly sql: SqlEngine;
@@ -73,12 +73,12 @@ export function sourceOf({
  * @throws MicroclusterError `FAILED` when there is no room for the file; the reason of `signal`
  */
 export async function takeBackup(source: BackupSource, signal: AbortSignal): Promise<Readable> {
-  await requireRoom(source);
-  return withTrash(source.stateDir, randomUUID(), async (directory) => {
+  await requireDiskSpace(source);
+  return withScratchDirectory(source.stateDir, randomUUID(), async (directory) => {
     const file = path.join(directory, 'backup');
     const header = await copyInto(file, source, signal);
     const handle = await open(file);
-    const database = handle.createReadStream({ highWaterMark: SENT_BYTES });
+    const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
     return addAbortSignal(signal, sealBackup(database, header));
   });
 }
@@ -88,7 +88,7 @@ async function copyInto(
   source: BackupSource,
   signal: AbortSignal,
 ): Promise<BackupHeader> {
-  const options = { signal, deadlineMs: STATEMENT_LIMIT };
+  const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
   const from = await source.sql.acquire({ signal });
   try {
     const to = await openFileDatabase(source.sql.name, file, 'write');
@@ -138,7 +138,7 @@ async function* withoutSecrets(
   }
 }
 
-async function requireRoom({ sql, stateDir, minimumFreeBytes }: BackupSource): Promise<void> {
+async function requireDiskSpace({ sql, stateDir, minimumFreeBytes }: BackupSource): Promise<void> {
   const { rows } = await sql.run(
     'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size',
   );

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import type { BackupHeader } from './backup-format.js';
 import { isSqliteBackup, readSqliteHeader, verifySqliteBackup } from './sqlite-backup.js';
-import { readTextBackup } from './text-backup.js';
+import { readTextBackup } from './legacy/text-backup.js';
 
 /**
  * Reads a backup from its first byte to its last.

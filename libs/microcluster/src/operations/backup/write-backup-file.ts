@@ -21,12 +21,12 @@ export async function writeBackupFile(
   signal?: AbortSignal,
 ): Promise<BackupHeader> {
   let target: string;
-  let aside: string;
+  let temporary: string;
   try {
-    await refuseOtherFile(file);
+    await requireReplaceable(file);
     // A link goes on leading to the newest backup, on the disk that it was made for.
     target = await realpath(file).catch(() => file);
-    aside = await writeStreamToTemporary(target, bytes, 0o600);
+    temporary = await writeStreamToTemporary(target, bytes, 0o600);
   } catch (cause) {
     bytes.destroy();
     const detail = errorMessage(cause);
@@ -34,18 +34,18 @@ export async function writeBackupFile(
     throw new MicroclusterError('FAILED', { reason }, { cause });
   }
   try {
-    const header = await verifyBackup(aside, 'What was written', signal);
+    const header = await verifyBackup(temporary, 'What was written', signal);
     signal?.throwIfAborted();
-    await moveFile(aside, target);
+    await moveFile(temporary, target);
     return header;
   } catch (error) {
-    await rm(aside, { force: true });
+    await rm(temporary, { force: true });
     throw error;
   }
 }
 
 /** A file takes the place of what is there, and would do so with a device such as `/dev/null`. */
-async function refuseOtherFile(file: string): Promise<void> {
+async function requireReplaceable(file: string): Promise<void> {
   const status = await stat(file).catch(() => undefined);
   if (status === undefined) return;
   if (status.isDirectory()) throw new Error('it is a directory; name a file in it');

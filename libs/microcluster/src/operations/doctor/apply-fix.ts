@@ -2,7 +2,7 @@
 import { chmod } from 'node:fs/promises';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
-import { rememberReadableKeys } from '../../state/certificates/exposed-keys.js';
+import { recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import type { Fix } from './finding.js';
 
 /** A member that can call the others. */
@@ -24,7 +24,7 @@ export async function applyFix(
 ): Promise<void> {
   if (fix.kind === 'restrict-key') {
     // Afterwards nobody could tell that others may have a copy.
-    await rememberReadableKeys(caller.stateDir, { warn: () => undefined });
+    await recordReadableKeys(caller.stateDir, { warn: () => undefined });
     return chmod(fix.path, 0o600);
   }
   const client = await caller.remoteClient(fix.at);

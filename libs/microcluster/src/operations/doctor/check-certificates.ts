@@ -3,11 +3,11 @@ import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { listed, microctl, reportersOf, type Reporter } from './views.js';
+import { formatList, microctl, reportersOf, type Reporter } from './fact-queries.js';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 /** Certificates are to be replaced when they end sooner than this, milliseconds. */
-const SOON_MS = 30 * DAY_MS;
+const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
 export function checkCertificates(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
@@ -31,24 +31,29 @@ function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Fin
     const { name, fingerprint, not_before: from, not_after: to } = certificate;
     const what = `The ${name} certificate of ${member}`;
     const finding = { check: 'certificates', member } as const;
-    const repair = replacement(facts, name, member);
-    const byHand = replacementByHand(facts, name, member);
+    const repair = rotationCommand(facts, name, member);
+    const manualRepair = manualRotation(facts, name, member);
     if (fingerprint === '') {
       return [
-        { ...finding, severity: 'critical', problem: `${what} cannot be read`, repair: byHand },
+        {
+          ...finding,
+          severity: 'critical',
+          problem: `${what} cannot be read`,
+          repair: manualRepair,
+        },
       ];
     }
     const now = facts.now.getTime();
     if (now > to.getTime()) {
       const problem = `${what} expired on ${dayOf(to)}; nobody trusts it any more`;
-      return [{ ...finding, severity: 'critical', problem, repair: byHand }];
+      return [{ ...finding, severity: 'critical', problem, repair: manualRepair }];
     }
     if (now + skewMs < from.getTime()) {
       const problem = `${what} is valid only from ${from.toISOString()}`;
       const clock = `Correct the clock of ${member}`;
       return [{ ...finding, severity: 'critical', problem, repair: clock }];
     }
-    if (now + SOON_MS > to.getTime()) {
+    if (now + EXPIRY_WARNING_MS > to.getTime()) {
       const days = Math.ceil((to.getTime() - now) / DAY_MS);
       const problem = `${what} expires in ${days} days, on ${dayOf(to)}`;
       return [{ ...finding, severity: 'warning', problem, repair }];
@@ -58,7 +63,7 @@ function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Fin
 }
 
 /** How a certificate is replaced as long as the members believe each other. */
-function replacement(facts: Facts, certificate: string, member: string): string {
+function rotationCommand(facts: Facts, certificate: string, member: string): string {
   switch (certificate) {
     case 'cluster':
       return `Run: ${microctl(facts, 'certificates set cluster CERTIFICATE KEY')}`;
@@ -70,15 +75,15 @@ function replacement(facts: Facts, certificate: string, member: string): string 
 }
 
 /** How it is replaced when it is of no use any more: the others do not listen to who shows it. */
-function replacementByHand(facts: Facts, certificate: string, member: string): string {
-  if (facts.members.length < 2) return replacement(facts, certificate, member);
+function manualRotation(facts: Facts, certificate: string, member: string): string {
+  if (facts.members.length < 2) return rotationCommand(facts, certificate, member);
   switch (certificate) {
     case 'cluster':
       return 'Stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them';
     case 'server':
       return `Remove ${member} and let it join again, with a new certificate: ${microctl(facts, `cluster remove ${member} --force`)}`;
     default:
-      return replacement(facts, certificate, member);
+      return rotationCommand(facts, certificate, member);
   }
 }
 
@@ -88,7 +93,7 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
     const row = facts.table?.find((member) => member.name === report.name);
     const own = report.certificates.find((certificate) => certificate.name === 'server');
     if (row === undefined || own === undefined || own.fingerprint === '') return [];
-    if (fingerprintOrNone(row.certificate) === own.fingerprint) return [];
+    if (fingerprintOrEmpty(row.certificate) === own.fingerprint) return [];
     return [
       {
         severity: 'critical',
@@ -105,13 +110,13 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
 function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   const holders = new Map<string, string[]>();
   for (const { name, report } of reporters) {
-    const shown = report.certificates.find((certificate) => certificate.name === 'cluster');
-    if (shown === undefined) continue;
-    holders.set(shown.fingerprint, [...(holders.get(shown.fingerprint) ?? []), name]);
+    const presented = report.certificates.find((certificate) => certificate.name === 'cluster');
+    if (presented === undefined) continue;
+    holders.set(presented.fingerprint, [...(holders.get(presented.fingerprint) ?? []), name]);
   }
   if (holders.size < 2) return [];
   const groups = [...holders.entries()].map(
-    ([fingerprint, names]) => `${listed(names)} ${fingerprint.slice(0, 12)}`,
+    ([fingerprint, names]) => `${formatList(names)} ${fingerprint.slice(0, 12)}`,
   );
   return [
     {
@@ -124,7 +129,7 @@ function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Findi
   ];
 }
 
-function fingerprintOrNone(pem: string): string {
+function fingerprintOrEmpty(pem: string): string {
   try {
     return fingerprintOf(pem);
   } catch {

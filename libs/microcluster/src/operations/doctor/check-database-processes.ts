@@ -3,7 +3,7 @@ import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
-import { reportersOf } from './views.js';
+import { reportersOf } from './fact-queries.js';
 
 type DatabaseProcess = NonNullable<MemberReport['database_process']>;
 
@@ -49,11 +49,11 @@ function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseP
 }
 
 function stall(member: string, process: DatabaseProcess): Finding[] {
-  const { unresponsive_seconds: silent, seconds_since_stall_restart: ago } = process;
+  const { unresponsive_seconds: unresponsiveSeconds, seconds_since_stall_restart: ago } = process;
   const cause = `On ${member}, look for a statement that never ends, a slow disk, or a stopped process`;
   const about = { check: 'database', member } as const;
-  if (silent >= STALLED_SECONDS) {
-    const problem = `The database process of ${member} has not responded for ${silent} s`;
+  if (unresponsiveSeconds >= STALLED_SECONDS) {
+    const problem = `The database process of ${member} has not responded for ${unresponsiveSeconds} s`;
     const repair = `The daemon restarts it after timeouts.stall. ${cause}`;
     return [{ severity: 'critical', ...about, problem, repair }];
   }

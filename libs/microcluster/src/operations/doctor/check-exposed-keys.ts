@@ -2,12 +2,12 @@
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
-import { listed, microctl, reportersOf } from './views.js';
+import { formatList, microctl, reportersOf } from './fact-queries.js';
 
 type Exposed = MemberReport['exposed_keys'][number];
 
 /** Names that are told; there may be as many removed members as there ever were. */
-const NAMED = 5;
+const MAX_LISTED_NAMES = 5;
 
 /** A key that was exposed stays so, whatever is done to the place where it was, until there is a new one. */
 export function checkExposedKeys(facts: Facts): Finding[] {
@@ -15,11 +15,13 @@ export function checkExposedKeys(facts: Facts): Finding[] {
   const own = reporters.flatMap(({ name, report }) =>
     report.exposed_keys.map((key) => ({ member: name, key })),
   );
-  const silent = facts.self?.name ?? '';
-  const isHeard = reporters.some(({ name }) => name === silent);
-  const remembered = isHeard ? [] : facts.rememberedKeys.map((key) => ({ member: silent, key }));
+  const localName = facts.self?.name ?? '';
+  const hasLocalReport = reporters.some(({ name }) => name === localName);
+  const recorded = hasLocalReport
+    ? []
+    : facts.recordedKeys.map((key) => ({ member: localName, key }));
   return [
-    ...[...own, ...remembered].flatMap(({ member, key }) => openedKey(facts, member, key)),
+    ...[...own, ...recorded].flatMap(({ member, key }) => exposedKeyFindings(facts, member, key)),
     ...knownToFormerMembers(
       facts,
       own.map(({ key }) => key),
@@ -27,22 +29,26 @@ export function checkExposedKeys(facts: Facts): Finding[] {
   ];
 }
 
-function openedKey(facts: Facts, member: string, { name, how, detail }: Exposed): Finding[] {
+function exposedKeyFindings(
+  facts: Facts,
+  member: string,
+  { name, how, detail }: Exposed,
+): Finding[] {
   const isCommon = name === 'cluster' && how !== 'file' && how !== 'table';
   if (isCommon) return [];
-  const where = placeOf(how, detail);
+  const where = describeExposure(how, detail);
   return [
     {
       severity: 'warning',
       check: 'certificates',
       member,
       problem: `The private key of the ${name} certificate of ${member} ${where}; whoever has a copy can use it until it is replaced`,
-      repair: replacement(facts, name, member),
+      repair: rotationCommand(facts, name, member),
     },
   ];
 }
 
-function placeOf(how: string, detail: string): string {
+function describeExposure(how: string, detail: string): string {
   if (how === 'file') return `could be read by others in ${detail}`;
   if (how === 'table') return 'was in the member table, and so in backups';
   return `was that of the cluster's certificate, too, when ${detail} was removed, who knew it`;
@@ -60,25 +66,25 @@ function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[]
   const removed = namesOf('removed');
   const left = namesOf('left').filter((name) => !removed.includes(name));
   const finding = { check: 'certificates', member: '' } as const;
-  const repair = replacement(facts, 'cluster', '');
+  const repair = rotationCommand(facts, 'cluster', '');
   const found: Finding[] = [];
   if (removed.length > 0) {
-    const problem = `${several(removed)} knew the key of the cluster's certificate, and did not confirm its deletion when removed; whoever has it can pass for a member`;
+    const problem = `${abbreviatedList(removed)} knew the key of the cluster's certificate, and did not confirm its deletion when removed; whoever has it can pass for a member`;
     found.push({ ...finding, severity: 'warning', problem, repair });
   }
   if (left.length > 0) {
-    const problem = `${several(left)} knew the key of the cluster's certificate, and deleted it when removed; if a copy may be left, replace the certificate`;
+    const problem = `${abbreviatedList(left)} knew the key of the cluster's certificate, and deleted it when removed; if a copy may be left, replace the certificate`;
     found.push({ ...finding, severity: 'info', problem, repair });
   }
   return found;
 }
 
-function several(names: readonly string[]): string {
-  const more = names.length - NAMED;
-  return listed(more > 0 ? [...names.slice(0, NAMED), `${more} more`] : names);
+function abbreviatedList(names: readonly string[]): string {
+  const more = names.length - MAX_LISTED_NAMES;
+  return formatList(more > 0 ? [...names.slice(0, MAX_LISTED_NAMES), `${more} more`] : names);
 }
 
-function replacement(facts: Facts, name: string, member: string): string {
+function rotationCommand(facts: Facts, name: string, member: string): string {
   if (name === 'cluster') return `Run: ${microctl(facts, 'certificates renew --cluster')}`;
   if (name === 'server') return `On ${member}, run: microctl certificates renew`;
   return `On ${member}, run: microctl certificates set ${name} CERTIFICATE KEY`;

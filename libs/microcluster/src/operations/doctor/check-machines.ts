@@ -2,7 +2,7 @@
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { reportersOf, type Reporter } from './views.js';
+import { reportersOf, type Reporter } from './fact-queries.js';
 
 /** Clocks may differ by this much, milliseconds; heartbeats, tokens and certificates compare them. */
 const SKEW_WARNING_MS = 2_000;

@@ -3,7 +3,7 @@ import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { microctl, nodesOf } from './views.js';
+import { microctl, nodesOf } from './fact-queries.js';
 
 /** Roles are written to the table once per round; a difference is news only when heartbeats have stopped. */
 const STALE_HEARTBEAT_MS = 120_000;

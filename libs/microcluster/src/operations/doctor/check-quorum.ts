@@ -3,16 +3,24 @@ import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { isUp, listed, microctl, nameAt, nodesOf, reportersOf, votesIn } from './views.js';
+import {
+  isUp,
+  formatList,
+  microctl,
+  nameAt,
+  nodesOf,
+  reportersOf,
+  quorumStatus,
+} from './fact-queries.js';
 
 /** With this many members, all of them up to here have a vote. */
 const WANTED_VOTERS = 3;
 
 export function checkQuorum(facts: Facts): Finding[] {
-  const votes = votesIn(facts);
+  const votes = quorumStatus(facts);
   if (votes === undefined) return withoutLeader(facts);
   const { voters, up, down, needed } = votes;
-  const names = listed(down.map((node) => nameAt(facts, node.address)));
+  const names = formatList(down.map((node) => nameAt(facts, node.address)));
   const finding = (severity: Finding['severity'], problem: string, repair: string): Finding => ({
     severity,
     check: 'quorum',
@@ -21,7 +29,7 @@ export function checkQuorum(facts: Facts): Finding[] {
     repair,
   });
 
-  if (facts.members.some(({ answer }) => answer.kind === 'not-asked')) return [];
+  if (facts.members.some(({ response }) => response.kind === 'skipped')) return [];
   if (up.length < needed) {
     return [
       finding(
@@ -65,13 +73,13 @@ export function checkQuorum(facts: Facts): Finding[] {
 }
 
 /** What to do if those that are down never come back; this machine is there, whatever its daemon does. */
-function recovery(facts: Facts, down: readonly Placed[], mostLost: number): string {
-  const isLost = ({ address }: Placed) =>
+function recovery(facts: Facts, down: readonly Addressed[], mostLost: number): string {
+  const isLost = ({ address }: Addressed) =>
     !sameAddress(address, facts.self?.address ?? '') &&
     down.some((node) => sameAddress(node.address, address));
   const lost = down.filter(isLost).map(({ address }) => nameAt(facts, address));
   if (lost.length <= mostLost) return '';
-  const ifLost = `. If ${listed(lost)} ${lost.length === 1 ? 'is' : 'are'} lost for good,`;
+  const ifLost = `. If ${formatList(lost)} ${lost.length === 1 ? 'is' : 'are'} lost for good,`;
   const nodes = nodesOf(facts) ?? facts.lastNodes;
   if (nodes.every((node) => node.role === 'spare' || isLost(node))) {
     return `${ifLost} so is the data, since spares have no copy: found a new cluster, and restore a backup there`;
@@ -80,7 +88,7 @@ function recovery(facts: Facts, down: readonly Placed[], mostLost: number): stri
   return `${ifLost} stop the daemons that are left, and on one of them run: ${command}`;
 }
 
-interface Placed {
+interface Addressed {
   readonly address: string;
 }
 

@@ -3,28 +3,29 @@ import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
-import { isHeldByUpgrade } from './upgrade-state.js';
-import { microctl, votesIn } from './views.js';
+import { isBlockedByUpgrade } from './upgrade-state.js';
+import { microctl, quorumStatus } from './fact-queries.js';
 
 export function checkReachability(facts: Facts): Finding[] {
   return [...localDaemon(facts), ...facts.members.flatMap((member) => machine(facts, member))];
 }
 
 function localDaemon(facts: Facts): Finding[] {
-  const { daemonFault, self, stateDir, members } = facts;
-  if (daemonFault === undefined) return self === undefined ? [withoutCluster(facts)] : [];
+  const { daemonError, self, stateDir, members } = facts;
+  if (daemonError === undefined) return self === undefined ? [withoutCluster(facts)] : [];
   const isUp = members.some(
-    ({ address, answer }) => sameAddress(address, self?.address ?? '') && answer.kind === 'report',
+    ({ address, response }) =>
+      sameAddress(address, self?.address ?? '') && response.kind === 'report',
   );
-  if (!isUp && isHeldByUpgrade(facts, self?.address ?? '')) return [];
+  if (!isUp && isBlockedByUpgrade(facts, self?.address ?? '')) return [];
   return [
     {
       severity: 'critical',
       check: 'daemon',
       member: self?.name ?? '',
       problem: isUp
-        ? `The daemon runs but does not answer on its control socket: ${daemonFault}`
-        : `The daemon of this machine does not answer: ${daemonFault}`,
+        ? `The daemon runs but does not answer on its control socket: ${daemonError}`
+        : `The daemon of this machine does not answer: ${daemonError}`,
       repair: isUp
         ? repairFor('CONTROL_SOCKET_UNREACHABLE')
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
@@ -43,35 +44,35 @@ function withoutCluster(facts: Facts): Finding {
   };
 }
 
-function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts): Finding[] {
+function machine(facts: Facts, { name: knownName, address, response }: MemberFacts): Finding[] {
   // Who is only in the database's configuration has no name there.
   const name = knownName || address;
-  const place = knownName === '' ? address : `${name} at ${address}`;
+  const endpoint = knownName === '' ? address : `${name} at ${address}`;
   const isSelf = sameAddress(address, facts.self?.address ?? '');
-  switch (answer.kind) {
-    case 'silent':
+  switch (response.kind) {
+    case 'unreachable':
       // The daemon of this machine has a finding of its own.
-      if (isSelf && facts.daemonFault !== undefined) return [];
+      if (isSelf && facts.daemonError !== undefined) return [];
       return [
         {
           severity: 'warning',
           check: 'daemon',
           member: knownName,
-          problem: `${place} does not answer: ${answer.reason}`,
+          problem: `${endpoint} does not answer: ${response.reason}`,
           repair: `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
         },
       ];
-    case 'refused':
+    case 'forbidden':
       return [
         {
           severity: 'critical',
           check: 'trust',
           member: knownName,
-          problem: `${place} does not trust this member: ${answer.reason}`,
+          problem: `${endpoint} does not trust this member: ${response.reason}`,
           repair: `On ${name}, run: microctl doctor --fix; if ${name} does not list this member any more, stop this daemon, empty its state directory, and let it join again`,
         },
       ];
-    case 'not-asked':
+    case 'skipped':
       return isSelf
         ? []
         : [
@@ -79,13 +80,13 @@ function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts
               severity: 'info',
               check: 'daemon',
               member: knownName,
-              problem: `${name} was not asked: ${answer.reason}`,
+              problem: `${name} was not asked: ${response.reason}`,
               repair: repairFor('DOCTOR_CANNOT_READ_KEYS'),
             },
           ];
     case 'report': {
-      const { database_open: isOpen, database_status: status } = answer.report;
-      if (isOpen || facts.self === undefined || isHeldByUpgrade(facts, address)) return [];
+      const { database_open: isOpen, database_status: status } = response.report;
+      if (isOpen || facts.self === undefined || isBlockedByUpgrade(facts, address)) return [];
       return [
         {
           severity: 'critical',
@@ -96,13 +97,13 @@ function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts
         },
       ];
     }
-    case 'other':
+    case 'no-report':
       return [
         {
           severity: 'info',
           check: 'versions',
           member: knownName,
-          problem: `${name} runs version ${answer.version || 'unknown'} of a daemon that gives no reports; its trust store, clock and disk were not checked`,
+          problem: `${name} runs version ${response.version || 'unknown'} of a daemon that gives no reports; its trust store, clock and disk were not checked`,
           repair: 'Nothing to do, if that is another implementation of the daemon',
         },
       ];
@@ -114,7 +115,7 @@ function machine(facts: Facts, { name: knownName, address, answer }: MemberFacts
  * remove one without a name is said where the records are compared.
  */
 function removal(facts: Facts, name: string): string {
-  const votes = votesIn(facts);
+  const votes = quorumStatus(facts);
   return name === '' || (votes !== undefined && votes.up.length < votes.needed)
     ? ''
     : `; if the machine is lost: ${microctl(facts, `cluster remove ${name} --force`)}`;

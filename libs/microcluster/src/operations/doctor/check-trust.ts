@@ -3,32 +3,32 @@ import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import { closingCommand } from '../../state/open-places.js';
+import { chmodCommand } from '../../state/insecure-paths.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { microctl, nodesOf, reportersOf, type Reporter } from './views.js';
+import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js';
 
 export function checkTrust(facts: Facts): Finding[] {
   const { table } = facts;
   // Nobody is a stranger for being missing from an empty one.
-  if (table === undefined || table.length === 0) return openPlaces(facts);
+  if (table === undefined || table.length === 0) return insecurePaths(facts);
   const stores = reportersOf(facts)
     .filter(({ report }) => report.engine !== '')
     .flatMap((reporter) => [
       ...table.flatMap((row) => rowAgainstStore(facts, reporter, row)),
-      ...strangersOf(facts, reporter, table),
+      ...unknownTrustEntries(facts, reporter, table),
     ]);
-  return [...openPlaces(facts), ...stores];
+  return [...insecurePaths(facts), ...stores];
 }
 
 /** Where others may write, they decide who is trusted; the daemon will not start there. */
-function openPlaces({ self, openPlaces: open }: Facts): Finding[] {
-  return open.map(({ who, path, mode }) => ({
+function insecurePaths({ self, insecurePaths: open }: Facts): Finding[] {
+  return open.map(({ writers, path, mode }) => ({
     severity: 'critical',
     check: 'trust',
     member: self?.name ?? '',
-    problem: `${who} may write to ${path} (mode ${mode}), and so make this member trust anybody; its daemon will not start again`,
-    repair: `Look for what is not its own there, and run: ${closingCommand([{ who, path, mode }])}`,
+    problem: `${writers} may write to ${path} (mode ${mode}), and so make this member trust anybody; its daemon will not start again`,
+    repair: `Look for what is not its own there, and run: ${chmodCommand([{ writers, path, mode }])}`,
   }));
 }
 
@@ -71,22 +71,26 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
 }
 
 /** Entries of a trust store that belong to no member. */
-function strangersOf(facts: Facts, at: Reporter, table: readonly ClusterMember[]): Finding[] {
+function unknownTrustEntries(
+  facts: Facts,
+  at: Reporter,
+  table: readonly ClusterMember[],
+): Finding[] {
   const nodes = nodesOf(facts);
   return at.report.trusted
     .filter(({ name }) => !table.some((row) => row.name === name))
     .map(({ name, address }) => {
-      const isGone =
+      const isRemoved =
         nodes !== undefined && !nodes.some((node) => sameAddress(node.address, address));
       return {
         severity: 'critical',
         check: 'trust',
         member: at.name,
         problem: `${at.name} trusts ${name} at ${address}, which is not in the member table and so has full rights without being a member`,
-        repair: isGone
+        repair: isRemoved
           ? `Run: ${microctl(facts, 'doctor --fix')}`
           : `Run: ${microctl(facts, `cluster remove ${name} --address ${address} --force`)}`,
-        ...(isGone && { fix: { kind: 'trust-remove', at: at.address, name } }),
+        ...(isRemoved && { fix: { kind: 'trust-remove', at: at.address, name } }),
       } satisfies Finding;
     });
 }

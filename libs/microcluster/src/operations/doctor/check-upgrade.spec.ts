@@ -3,7 +3,7 @@ import { databaseStatus, type LifeCycleState } from '../../cluster/member/life-c
 import { zeroTime } from '../../protocol/time.js';
 import { checkUpgrade } from './check-upgrade.js';
 import { diagnose } from './diagnose.js';
-import { healthy, machine, report, reported, row, silent } from './facts.fixture.js';
+import { healthy, machine, report, reported, row, unreachable } from './facts.fixture.js';
 import type { MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 
@@ -51,7 +51,7 @@ describe('an upgrade in progress', () => {
   it('is critical when it waits for a lost member and no member serves', () => {
     const facts = healthy({
       table: [row(1, NEWER), row(2, NEWER), row(3)],
-      members: [waiting(1), waiting(2), machine(3, silent)],
+      members: [waiting(1), waiting(2), machine(3, unreachable)],
     });
     expect(checkUpgrade(facts)).toEqual([
       {
@@ -85,7 +85,7 @@ describe('an upgrade in progress', () => {
     const halfJoined = { role: 'PENDING', last_heartbeat: zeroTime() };
     const facts = healthy({
       table: [row(1, NEWER), row(2), row(3, halfJoined)],
-      members: [waiting(1), machine(2), machine(3, silent)],
+      members: [waiting(1), machine(2), machine(3, unreachable)],
     });
     expect(checkUpgrade(facts)).toMatchObject([{ member: 'c2' }]);
   });
@@ -93,7 +93,7 @@ describe('an upgrade in progress', () => {
   it('is not continued while the only member with the new release is down', () => {
     const facts = healthy({
       table: [row(1), row(2), row(3, NEWER)],
-      members: [machine(1), machine(2), machine(3, silent)],
+      members: [machine(1), machine(2), machine(3, unreachable)],
     });
     expect(checkUpgrade(facts)).toEqual([]);
   });
@@ -127,10 +127,13 @@ describe('a failed upgrade', () => {
   });
 
   describe('that has ended the local daemon', () => {
-    const ended = { daemonFault: 'it does not exist', failedUpdates: { internal: 6, external: 2 } };
+    const ended = { daemonError: 'it does not exist', failedUpdates: { internal: 6, external: 2 } };
 
     it('is found in the state directory', () => {
-      const facts = healthy({ ...ended, members: [machine(1, silent), machine(2), machine(3)] });
+      const facts = healthy({
+        ...ended,
+        members: [machine(1, unreachable), machine(2), machine(3)],
+      });
       expect(diagnose(facts)).toMatchObject([
         { member: 'c1', repair: expect.stringMatching(/^Roll back/) },
         { check: 'quorum' },
@@ -139,7 +142,7 @@ describe('a failed upgrade', () => {
 
     it('is not rolled back after other members have applied the update', () => {
       const upgraded = [2, 3].map((number) => machine(number, reported(report(number, NEWER))));
-      const facts = healthy({ ...ended, members: [machine(1, silent), ...upgraded] });
+      const facts = healthy({ ...ended, members: [machine(1, unreachable), ...upgraded] });
       expect(diagnose(facts)).toMatchObject([{ check: 'daemon' }, { check: 'quorum' }]);
     });
   });

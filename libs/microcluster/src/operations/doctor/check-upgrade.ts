@@ -2,7 +2,7 @@
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { upgradeOf, type Upgrade, type UpgradeMember } from './upgrade-state.js';
-import { listed, microctl } from './views.js';
+import { formatList, microctl } from './fact-queries.js';
 
 const RUN_AGAIN = 'Wait, then run the doctor again';
 
@@ -62,5 +62,5 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
 }
 
 function namesOf(members: readonly UpgradeMember[]): string {
-  return listed(members.map(({ name }) => name));
+  return formatList(members.map(({ name }) => name));
 }

@@ -3,7 +3,7 @@ import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { upgradeOf } from './upgrade-state.js';
-import { listed, reportersOf, type Reporter } from './views.js';
+import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 
 export function checkVersions(facts: Facts): Finding[] {
   const members = reportersOf(facts).filter(({ report }) => report.engine !== '');
@@ -62,7 +62,7 @@ function differing(members: readonly Reporter[], comparison: Comparison): Findin
     groups.set(value, [...(groups.get(value) ?? []), name]);
   }
   if (groups.size < 2) return [];
-  const described = [...groups].map(([value, names]) => `${listed(names)}: ${value || 'none'}`);
+  const described = [...groups].map(([value, names]) => `${formatList(names)}: ${value || 'none'}`);
   return [
     {
       severity: comparison.severity,

@@ -13,13 +13,13 @@ import { parseValue } from '../../protocol/parse-body.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { exposedKeys } from '../../state/certificates/exposed-keys.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
-import { findOpenPlaces } from '../../state/open-places.js';
+import { findInsecurePaths } from '../../state/insecure-paths.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
-import type { Facts, MemberAnswer, MemberFacts } from './facts.js';
+import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 
 /** One question may take this long, milliseconds; a member that needs longer counts as silent. */
-const QUESTION_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 const PRIVATE_KEYS = ['server.key', 'cluster.key'];
 const GROUP_AND_OTHERS = 0o077;
 
@@ -41,7 +41,7 @@ export interface CollectOptions {
   readonly onProgress?: (step: string) => void;
 }
 
-interface Place {
+interface Endpoint {
   readonly name: string;
   readonly address: string;
 }
@@ -51,71 +51,76 @@ export async function collectFacts(
   daemon: LocalDaemon,
   options: CollectOptions = {},
 ): Promise<Facts> {
-  const call = { timeoutMs: options.questionMs ?? QUESTION_MS, ...signalOf(options) };
+  const call = { timeoutMs: options.questionMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
   options.onProgress?.('Asking the daemon of this machine');
-  const [config, lastNodes, trusted, readableKeys, remembered, openPlaces] = await Promise.all([
+  const [config, lastNodes, trusted, readableKeys, recorded, insecurePaths] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
     new NodeDirectory(path.join(daemon.stateDir, 'database')).readServers().catch(() => undefined),
-    trustedPlaces(path.join(daemon.stateDir, 'truststore')),
+    trustedEndpoints(path.join(daemon.stateDir, 'truststore')),
     findReadableKeys(daemon.stateDir),
     exposedKeys(daemon.stateDir).catch(() => []),
     stat(daemon.socketPath)
       .catch(() => undefined)
-      .then((socket) => findOpenPlaces(daemon.stateDir, socket?.gid)),
+      .then((socket) => findInsecurePaths(daemon.stateDir, socket?.gid)),
   ]);
   const local = daemon.localClient();
-  const [ownAnswer, ownTable] = await Promise.all([askReport(local, call), readTable(local, call)]);
+  const [localResponse, localTable] = await Promise.all([
+    requestReport(local, call),
+    readTable(local, call),
+  ]);
   await local.close();
-  const self = selfOf(config, ownAnswer);
-  const daemonFault =
-    ownAnswer.kind === 'silent' || ownAnswer.kind === 'refused' ? ownAnswer.reason : undefined;
+  const self = selfOf(config, localResponse);
+  const daemonError =
+    localResponse.kind === 'unreachable' || localResponse.kind === 'forbidden'
+      ? localResponse.reason
+      : undefined;
 
-  const places = distinct([
-    ...(ownTable ?? []),
+  const endpoints = distinct([
+    ...(localTable ?? []),
     ...(self === undefined ? [] : [self]),
     ...trusted,
-    ...(ownAnswer.kind === 'report' ? ownAnswer.report.trusted : []),
-    ...(ownAnswer.kind === 'report'
-      ? ownAnswer.report.nodes.map(({ address }) => ({ name: '', address }))
+    ...(localResponse.kind === 'report' ? localResponse.report.trusted : []),
+    ...(localResponse.kind === 'report'
+      ? localResponse.report.nodes.map(({ address }) => ({ name: '', address }))
       : []),
   ]);
-  options.onProgress?.(`Asking ${places.length} members`);
+  options.onProgress?.(`Asking ${endpoints.length} members`);
   const credentials = await readMemberCredentials(daemon.stateDir).catch((error: unknown) =>
     errorMessage(error),
   );
   const members = await Promise.all(
-    places.map(async (place): Promise<MemberFacts> => {
-      const isSelf = self !== undefined && sameAddress(place.address, self.address);
-      const answer =
-        isSelf && daemonFault === undefined
-          ? ownAnswer
-          : await askMember(place, credentials, (client) => askReport(client, call));
-      return { ...place, answer };
+    endpoints.map(async (endpoint): Promise<MemberFacts> => {
+      const isSelf = self !== undefined && sameAddress(endpoint.address, self.address);
+      const response =
+        isSelf && daemonError === undefined
+          ? localResponse
+          : await queryMember(endpoint, credentials, (client) => requestReport(client, call));
+      return { ...endpoint, response };
     }),
   );
   options.signal?.throwIfAborted();
-  const table = ownTable ?? (await tableOfOthers(members, credentials, call));
+  const table = localTable ?? (await tableFromPeers(members, credentials, call));
   // What was cut short would read as if nobody had answered.
   options.signal?.throwIfAborted();
   return {
     stateDir: daemon.stateDir,
     now: currentDate(),
     self,
-    daemonFault,
+    daemonError,
     failedUpdates: await new FailedUpdates(daemon.stateDir).release().catch(() => undefined),
     table,
     lastNodes: [...(lastNodes ?? [])],
     members,
     exposedKeys: readableKeys,
-    rememberedKeys: remembered.map(({ name, file }) => ({ name, how: 'file', detail: file })),
-    openPlaces,
+    recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
+    insecurePaths,
   };
 }
 
 type Call = { readonly timeoutMs: number; readonly signal?: AbortSignal };
 
 /** Asks for a report; whoever has none is asked for its version. */
-async function askReport(client: MicroclusterClient, call: Call): Promise<MemberAnswer> {
+async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
   const began = performance.now();
   try {
     const body = await client.request('GET', REPORT_PATH, call);
@@ -130,16 +135,16 @@ async function askReport(client: MicroclusterClient, call: Call): Promise<Member
     };
   } catch (error) {
     const status = isClientError(error, 'REPLIED') ? error.status : undefined;
-    if (status === 404) return askVersion(client, call);
-    return { kind: status === 403 ? 'refused' : 'silent', reason: errorMessage(error) };
+    if (status === 404) return requestVersion(client, call);
+    return { kind: status === 403 ? 'forbidden' : 'unreachable', reason: errorMessage(error) };
   }
 }
 
-async function askVersion(client: MicroclusterClient, call: Call): Promise<MemberAnswer> {
+async function requestVersion(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
   try {
-    return { kind: 'other', version: (await client.serverInfo(call)).version };
+    return { kind: 'no-report', version: (await client.serverInfo(call)).version };
   } catch (error) {
-    return { kind: 'silent', reason: errorMessage(error) };
+    return { kind: 'unreachable', reason: errorMessage(error) };
   }
 }
 
@@ -151,56 +156,57 @@ async function readTable(
 }
 
 /** The member table as the first of the members whose database is open has it. */
-async function tableOfOthers(
+async function tableFromPeers(
   members: readonly MemberFacts[],
   credentials: MemberCredentials | string,
   call: Call,
 ): Promise<ClusterMember[] | undefined> {
-  for (const { answer, ...place } of members) {
-    const mayKnow =
-      answer.kind === 'other' || (answer.kind === 'report' && answer.report.database_open);
-    if (!mayKnow || typeof credentials === 'string') continue;
-    const table = await withMember(place, credentials, (client) => readTable(client, call));
+  for (const { response, ...endpoint } of members) {
+    const mayHaveTable =
+      response.kind === 'no-report' ||
+      (response.kind === 'report' && response.report.database_open);
+    if (!mayHaveTable || typeof credentials === 'string') continue;
+    const table = await withMember(endpoint, credentials, (client) => readTable(client, call));
     if (table !== undefined) return table;
   }
   return undefined;
 }
 
-async function askMember(
-  place: Place,
+async function queryMember(
+  endpoint: Endpoint,
   credentials: MemberCredentials | string,
-  ask: (client: MicroclusterClient) => Promise<MemberAnswer>,
-): Promise<MemberAnswer> {
-  if (typeof credentials === 'string') return { kind: 'not-asked', reason: credentials };
-  return withMember(place, credentials, ask).catch((error: unknown) => ({
-    kind: 'silent',
+  query: (client: MicroclusterClient) => Promise<MemberResponse>,
+): Promise<MemberResponse> {
+  if (typeof credentials === 'string') return { kind: 'skipped', reason: credentials };
+  return withMember(endpoint, credentials, query).catch((error: unknown) => ({
+    kind: 'unreachable',
     reason: errorMessage(error),
   }));
 }
 
 async function withMember<T>(
-  { address }: Place,
+  { address }: Endpoint,
   credentials: MemberCredentials,
-  ask: (client: MicroclusterClient) => Promise<T>,
+  query: (client: MicroclusterClient) => Promise<T>,
 ): Promise<T> {
   const client = new MicroclusterClient({ address, ...credentials });
   try {
-    return await ask(client);
+    return await query(client);
   } finally {
     await client.close();
   }
 }
 
 /** Who this machine is: by its own file, else by its daemon's word. */
-function selfOf(config: Place | undefined, answer: MemberAnswer): Place | undefined {
+function selfOf(config: Endpoint | undefined, response: MemberResponse): Endpoint | undefined {
   if (config !== undefined && config.address !== '') {
     return { name: config.name, address: config.address };
   }
-  if (answer.kind !== 'report' || answer.report.engine === '') return undefined;
-  return { name: answer.report.name, address: answer.report.address };
+  if (response.kind !== 'report' || response.report.engine === '') return undefined;
+  return { name: response.report.name, address: response.report.address };
 }
 
-async function trustedPlaces(directory: string): Promise<Place[]> {
+async function trustedEndpoints(directory: string): Promise<Endpoint[]> {
   const files = await readTrustFiles(directory).catch(() => undefined);
   return [...(files?.entries.values() ?? [])].map(({ name, address }) => ({ name, address }));
 }
@@ -212,11 +218,12 @@ async function findReadableKeys(stateDir: string): Promise<string[]> {
 }
 
 /** One place per address; the first one that has a name names it. */
-function distinct(places: readonly Place[]): Place[] {
-  const found: Place[] = [];
-  for (const { name, address } of places) {
+function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
+  const found: Endpoint[] = [];
+  for (const { name, address } of endpoints) {
     if (address === '') continue;
-    if (!found.some((place) => sameAddress(place.address, address))) found.push({ name, address });
+    if (!found.some((endpoint) => sameAddress(endpoint.address, address)))
+      found.push({ name, address });
   }
   return found;
 }

@@ -9,7 +9,7 @@ import {
   report,
   reported,
   row,
-  silent,
+  unreachable,
 } from './facts.fixture.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -37,7 +37,7 @@ const cases: readonly Case[] = [
   },
   {
     when: 'the local daemon is down and two of three answer',
-    facts: healthy({ daemonFault: 'nobody listens', ...members(machine(1, silent)) }),
+    facts: healthy({ daemonError: 'nobody listens', ...members(machine(1, unreachable)) }),
     found: [
       {
         severity: 'critical',
@@ -51,7 +51,7 @@ const cases: readonly Case[] = [
   },
   {
     when: 'two of three are down',
-    facts: healthy(members(machine(1), machine(2, silent), machine(3, silent))),
+    facts: healthy(members(machine(1), machine(2, unreachable), machine(3, unreachable))),
     found: [
       {
         severity: 'critical',
@@ -69,8 +69,8 @@ const cases: readonly Case[] = [
       lastNodes: nodes,
       ...members(
         machine(1, reported(report(1, { leader: '', nodes: [] }))),
-        machine(2, silent),
-        machine(3, silent),
+        machine(2, unreachable),
+        machine(3, unreachable),
       ),
     }),
     found: [
@@ -90,7 +90,10 @@ const cases: readonly Case[] = [
       lastNodes: nodes
         .slice(0, 2)
         .map((node, at) => (at === 0 ? { ...node, role: 'spare' } : node)),
-      members: [machine(1, reported(report(1, { leader: '', nodes: [] }))), machine(2, silent)],
+      members: [
+        machine(1, reported(report(1, { leader: '', nodes: [] }))),
+        machine(2, unreachable),
+      ],
     }),
     found: [
       {
@@ -108,10 +111,10 @@ const cases: readonly Case[] = [
     facts: healthy({
       table: undefined,
       lastNodes: nodes,
-      daemonFault: 'nobody listens',
+      daemonError: 'nobody listens',
       ...members(
-        machine(1, silent),
-        machine(2, silent),
+        machine(1, unreachable),
+        machine(2, unreachable),
         machine(3, reported(report(3, { leader: '', nodes: [] }))),
       ),
     }),
@@ -255,7 +258,10 @@ const cases: readonly Case[] = [
   {
     when: 'the database has a voter that nobody knows, and that does not answer',
     facts: healthy({
-      members: [...healthy({}).members, { name: '', address: '10.0.0.4:8443', answer: silent }],
+      members: [
+        ...healthy({}).members,
+        { name: '', address: '10.0.0.4:8443', response: unreachable },
+      ],
       table: [row(1), row(2), row(3)],
     }),
     found: [
@@ -423,8 +429,8 @@ const cases: readonly Case[] = [
   {
     when: 'a key of this machine was exposed, and its daemon is down',
     facts: healthy({
-      ...members(machine(1, silent)),
-      rememberedKeys: [{ name: 'server', how: 'file', detail: '/var/lib/x/server.key' }],
+      ...members(machine(1, unreachable)),
+      recordedKeys: [{ name: 'server', how: 'file', detail: '/var/lib/x/server.key' }],
     }),
     found: [
       { check: 'quorum' },
@@ -435,8 +441,8 @@ const cases: readonly Case[] = [
   {
     when: 'others may write to the trust store',
     facts: healthy({
-      openPlaces: [
-        { path: '/var/lib/x/truststore', who: 'Every user of this machine', mode: '777' },
+      insecurePaths: [
+        { path: '/var/lib/x/truststore', writers: 'Every user of this machine', mode: '777' },
       ],
     }),
     found: [
@@ -523,8 +529,8 @@ const cases: readonly Case[] = [
     facts: healthy(
       members(
         machine(1),
-        machine(2, { kind: 'refused', reason: 'not authorized' }),
-        machine(3, { kind: 'other', version: '3.1.0' }),
+        machine(2, { kind: 'forbidden', reason: 'not authorized' }),
+        machine(3, { kind: 'no-report', version: '3.1.0' }),
       ),
     ),
     found: [
@@ -536,7 +542,7 @@ const cases: readonly Case[] = [
     when: 'nothing is known but that the daemon is down',
     facts: healthy({
       self: undefined,
-      daemonFault: 'it does not exist',
+      daemonError: 'it does not exist',
       table: undefined,
       members: [],
     }),

@@ -2,7 +2,7 @@
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import type { Facts, MemberAnswer, MemberFacts } from './facts.js';
+import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 
 export const NOW = new Date('2026-06-01T12:00:00Z');
@@ -81,16 +81,16 @@ export function certificate(): MemberReport['certificates'][number] {
 }
 
 /** An answer with a report. */
-export function reported(of: MemberReport, skewMs = 0, uncertaintyMs = 5): MemberAnswer {
+export function reported(of: MemberReport, skewMs = 0, uncertaintyMs = 5): MemberResponse {
   return { kind: 'report', report: of, skewMs, uncertaintyMs };
 }
 
 /** Machine `c<number>`, which reports that all is well unless told otherwise. */
-export function machine(number: number, answer = reported(report(number))): MemberFacts {
-  return { name: `c${number}`, address: addressOf(number), answer };
+export function machine(number: number, response = reported(report(number))): MemberFacts {
+  return { name: `c${number}`, address: addressOf(number), response };
 }
 
-export const silent: MemberAnswer = { kind: 'silent', reason: 'nothing listens there' };
+export const unreachable: MemberResponse = { kind: 'unreachable', reason: 'nothing listens there' };
 
 /** Three members, asked from `c1`. */
 export function healthy(changes: Partial<Facts> = {}): Facts {
@@ -98,14 +98,14 @@ export function healthy(changes: Partial<Facts> = {}): Facts {
     stateDir: '/var/lib/x',
     now: NOW,
     self: { name: 'c1', address: addressOf(1) },
-    daemonFault: undefined,
+    daemonError: undefined,
     failedUpdates: undefined,
     table: [1, 2, 3].map((number) => row(number)),
     lastNodes: [],
     members: [1, 2, 3].map((number) => machine(number)),
     exposedKeys: [],
-    rememberedKeys: [],
-    openPlaces: [],
+    recordedKeys: [],
+    insecurePaths: [],
     ...changes,
   };
 }

@@ -1,7 +1,7 @@
 /** All that the doctor's judgement depends on. */
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
-import type { OpenPlace } from '../../state/open-places.js';
+import type { InsecurePath } from '../../state/insecure-paths.js';
 import type { MemberReport } from './report.js';
 
 /** Roles by address, names and answers; collected once, judged by a pure function. */
@@ -13,7 +13,7 @@ export interface Facts {
   /** Name and address of the asking member as its files tell them; undefined when it belongs to no cluster. */
   readonly self: { readonly name: string; readonly address: string } | undefined;
   /** Why the local daemon did not answer on its control socket; undefined when it did. */
-  readonly daemonFault: string | undefined;
+  readonly daemonError: string | undefined;
   /** The release whose schema updates failed at the last start on this machine, if they did. */
   readonly failedUpdates: SchemaVersions | undefined;
   /** The member table, from the first member that could read it; undefined when nobody could. */
@@ -25,20 +25,20 @@ export interface Facts {
   /** Files of the state directory that others than their owner may read although they hold a key. */
   readonly exposedKeys: readonly string[];
   /** Keys of this machine that others could read once, for when its daemon does not tell. */
-  readonly rememberedKeys: MemberReport['exposed_keys'];
+  readonly recordedKeys: MemberReport['exposed_keys'];
   /** Directories and files of the state that more accounts may write to than may control the daemon. */
-  readonly openPlaces: readonly OpenPlace[];
+  readonly insecurePaths: readonly InsecurePath[];
 }
 
 /** One machine. */
 export interface MemberFacts {
   readonly name: string;
   readonly address: string;
-  readonly answer: MemberAnswer;
+  readonly response: MemberResponse;
 }
 
 /** What came of asking a machine. */
-export type MemberAnswer =
+export type MemberResponse =
   | {
       readonly kind: 'report';
       readonly report: MemberReport;
@@ -47,9 +47,9 @@ export type MemberAnswer =
       readonly uncertaintyMs: number;
     }
   /** It answers, but gives no reports, as members in Go. */
-  | { readonly kind: 'other'; readonly version: string }
+  | { readonly kind: 'no-report'; readonly version: string }
   /** It answers that it does not trust us. */
-  | { readonly kind: 'refused'; readonly reason: string }
-  | { readonly kind: 'silent'; readonly reason: string }
+  | { readonly kind: 'forbidden'; readonly reason: string }
+  | { readonly kind: 'unreachable'; readonly reason: string }
   /** It was not asked, because we may not read the key that a member asks with. */
-  | { readonly kind: 'not-asked'; readonly reason: string };
+  | { readonly kind: 'skipped'; readonly reason: string };

@@ -3,7 +3,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { Facts, MemberFacts } from './facts.js';
-import { answers } from './views.js';
+import { isResponding } from './fact-queries.js';
 
 /** The parts of a release that members compare. */
 export interface Release {
@@ -51,7 +51,7 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
 }
 
 /** Whether the upgrade is the reason that the member at `address` does not serve. */
-export function isHeldByUpgrade(facts: Facts, address: string): boolean {
+export function isBlockedByUpgrade(facts: Facts, address: string): boolean {
   return (upgradeOf(facts)?.upgraded ?? []).some(
     ({ activity, address: own }) =>
       sameAddress(own, address) && ['starting', 'waiting', 'failed'].includes(activity),
@@ -60,13 +60,13 @@ export function isHeldByUpgrade(facts: Facts, address: string): boolean {
 
 /** A member's report is more recent than its row, which it updates only after the trial of its schema updates. */
 function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undefined {
-  const { name, address, answer } = member;
+  const { name, address, response } = member;
   const row = facts.table?.find((one) => sameAddress(one.address, address));
   if (row !== undefined && isHalfJoined(row)) return undefined;
-  if (answer.kind === 'report') {
-    const { database_open: isOpen, database_status: status } = answer.report;
+  if (response.kind === 'report') {
+    const { database_open: isOpen, database_status: status } = response.report;
     const activity = isOpen ? 'serving' : activityIn(status);
-    return { name, address, release: releaseOf(answer.report), activity };
+    return { name, address, release: releaseOf(response.report), activity };
   }
   if (facts.failedUpdates !== undefined && sameAddress(address, facts.self?.address ?? '')) {
     const release = {
@@ -76,7 +76,7 @@ function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undef
     return { name, address, release, activity: 'failed' };
   }
   if (row === undefined) return undefined;
-  const isDown = !answers(member) && answer.kind !== 'not-asked';
+  const isDown = !isResponding(member) && response.kind !== 'skipped';
   return { name, address, release: releaseOf(row), activity: isDown ? 'down' : 'unknown' };
 }
 
@@ -102,8 +102,8 @@ function releaseOf(member: Versioned): Release {
 
 /** The record of a failure has schema versions only. Other members with those versions have the same release. */
 function extensionsAt(facts: Facts, versions: Omit<Release, 'extensions'>): number {
-  const reports = facts.members.flatMap(({ answer }) =>
-    answer.kind === 'report' ? [answer.report] : [],
+  const reports = facts.members.flatMap(({ response }) =>
+    response.kind === 'report' ? [response.report] : [],
   );
   const same = [...reports, ...(facts.table ?? [])]
     .map(releaseOf)

@@ -18,38 +18,38 @@ describe('ClusterEvents', () => {
   it('streams every event from the subscription on', () => {
     const { events, leads, leaves } = create();
     leads('m0');
-    const heard: string[] = [];
-    const subscription = events.stream.subscribe(({ type }) => heard.push(type));
+    const received: string[] = [];
+    const subscription = events.stream.subscribe(({ type }) => received.push(type));
     leads('m2');
     leaves('m1');
     subscription.unsubscribe();
     leads('m3');
-    expect(heard).toEqual(['leader-changed', 'member-left']);
+    expect(received).toEqual(['leader-changed', 'member-left']);
   });
 
   it('calls listeners of one kind, until they are taken back', () => {
     const { events, leads, leaves } = create();
-    const heard: unknown[] = [];
-    const off = events.on('leader-changed', ({ to }) => heard.push(to));
+    const received: unknown[] = [];
+    const off = events.on('leader-changed', ({ to }) => received.push(to));
     leads('m2');
     leaves('m3');
     leads(null);
     off();
     leads('m4');
-    expect(heard).toEqual(['m2', null]);
+    expect(received).toEqual(['m2', null]);
   });
 
   it('logs what a listener throws or rejects with, and goes on', async () => {
     const { events, errors, leaves } = create();
-    const heard: string[] = [];
+    const received: string[] = [];
     events.on('member-left', () => Promise.reject(new Error('later')));
     events.on('member-left', () => {
       throw new Error('at once');
     });
-    events.on('member-left', ({ member }) => heard.push(member));
+    events.on('member-left', ({ member }) => received.push(member));
     leaves('m2');
     await Promise.resolve();
-    expect(heard).toEqual(['m2']);
+    expect(received).toEqual(['m2']);
     expect(errors).toMatchObject([
       { event: 'cluster-event-listener-failed', error: { message: 'at once' } },
       { event: 'cluster-event-listener-failed', error: { message: 'later' } },

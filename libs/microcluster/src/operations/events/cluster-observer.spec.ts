@@ -10,7 +10,7 @@ function observed(differences: Partial<ObserverDeps> = {}) {
     state: 'open' as ReturnType<ObserverDeps['memberStatus']>,
     leader: '10.0.0.1:1' as string | undefined,
     names: ['m1', 'm2'],
-    looks: 0,
+    polls: 0,
   };
   const row = (name: string): ObservedRow => ({
     id: Number(name.slice(1)),
@@ -31,7 +31,7 @@ function observed(differences: Partial<ObserverDeps> = {}) {
     memberStatus: () => cluster.state,
     replication: async () => ({ leader: cluster.leader, members: [] }),
     rows: async () => {
-      cluster.looks += 1;
+      cluster.polls += 1;
       return cluster.names.map(row);
     },
     now: () => new Date(0),
@@ -39,90 +39,90 @@ function observed(differences: Partial<ObserverDeps> = {}) {
     logger: { debug: () => undefined },
     ...differences,
   });
-  const look = async () => {
-    observer.look();
+  const poll = async () => {
+    observer.poll();
     await observer.settled();
   };
-  return { observer, cluster, events, look };
+  return { observer, cluster, events, poll };
 }
 
 describe('an observer', () => {
   it('reports what has changed since its last look', async () => {
-    const { cluster, events, look } = observed();
-    await look();
+    const { cluster, events, poll } = observed();
+    await poll();
     cluster.names = ['m1', 'm3'];
-    await look();
+    await poll();
     expect(events).toEqual(['member-left m2', 'member-joined m3']);
   });
 
   it('looks once more for all notices that come during a look', async () => {
     const { observer, cluster } = observed();
-    for (let notices = 0; notices < 10; notices += 1) observer.look();
+    for (let notices = 0; notices < 10; notices += 1) observer.poll();
     await observer.settled();
-    expect(cluster.looks).toBe(2);
+    expect(cluster.polls).toBe(2);
   });
 
   it('looks by itself', async () => {
     const { observer, cluster } = observed();
     observer.start();
-    await expect.poll(() => cluster.looks).toBeGreaterThan(2);
+    await expect.poll(() => cluster.polls).toBeGreaterThan(2);
     await observer.close();
   });
 
   it('reports nothing of a look that fails, and what it had missed with the next', async () => {
     let fails = false;
-    const { cluster, events, look } = observed({
+    const { cluster, events, poll } = observed({
       replication: async () => {
         if (fails) throw new Error('no answer');
         return { leader: '10.0.0.1:1', members: [] };
       },
     });
-    await look();
+    await poll();
     cluster.names = ['m1'];
     fails = true;
-    await look();
+    await poll();
     expect(events).toEqual([]);
     fails = false;
-    await look();
+    await poll();
     expect(events).toEqual(['member-left m2']);
   });
 
   it('reports the loss of the leader without asking a database that cannot answer', async () => {
-    const { cluster, events, look } = observed();
-    await look();
+    const { cluster, events, poll } = observed();
+    await poll();
     cluster.leader = undefined;
-    await look();
+    await poll();
     expect(events).toEqual(['leader-changed m1']);
-    expect(cluster.looks).toBe(1);
+    expect(cluster.polls).toBe(1);
   });
 
   it('does not look while the database is closed, and keeps what it knew', async () => {
-    const { cluster, events, look } = observed();
-    await look();
+    const { cluster, events, poll } = observed();
+    await poll();
     cluster.state = 'closed';
     cluster.names = [];
-    await look();
+    await poll();
     cluster.state = 'open';
     cluster.names = ['m1'];
-    await look();
+    await poll();
     expect(events).toEqual(['member-left m2']);
   });
 
   it('begins anew after a reset: what it finds in another cluster is no news', async () => {
-    const { cluster, events, look } = observed();
-    await look();
-    cluster.state = 'forgotten';
-    await look();
+    const { cluster, events, poll } = observed();
+    await poll();
+    cluster.state = 'uninitialized';
+    await poll();
     cluster.state = 'open';
     cluster.names = ['m7'];
-    await look();
+    await poll();
     expect(events).toEqual([]);
   });
 
   it('does nothing once it is closed', async () => {
-    const { observer, cluster, look } = observed();
+    const { observer, cluster, poll } = observed();
     await observer.close();
-    await look();
-    expect(cluster.looks).toBe(0);
+    await poll();
+    expect(cluster.polls).toBe(0);
   });
 });

@@ -8,7 +8,7 @@ import { decideEvents, type ClusterView, type ObservedRow } from './decide-event
 import type { EventLog } from './event-log.js';
 
 /** How soon the first look follows the opening of the database, milliseconds. */
-const FIRST_LOOK_MS = 1_000;
+const FIRST_POLL_MS = 1_000;
 
 /** What the leader says about the replication. */
 export interface ReplicationView {
@@ -24,7 +24,7 @@ export interface ObserverDeps {
   /** Name of this member. */
   readonly self: () => string;
   /** `closed`: no database that could be read; `forgotten`: this daemon belongs to no cluster. */
-  readonly memberStatus: () => 'open' | 'closed' | 'forgotten';
+  readonly memberStatus: () => 'open' | 'closed' | 'uninitialized';
   readonly replication: (signal: AbortSignal) => Promise<ReplicationView>;
   readonly rows: () => Promise<readonly ObservedRow[]>;
   readonly now: () => Date;
@@ -34,16 +34,16 @@ export interface ObserverDeps {
 
 /**
  * Whoever notices that something may have changed (a round of heartbeats, a change of the trust store, a hook)
- * calls {@link look}; what is reported comes from the look alone, so that a notice too many reports nothing
+ * calls {@link poll}; what is reported comes from the look alone, so that a notice too many reports nothing
  * and one too few reports later. Looks run one after the other: an older one never follows a newer one.
  */
 export class ClusterObserver {
   private view: ClusterView | undefined;
   private running: Promise<void> | undefined;
-  private isWanted = false;
+  private isPollRequested = false;
   private readonly closing = new AbortController();
   private timer: NodeJS.Timeout | undefined;
-  private lookedAt = 0;
+  private lastPollAt = 0;
 
   constructor(private readonly deps: ObserverDeps) {}
 
@@ -55,17 +55,17 @@ export class ClusterObserver {
     const { intervalMs } = this.deps;
     this.timer ??= setInterval(
       () => {
-        const isOld = performance.now() - this.lookedAt >= intervalMs;
-        if (this.view === undefined || isOld) this.look();
+        const isStale = performance.now() - this.lastPollAt >= intervalMs;
+        if (this.view === undefined || isStale) this.poll();
       },
-      Math.min(intervalMs, FIRST_LOOK_MS),
+      Math.min(intervalMs, FIRST_POLL_MS),
     ).unref();
   }
 
   /** Looks soon: now, or once more after the look that is running. */
-  look(): void {
+  poll(): void {
     if (this.closing.signal.aborted) return;
-    this.isWanted = true;
+    this.isPollRequested = true;
     this.running ??= inRootContext(() => this.run()).finally(() => {
       this.running = undefined;
     });
@@ -84,10 +84,10 @@ export class ClusterObserver {
   }
 
   private async run(): Promise<void> {
-    while (this.isWanted && !this.closing.signal.aborted) {
-      this.isWanted = false;
+    while (this.isPollRequested && !this.closing.signal.aborted) {
+      this.isPollRequested = false;
       try {
-        await this.lookOnce();
+        await this.pollOnce();
       } catch (error) {
         // Not seeing anything is no event; the next look tries again.
         this.deps.logger.debug?.({ event: 'cluster-not-observed', error });
@@ -95,14 +95,14 @@ export class ClusterObserver {
     }
   }
 
-  private async lookOnce(): Promise<void> {
+  private async pollOnce(): Promise<void> {
     const { deps } = this;
-    this.lookedAt = performance.now();
+    this.lastPollAt = performance.now();
     const state = deps.memberStatus();
-    if (state === 'forgotten') this.view = undefined;
+    if (state === 'uninitialized') this.view = undefined;
     if (state !== 'open') return;
-    const limit = Math.max(2 * deps.intervalMs, 10_000);
-    const signal = AbortSignal.any([this.closing.signal, timeLimit(limit)]);
+    const timeoutMs = Math.max(2 * deps.intervalMs, 10_000);
+    const signal = AbortSignal.any([this.closing.signal, timeLimit(timeoutMs)]);
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
     // What a closing database answered may be half of the truth.

@@ -30,7 +30,7 @@ function row(name: string, round: number, differences: Partial<ObservedRow> = {}
   };
 }
 
-function look(
+function observe(
   round: number,
   rows: readonly ObservedRow[] | undefined,
   differences: Partial<Observation> = {},
@@ -47,10 +47,10 @@ function look(
 }
 
 /** All events of a sequence of looks, the first of which is where it begins. */
-function eventsOf(...looks: readonly Observation[]): EventDraft[] {
+function eventsOf(...polls: readonly Observation[]): EventDraft[] {
   let view: ClusterView | undefined;
-  return looks.flatMap((seen) => {
-    const outcome = decideEvents(view, seen);
+  return polls.flatMap((observation) => {
+    const outcome = decideEvents(view, observation);
     view = outcome.view;
     return outcome.events;
   });
@@ -61,24 +61,24 @@ const brief = (events: readonly EventDraft[]) => events.map(({ type, member }) =
 describe('the first look', () => {
   it('reports nothing, whatever it finds', () => {
     const rows = [row('m1', 9), row('m2', 1), row('m3', 9, { role: 'spare' })];
-    expect(eventsOf(look(9, rows))).toEqual([]);
+    expect(eventsOf(observe(9, rows))).toEqual([]);
   });
 
   it('after a bootstrap does not take the member itself for one that joins with its first round', () => {
-    const founded = row('m1', 0, { role: PENDING, heartbeat: zeroTime() });
-    expect(eventsOf(look(0, [founded]), look(1, [row('m1', 1)]))).toEqual([]);
+    const bootstrapped = row('m1', 0, { role: PENDING, heartbeat: zeroTime() });
+    expect(eventsOf(observe(0, [bootstrapped]), observe(1, [row('m1', 1)]))).toEqual([]);
   });
 
   it('waits for the member table', () => {
-    expect(decideEvents(undefined, look(1, undefined)).view).toBeUndefined();
-    expect(eventsOf(look(1, undefined), look(2, [row('m1', 2)]))).toEqual([]);
+    expect(decideEvents(undefined, observe(1, undefined)).view).toBeUndefined();
+    expect(eventsOf(observe(1, undefined), observe(2, [row('m1', 2)]))).toEqual([]);
   });
 
   it('takes a member that was silent for two rounds for offline, so that only its return is news', () => {
     const silent = row('m2', 1);
-    const looks = [2, 3, 4].map((round) => look(round + 1, [row('m1', round + 1), silent]));
-    expect(eventsOf(...looks)).toEqual([]);
-    expect(brief(eventsOf(...looks, look(6, [row('m1', 6), row('m2', 6)])))).toEqual([
+    const polls = [2, 3, 4].map((round) => observe(round + 1, [row('m1', round + 1), silent]));
+    expect(eventsOf(...polls)).toEqual([]);
+    expect(brief(eventsOf(...polls, observe(6, [row('m1', 6), row('m2', 6)])))).toEqual([
       ['member-online', 'm2'],
     ]);
   });
@@ -88,7 +88,7 @@ describe('membership', () => {
   const two = [row('m1', 1), row('m2', 1)];
 
   it('reports who came and who went', () => {
-    expect(eventsOf(look(1, two), look(2, [row('m1', 2), row('m3', 2)]))).toEqual([
+    expect(eventsOf(observe(1, two), observe(2, [row('m1', 2), row('m3', 2)]))).toEqual([
       { type: 'member-left', time: at(2), member: 'm2', address: addressOf('m2'), role: 'voter' },
       { type: 'member-joined', time: at(2), member: 'm3', address: addressOf('m3'), role: 'voter' },
     ]);
@@ -96,7 +96,7 @@ describe('membership', () => {
 
   it('tells a member from a later one of the same name', () => {
     const again = row('m2', 2, { id: 7, role: 'spare' });
-    expect(brief(eventsOf(look(1, two), look(2, [row('m1', 2), again])))).toEqual([
+    expect(brief(eventsOf(observe(1, two), observe(2, [row('m1', 2), again])))).toEqual([
       ['member-left', 'm2'],
       ['member-joined', 'm2'],
     ]);
@@ -105,10 +105,10 @@ describe('membership', () => {
   it('reports a joiner once it has shown a sign of life, and not one whose join is undone', () => {
     const joining = row('m3', 2, { role: PENDING, heartbeat: zeroTime() });
     const roles = new Map([[addressOf('m3'), 'spare']]);
-    const admitted = look(2, [...two, joining], { roles });
-    expect(eventsOf(look(1, two), admitted, look(3, two))).toEqual([]);
-    const done = look(3, [...two, { ...joining, heartbeat: at(2) }], { roles });
-    expect(eventsOf(look(1, two), admitted, done)).toMatchObject([
+    const admitted = observe(2, [...two, joining], { roles });
+    expect(eventsOf(observe(1, two), admitted, observe(3, two))).toEqual([]);
+    const done = observe(3, [...two, { ...joining, heartbeat: at(2) }], { roles });
+    expect(eventsOf(observe(1, two), admitted, done)).toMatchObject([
       { type: 'member-joined', member: 'm3', role: 'spare' },
     ]);
   });
@@ -118,14 +118,14 @@ describe('roles', () => {
   it('come from the leader, before the table has them', () => {
     const rows = [row('m1', 1), row('m2', 1, { role: 'spare' })];
     const roles = new Map([[addressOf('m2'), 'stand-by']]);
-    expect(eventsOf(look(1, rows), look(2, rows, { roles }))).toMatchObject([
+    expect(eventsOf(observe(1, rows), observe(2, rows, { roles }))).toMatchObject([
       { type: 'role-changed', member: 'm2', from: 'spare', to: 'stand-by' },
     ]);
   });
 
   it('do not change while nobody can tell them', () => {
-    const known = look(1, [row('m1', 1), row('m2', 1)]);
-    const unknown = look(2, [row('m1', 1), row('m2', 1, { role: '' })]);
+    const known = observe(1, [row('m1', 1), row('m2', 1)]);
+    const unknown = observe(2, [row('m1', 1), row('m2', 1, { role: '' })]);
     expect(eventsOf(known, unknown, known)).toEqual([]);
   });
 });
@@ -134,9 +134,9 @@ describe('the leader', () => {
   const rows = [row('m1', 1), row('m2', 1)];
 
   it('is lost and found', () => {
-    const lost = look(2, undefined, { leader: undefined, roles: undefined });
-    const found = look(3, rows, { leader: addressOf('m2') });
-    expect(eventsOf(look(1, rows), lost, lost, found)).toEqual([
+    const lost = observe(2, undefined, { leader: undefined, roles: undefined });
+    const found = observe(3, rows, { leader: addressOf('m2') });
+    expect(eventsOf(observe(1, rows), lost, lost, found)).toEqual([
       { type: 'leader-changed', time: at(2), member: 'm1', from: 'm1', to: null },
       { type: 'leader-changed', time: at(3), member: 'm2', from: null, to: 'm2' },
     ]);
@@ -144,8 +144,8 @@ describe('the leader', () => {
 });
 
 describe('heartbeats', () => {
-  const healthy = (round: number) => look(round, [row('m1', round), row('m2', round)]);
-  const silent = (round: number) => look(round, [row('m1', round), row('m2', 1)]);
+  const healthy = (round: number) => observe(round, [row('m1', round), row('m2', round)]);
+  const silent = (round: number) => observe(round, [row('m1', round), row('m2', 1)]);
 
   it('take a member offline that misses two rounds, once, and online with the next', () => {
     expect(brief(eventsOf(healthy(1), silent(2)))).toEqual([]);
@@ -157,15 +157,15 @@ describe('heartbeats', () => {
 
   it('are counted in rounds, not in looks or in time', () => {
     expect(eventsOf(healthy(1), silent(2), silent(2), silent(2))).toEqual([]);
-    const pause = look(60, undefined, { leader: undefined, roles: undefined });
+    const pause = observe(60, undefined, { leader: undefined, roles: undefined });
     const events = eventsOf(healthy(1), pause, healthy(1), healthy(61));
     expect(brief(events).map(([type]) => type)).toEqual(['leader-changed', 'leader-changed']);
   });
 
   it('of a leader with another clock take nobody offline', () => {
     const behind = (round: number) =>
-      look(round, [row('m1', 100), row('m2', round)], { leader: addressOf('m2') });
-    const before = look(100, [row('m1', 100), row('m2', 100)]);
+      observe(round, [row('m1', 100), row('m2', round)], { leader: addressOf('m2') });
+    const before = observe(100, [row('m1', 100), row('m2', 100)]);
     // m1 led with a clock far ahead, and died: only it goes offline, after two rounds of m2.
     expect(brief(eventsOf(before, behind(2), behind(3)))).toEqual([
       ['leader-changed', 'm2'],
@@ -176,9 +176,9 @@ describe('heartbeats', () => {
 
 describe('versions and certificates', () => {
   it('report an upgrade of another member, and leave our own to the schema gate', () => {
-    const before = look(1, [row('m1', 1), row('m2', 1)]);
+    const before = observe(1, [row('m1', 1), row('m2', 1)]);
     const after = [row('m1', 1, { schemaExternal: 2 }), row('m2', 1, { schemaExternal: 2 })];
-    expect(eventsOf(before, look(2, after))).toEqual([
+    expect(eventsOf(before, observe(2, after))).toEqual([
       {
         type: 'schema-upgraded',
         time: at(2),
@@ -191,7 +191,7 @@ describe('versions and certificates', () => {
 
   it('report a certificate of a member that was replaced', () => {
     const after = row('m2', 1, { fingerprint: 'other' });
-    expect(eventsOf(look(1, [row('m2', 1)]), look(2, [after]))).toMatchObject([
+    expect(eventsOf(observe(1, [row('m2', 1)]), observe(2, [after]))).toMatchObject([
       { type: 'certificate-updated', member: 'm2', from: 'print-m2', to: 'other' },
     ]);
   });
@@ -202,7 +202,7 @@ describe('any history', () => {
     present: fc.boolean(),
     id: fc.integer({ min: 1, max: 3 }),
     role: fc.constantFrom('voter', 'stand-by', 'spare', '', PENDING),
-    answers: fc.boolean(),
+    responds: fc.boolean(),
     schemaExternal: fc.integer({ min: 1, max: 3 }),
     fingerprint: fc.constantFrom('a', 'b'),
   });
@@ -215,18 +215,18 @@ describe('any history', () => {
   type Moment = typeof moment extends fc.Arbitrary<infer T> ? T : never;
 
   /** Turns moments into looks: who answers gets the time of the round, the others keep theirs. */
-  function looksOf(moments: readonly Moment[]): Observation[] {
+  function observationsOf(moments: readonly Moment[]): Observation[] {
     const heartbeats = new Map<string, Date>();
     return moments.map((now, round) => {
       const others = (['m2', 'm3'] as const).flatMap((name) => {
-        const { present, answers, id, ...rest } = now[name];
+        const { present, responds, id, ...rest } = now[name];
         if (!present) return [];
-        if (answers || name === now.leader) heartbeats.set(name, at(round));
+        if (responds || name === now.leader) heartbeats.set(name, at(round));
         const heartbeat = heartbeats.get(name) ?? zeroTime();
         return [row(name, round, { ...rest, id: id * 10 + Number(name[1]), heartbeat })];
       });
       const { leader, readable } = now;
-      return look(round, readable ? [row('m1', round), ...others] : undefined, {
+      return observe(round, readable ? [row('m1', round), ...others] : undefined, {
         leader: leader && addressOf(leader),
         self: 'm1',
       });
@@ -288,20 +288,20 @@ describe('any history', () => {
         let first: ClusterView | undefined;
         let last: ClusterView | undefined;
         const events: EventDraft[] = [];
-        for (const seen of looksOf(moments)) {
-          const outcome = decideEvents(last, seen);
+        for (const observation of observationsOf(moments)) {
+          const outcome = decideEvents(last, observation);
           last = outcome.view;
           first ??= last;
           events.push(...outcome.events);
         }
         if (first === undefined || last === undefined) return;
-        const heard = replay(first, events);
-        expect(heard.leader).toBe(last.leader?.name);
-        expect([...heard.members.keys()].sort()).toEqual([...last.members.keys()].sort());
+        const received = replay(first, events);
+        expect(received.leader).toBe(last.leader?.name);
+        expect([...received.members.keys()].sort()).toEqual([...last.members.keys()].sort());
         for (const [name, known] of last.members) {
-          expect(heard.members.get(name)?.online).toBe(known.online);
-          const told = heard.members.get(name)?.role;
-          expect(['', known.role]).toContain(told);
+          expect(received.members.get(name)?.online).toBe(known.online);
+          const replayedRole = received.members.get(name)?.role;
+          expect(['', known.role]).toContain(replayedRole);
         }
       }),
     );
@@ -310,9 +310,9 @@ describe('any history', () => {
   it('reports nothing when the same look is repeated', () => {
     fc.assert(
       fc.property(fc.array(moment, { minLength: 1, maxLength: 10 }), (moments) => {
-        const looks = looksOf(moments);
-        const once = eventsOf(...looks);
-        const twice = eventsOf(...looks.flatMap((seen) => [seen, seen]));
+        const polls = observationsOf(moments);
+        const once = eventsOf(...polls);
+        const twice = eventsOf(...polls.flatMap((observation) => [observation, observation]));
         expect(twice).toEqual(once);
       }),
     );

@@ -64,50 +64,52 @@ export interface Outcome {
  * Whether a member is offline is counted in rounds, by the leader's own row: a clock that differs between
  * two leaders, or a time without any leader, takes nobody offline.
  */
-export function decideEvents(before: ClusterView | undefined, seen: Observation): Outcome {
-  if (before === undefined) return { view: begin(seen), events: [] };
+export function decideEvents(before: ClusterView | undefined, observation: Observation): Outcome {
+  if (before === undefined) return { view: initialView(observation), events: [] };
   const events: EventDraft[] = [];
-  const members = seen.rows === undefined ? before.members : compare(before, seen, events);
-  const leader = leaderOf(seen, before.leader, members, before.members);
+  const members =
+    observation.rows === undefined ? before.members : diffMembers(before, observation, events);
+  const leader = leaderOf(observation, before.leader, members, before.members);
   if (leader?.address !== before.leader?.address) {
     const from = before.leader?.name ?? null;
     const to = leader?.name ?? null;
     const member = to ?? from ?? '';
-    events.push({ type: 'leader-changed', time: seen.time, member, from, to });
+    events.push({ type: 'leader-changed', time: observation.time, member, from, to });
   }
   return { view: { leader, members }, events };
 }
 
-function begin(seen: Observation): ClusterView | undefined {
-  const rows = joinedRows(seen);
+function initialView(observation: Observation): ClusterView | undefined {
+  const rows = joinedRows(observation);
   if (rows === undefined) return undefined;
   const latest = Math.max(...rows.map((row) => row.heartbeat.getTime()));
-  const round = leaderRow(seen, rows)?.heartbeat.getTime() ?? latest;
+  const round = leaderRow(observation, rows)?.heartbeat.getTime() ?? latest;
   const members = rows.map((row): [string, KnownMember] => {
     // There is no history to count rounds in, so here alone the times are compared.
-    const online = round - row.heartbeat.getTime() < MISSED_ROUNDS * seen.intervalMs;
+    const online = round - row.heartbeat.getTime() < MISSED_ROUNDS * observation.intervalMs;
     return [row.name, { ...row, online, missed: online ? 0 : MISSED_ROUNDS }];
   });
   const byName = new Map(members);
-  return { leader: leaderOf(seen, undefined, byName), members: byName };
+  return { leader: leaderOf(observation, undefined, byName), members: byName };
 }
 
 /** Compares the tables; adds to `events`. */
-function compare(
+function diffMembers(
   before: ClusterView,
-  seen: Observation,
+  observation: Observation,
   events: EventDraft[],
 ): ReadonlyMap<string, KnownMember> {
-  const { time } = seen;
-  const rows = joinedRows(seen) ?? [];
+  const { time } = observation;
+  const rows = joinedRows(observation) ?? [];
   const ids = new Set(rows.map((row) => row.id));
   for (const { id, name, address, role } of before.members.values()) {
     if (!ids.has(id)) events.push({ type: 'member-left', time, member: name, address, role });
   }
-  const isNewRound = roundHasPassed(before, seen, rows);
+  const isNewRound = roundHasPassed(before, observation, rows);
   const members = rows.map((row): [string, KnownMember] => {
     const known = before.members.get(row.name);
-    if (known?.id === row.id) return [row.name, follow(known, row, isNewRound, seen, events)];
+    if (known?.id === row.id)
+      return [row.name, diffMember(known, row, isNewRound, observation, events)];
     const { name, address, role } = row;
     events.push({ type: 'member-joined', time, member: name, address, role });
     return [name, { ...row, online: true, missed: 0 }];
@@ -115,7 +117,7 @@ function compare(
   return new Map(members);
 }
 
-function follow(
+function diffMember(
   known: KnownMember,
   row: ObservedRow,
   isNewRound: boolean,
@@ -154,10 +156,10 @@ function missedRounds(known: KnownMember, row: ObservedRow, isNewRound: boolean)
 /** The leader stamps its own row in every round, in the same transaction as those of all who answered. */
 function roundHasPassed(
   before: ClusterView,
-  seen: Observation,
+  observation: Observation,
   rows: readonly ObservedRow[],
 ): boolean {
-  const now = leaderRow(seen, rows);
+  const now = leaderRow(observation, rows);
   const then = now === undefined ? undefined : before.members.get(now.name);
   if (now === undefined || then === undefined) return false;
   return now.heartbeat.getTime() !== then.heartbeat.getTime();
@@ -187,15 +189,15 @@ function leaderRow({ leader }: Observation, rows: readonly ObservedRow[]): Obser
 }
 
 function leaderOf(
-  seen: Observation,
+  observation: Observation,
   before: KnownLeader | undefined,
   ...tables: readonly ReadonlyMap<string, KnownMember>[]
 ): KnownLeader | undefined {
-  if (seen.leader === undefined) return undefined;
-  const address = canonicalAddress(seen.leader);
+  if (observation.leader === undefined) return undefined;
+  const address = canonicalAddress(observation.leader);
   if (before?.address === address) return before;
   const row = leaderRow(
-    seen,
+    observation,
     tables.flatMap((table) => [...table.values()]),
   );
   return { address, name: row?.name ?? address };

@@ -1,7 +1,7 @@
 /** The ring of the last events, and those who follow it. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { EventLog, type EventDraft, type Followed } from './event-log.js';
+import { EventLog, type EventDraft, type StreamItem } from './event-log.js';
 
 const draft = (n: number): EventDraft => ({
   type: 'role-changed',
@@ -12,7 +12,7 @@ const draft = (n: number): EventDraft => ({
 });
 
 /** Takes `count` items; what is not there within the time limit of the test fails it. */
-async function take(items: AsyncGenerator<Followed>, count: number): Promise<string[]> {
+async function take(items: AsyncGenerator<StreamItem>, count: number): Promise<string[]> {
   const taken: string[] = [];
   while (taken.length < count) {
     const { value, done } = await items.next();

@@ -23,7 +23,7 @@ export interface FollowOptions {
 }
 
 /** What a follower gets: events, first of all a gap where there is one, and signs of life in between. */
-export type Followed = StreamedEvent | 'idle';
+export type StreamItem = StreamedEvent | 'idle';
 
 /**
  * A ring: what followers cost is a position in it, however slow they are. Ids begin with a number that is
@@ -66,17 +66,21 @@ export class EventLog {
    *
    * @throws MicroclusterError `EVENTS_TOO_SLOW` once the ring has overtaken the follower
    */
-  follow(options: FollowOptions): AsyncGenerator<Followed, void, void> {
+  follow(options: FollowOptions): AsyncGenerator<StreamItem, void, void> {
     const { after } = options;
-    const asked = after === undefined ? this.next : this.positionAfter(after);
-    return this.iterate(asked ?? this.first, asked === undefined ? after : undefined, options);
+    const requested = after === undefined ? this.next : this.positionAfter(after);
+    return this.iterate(
+      requested ?? this.first,
+      requested === undefined ? after : undefined,
+      options,
+    );
   }
 
   private async *iterate(
     start: number,
     lost: string | undefined,
     { idleMs, signal }: FollowOptions,
-  ): AsyncGenerator<Followed, void, void> {
+  ): AsyncGenerator<StreamItem, void, void> {
     if (lost !== undefined) yield { type: 'gap', time: currentDate(), after: lost };
     for (let position = start; !signal.aborted;) {
       if (position < this.first) throw new MicroclusterError('EVENTS_TOO_SLOW', {});
@@ -84,7 +88,7 @@ export class EventLog {
       if (event !== undefined) {
         position += 1;
         yield event;
-      } else if (!(await this.somethingHappens(idleMs, signal)) && !signal.aborted) {
+      } else if (!(await this.waitForEvent(idleMs, signal)) && !signal.aborted) {
         yield 'idle';
       }
     }
@@ -103,8 +107,8 @@ export class EventLog {
     return isKnown && position >= this.first && position <= this.next ? position : undefined;
   }
 
-  /** Resolves with whether something did, after `limitMs` at the latest. */
-  private somethingHappens(limitMs: number, signal: AbortSignal): Promise<boolean> {
+  /** Resolves with whether something did, after `timeoutMs` at the latest. */
+  private waitForEvent(timeoutMs: number, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const settle = (happened: boolean) => {
         clearTimeout(timer);
@@ -114,7 +118,7 @@ export class EventLog {
       };
       const wake = () => settle(true);
       const end = () => settle(false);
-      const timer = setTimeout(end, limitMs).unref();
+      const timer = setTimeout(end, timeoutMs).unref();
       this.followers.add(wake);
       signal.addEventListener('abort', end, { once: true });
     });

@@ -3,27 +3,27 @@ import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-events.js';
 import { encodeBody } from '../../protocol/parse-body.js';
-import type { EventLog, Followed } from './event-log.js';
+import type { EventLog, StreamItem } from './event-log.js';
 
 /** So many clients may follow at once. */
 const MAX_STREAMS = 256;
 /** A quiet stream says this often that it is alive, milliseconds. */
 export const KEEP_ALIVE_MS = 15_000;
 /** A client that takes nothing for this long is cut, milliseconds. */
-const STALL_LIMIT_MS = 30_000;
+const STALL_TIMEOUT_MS = 30_000;
 
 /** The way to one client. */
 export interface EventSink {
   /** Sends; resolves once there is room for more, which is what makes a slow client wait. */
-  send(item: Followed): Promise<void>;
+  send(item: StreamItem): Promise<void>;
   /** Ends in good order. */
   end(): void;
   /** Ends at once. */
-  cut(): void;
+  destroy(): void;
 }
 
 /** An event as JSON on one line: what a sink sends. */
-export function wireText(event: StreamedEvent): string {
+export function serializeEvent(event: StreamedEvent): string {
   return encodeBody(streamedEventSchema, event);
 }
 
@@ -31,7 +31,7 @@ export function wireText(event: StreamedEvent): string {
 export interface EventStreamLimits {
   readonly maxStreams?: number;
   readonly keepAliveMs?: number;
-  readonly stallLimitMs?: number;
+  readonly stallTimeoutMs?: number;
 }
 
 /** Moves events from the log to clients, each at its own pace. */
@@ -48,13 +48,13 @@ export class EventStreams {
     this.limits = {
       maxStreams: MAX_STREAMS,
       keepAliveMs: KEEP_ALIVE_MS,
-      stallLimitMs: STALL_LIMIT_MS,
+      stallTimeoutMs: STALL_TIMEOUT_MS,
       ...limits,
     };
   }
 
   /** @throws MicroclusterError `TOO_MANY_EVENT_STREAMS` when no further client can be served */
-  requireRoom(): void {
+  requireCapacity(): void {
     const { maxStreams } = this.limits;
     if (this.count >= maxStreams) {
       throw new MicroclusterError('TOO_MANY_EVENT_STREAMS', { limit: maxStreams });
@@ -67,25 +67,29 @@ export class EventStreams {
    * @param after id of the last event that the client has
    * @param leaving aborts when the client has gone or its listener closes
    */
-  async serve(after: string | undefined, leaving: AbortSignal, sink: EventSink): Promise<void> {
-    const signal = AbortSignal.any([leaving, ...(this.stopping ? [this.stopping] : [])]);
+  async serve(
+    after: string | undefined,
+    disconnected: AbortSignal,
+    sink: EventSink,
+  ): Promise<void> {
+    const signal = AbortSignal.any([disconnected, ...(this.stopping ? [this.stopping] : [])]);
     const idleMs = this.limits.keepAliveMs;
     this.count += 1;
     try {
       for await (const item of this.log.follow({ after, idleMs, signal })) {
-        await this.untilRoom(sink.send(item), signal);
+        await this.waitForDrain(sink.send(item), signal);
       }
       sink.end();
     } catch {
       // Too slow, stalled, or gone: its connection is all that there is to end.
-      sink.cut();
+      sink.destroy();
     } finally {
       this.count -= 1;
     }
   }
 
   /** Waits for room, but not for ever. */
-  private untilRoom(sent: Promise<void>, signal: AbortSignal): Promise<void> {
+  private waitForDrain(sent: Promise<void>, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (failure?: unknown) => {
         clearTimeout(timer);
@@ -96,7 +100,7 @@ export class EventStreams {
       const end = () => settle();
       const timer = setTimeout(
         () => settle(new MicroclusterError('EVENTS_TOO_SLOW', {})),
-        this.limits.stallLimitMs,
+        this.limits.stallTimeoutMs,
       );
       signal.addEventListener('abort', end, { once: true });
       sent.then(end, settle);

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { wireText, type EventSink } from './event-streams.js';
+import { serializeEvent, type EventSink } from './event-streams.js';
 
 /** Status of a close because the daemon or its listener goes away (RFC 6455, 7.4.1). */
 const GOING_AWAY = 1001;
@@ -27,13 +27,13 @@ export class EventWebSockets {
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
-    onOpen: (sink: EventSink, gone: AbortSignal) => void,
+    onOpen: (sink: EventSink, disconnected: AbortSignal) => void,
   ): void {
     this.server.handleUpgrade(request, socket, head, (client) => {
-      const gone = new AbortController();
-      client.on('close', () => gone.abort());
+      const disconnected = new AbortController();
+      client.on('close', () => disconnected.abort());
       client.on('error', () => client.terminate());
-      onOpen(sinkOf(client), gone.signal);
+      onOpen(sinkOf(client), disconnected.signal);
     });
   }
 }
@@ -49,13 +49,13 @@ function sinkOf(client: WebSocket): EventSink {
     });
   return {
     async send(item) {
-      if (item !== 'idle') return send(wireText(item));
+      if (item !== 'idle') return send(serializeEvent(item));
       // A client that left the last ping unanswered has gone without saying so.
       if (!isAlive) throw new Error('The client does not answer pings');
       isAlive = false;
       client.ping();
     },
     end: () => client.close(GOING_AWAY, 'This listener is closing'),
-    cut: () => client.terminate(),
+    destroy: () => client.terminate(),
   };
 }

@@ -1,8 +1,8 @@
 /** Events as server-sent events (the `text/event-stream` of the HTML standard). */
 import { once } from 'node:events';
 import { PassThrough, type Readable } from 'node:stream';
-import type { Followed } from './event-log.js';
-import { wireText, type EventSink } from './event-streams.js';
+import type { StreamItem } from './event-log.js';
+import { serializeEvent, type EventSink } from './event-streams.js';
 
 export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   'Content-Type': 'text/event-stream',
@@ -21,13 +21,13 @@ export function serverSentEvents(): { readonly body: Readable; readonly sink: Ev
       if (!body.write(frameOf(item))) await once(body, 'drain');
     },
     end: () => body.end(),
-    cut: () => body.destroy(),
+    destroy: () => body.destroy(),
   };
   return { body, sink };
 }
 
-function frameOf(item: Followed): string {
+function frameOf(item: StreamItem): string {
   if (item === 'idle') return ': keep-alive\n\n';
   const id = item.type === 'gap' ? '' : `id: ${item.id}\n`;
-  return `${id}event: ${item.type}\ndata: ${wireText(item)}\n\n`;
+  return `${id}event: ${item.type}\ndata: ${serializeEvent(item)}\n\n`;
 }

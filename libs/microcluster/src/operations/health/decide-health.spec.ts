@@ -8,11 +8,11 @@ const healthy: ReadyFacts = {
   isShuttingDown: false,
   hasStarted: true,
   database: { open: true, text: 'Database is online' },
-  leader: { kind: 'answered', value: '10.0.0.1:8443' },
-  query: { kind: 'answered', value: 1.2 },
+  leader: { kind: 'succeeded', value: '10.0.0.1:8443' },
+  query: { kind: 'succeeded', value: 1.2 },
   isListening: true,
   certificates: {
-    kind: 'answered',
+    kind: 'succeeded',
     value: [
       { name: 'server', expires: new Date('2039-01-01T00:00:00Z') },
       { name: 'cluster', expires: new Date('2031-01-01T00:00:00Z') },
@@ -47,14 +47,14 @@ describe('readiness', () => {
       'has no database',
       {
         database: { open: false, text: 'Database is not yet initialized' },
-        leader: { kind: 'not-asked' },
-        query: { kind: 'not-asked' },
+        leader: { kind: 'skipped' },
+        query: { kind: 'skipped' },
       },
       'database: Database is not yet initialized; leader: not asked for, since the database is not open; query: not tried, since the database is not open',
     ],
     [
       'has no leader',
-      { leader: { kind: 'answered', value: '' } },
+      { leader: { kind: 'succeeded', value: '' } },
       'leader: the cluster has no leader; most members must be up and reach each other',
     ],
     [
@@ -72,7 +72,7 @@ describe('readiness', () => {
     ],
     [
       'has an expired certificate',
-      { certificates: { kind: 'answered', value: [{ name: 'cluster', expires: NOW }] } },
+      { certificates: { kind: 'succeeded', value: [{ name: 'cluster', expires: NOW }] } },
       'certificates: the certificate "cluster" expired on 2030-01-01T00:00:00.000Z; replace it',
     ],
     [

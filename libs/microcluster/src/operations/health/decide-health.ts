@@ -4,10 +4,10 @@ import type { HealthCheck } from './health-report.js';
 
 /** What a question came to. */
 export type Outcome<T> =
-  | { readonly kind: 'answered'; readonly value: T }
+  | { readonly kind: 'succeeded'; readonly value: T }
   | { readonly kind: 'failed'; readonly reason: string }
   /** It was not asked, because it is not open. */
-  | { readonly kind: 'not-asked' };
+  | { readonly kind: 'skipped' };
 
 /** What liveness depends on: only what a restart of the daemon would repair. */
 export interface LiveFacts {
@@ -69,8 +69,11 @@ function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthChe
   if (databaseProcess === 'failed')
     return failed(name, 'the database process could not be started');
   if (stalls !== undefined && stalls.unresponsiveMs >= stalls.limitMs / 2) {
-    const [silent, limit] = [stalls.unresponsiveMs / 1_000, stalls.limitMs / 1_000];
-    return failed(name, `it has not responded for ${silent} s, and is restarted after ${limit} s`);
+    const [unresponsive, limit] = [stalls.unresponsiveMs / 1_000, stalls.limitMs / 1_000];
+    return failed(
+      name,
+      `it has not responded for ${unresponsive} s, and is restarted after ${limit} s`,
+    );
   }
   const restarts = stalls?.restarts ? `; restarts after a stall: ${stalls.restarts}` : '';
   return ok(name, `it is ${databaseProcess}${restarts}`);
@@ -94,11 +97,11 @@ function daemonCheck({ isShuttingDown, hasStarted }: ReadyFacts): HealthCheck {
 
 function leaderCheck(leader: Outcome<string>): HealthCheck {
   switch (leader.kind) {
-    case 'not-asked':
+    case 'skipped':
       return failed('leader', 'not asked for, since the database is not open');
     case 'failed':
       return failed('leader', leader.reason);
-    case 'answered':
+    case 'succeeded':
       return leader.value === ''
         ? failed(
             'leader',
@@ -110,18 +113,18 @@ function leaderCheck(leader: Outcome<string>): HealthCheck {
 
 function queryCheck(query: Outcome<number>): HealthCheck {
   switch (query.kind) {
-    case 'not-asked':
+    case 'skipped':
       return failed('query', 'not tried, since the database is not open');
     case 'failed':
       return failed('query', query.reason);
-    case 'answered':
+    case 'succeeded':
       return ok('query', `the leader answered a statement in ${Math.ceil(query.value)} ms`);
   }
 }
 
 function certificatesCheck({ certificates, now }: ReadyFacts): HealthCheck {
   if (certificates.kind === 'failed') return failed('certificates', certificates.reason);
-  const known = certificates.kind === 'answered' ? certificates.value : [];
+  const known = certificates.kind === 'succeeded' ? certificates.value : [];
   const [first] = known.toSorted((a, b) => a.expires.getTime() - b.expires.getTime());
   if (first === undefined) return ok('certificates', 'there are none yet');
   const text = `the certificate "${first.name}"`;

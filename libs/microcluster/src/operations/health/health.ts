@@ -8,7 +8,7 @@ import { decideLive, decideReady, type Outcome } from './decide-health.js';
 import { healthReport, type HealthReport } from './health-report.js';
 
 /** An answer serves everybody who asks within this time, milliseconds: strangers may ask, as often as they like. */
-const FRESH_MS = 500;
+const CACHE_TTL_MS = 500;
 
 /** What the service needs of the daemon. */
 export interface HealthDeps {
@@ -29,7 +29,7 @@ export interface HealthDeps {
 
 /** Injectable; `MicroclusterHealthIndicator` of `@microcluster/nest/terminus` is the way to it for `@nestjs/terminus`. */
 export class Health {
-  private asked: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
+  private cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
 
   constructor(private readonly deps: HealthDeps) {}
 
@@ -48,15 +48,15 @@ export class Health {
   /** Whether the daemon can serve requests that use the database; at most half a second old. Never rejects. */
   ready(): Promise<HealthReport> {
     const now = performance.now();
-    if (this.asked === undefined || now - this.asked.at > FRESH_MS) {
-      this.asked = { at: now, report: this.examine() };
+    if (this.cached === undefined || now - this.cached.at > CACHE_TTL_MS) {
+      this.cached = { at: now, report: this.checkReadiness() };
     }
-    return this.asked.report;
+    return this.cached.report;
   }
 
-  private async examine(): Promise<HealthReport> {
+  private async checkReadiness(): Promise<HealthReport> {
     const { daemon, isListening, certificates } = this.deps;
-    const [leader, query, shown] = await Promise.all([
+    const [leader, query, presented] = await Promise.all([
       this.leader(),
       this.query(),
       outcomeOf(certificates()),
@@ -69,40 +69,40 @@ export class Health {
         leader,
         query,
         isListening: isListening(),
-        certificates: shown,
+        certificates: presented,
         now: currentDate(),
       }),
     );
   }
 
   private leader(): Promise<Outcome<string>> {
-    return this.ask(async (engine, signal) => (await engine.leader(signal)) ?? '');
+    return this.probe(async (engine, signal) => (await engine.leader(signal)) ?? '');
   }
 
   private query(): Promise<Outcome<number>> {
-    return this.ask(async ({ sql }, signal) => {
+    return this.probe(async ({ sql }, signal) => {
       const startedAt = performance.now();
       await sql.run('SELECT 1', [], { signal, internal: true });
       return performance.now() - startedAt;
     });
   }
 
-  private async ask<T>(
-    question: (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>,
+  private async probe<T>(
+    call: (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>,
   ): Promise<Outcome<T>> {
     const { daemon, runtime, limitMs } = this.deps;
-    if (!runtime.isOpen || !daemon.databaseStatus().open) return { kind: 'not-asked' };
-    const limit = timeLimit(limitMs);
-    const outcome = await outcomeOf(question(runtime.opened, limit));
-    return limit.aborted && outcome.kind === 'failed'
+    if (!runtime.isOpen || !daemon.databaseStatus().open) return { kind: 'skipped' };
+    const deadline = timeLimit(limitMs);
+    const outcome = await outcomeOf(call(runtime.opened, deadline));
+    return deadline.aborted && outcome.kind === 'failed'
       ? { kind: 'failed', reason: `no answer within ${limitMs} ms` }
       : outcome;
   }
 }
 
-async function outcomeOf<T>(asked: Promise<T>): Promise<Outcome<T>> {
+async function outcomeOf<T>(cached: Promise<T>): Promise<Outcome<T>> {
   try {
-    return { kind: 'answered', value: await asked };
+    return { kind: 'succeeded', value: await cached };
   } catch (error) {
     return { kind: 'failed', reason: errorMessage(error) };
   }

@@ -5,7 +5,7 @@ import { insertRows } from '../../database/schema/write-contents.js';
 import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
 import { foldName, quoteAlways, quoteName } from '../../database/sql/sql-literals.js';
 import { tableShape, type TableColumn, type TableShape } from '../../database/sql/table-shape.js';
-import { importRefused, listNames } from './import-plan.js';
+import { importConflict, listNames } from './import-plan.js';
 
 /** The two databases of an import. */
 export interface ImportConnections {
@@ -35,7 +35,7 @@ export async function fillTable(
   const source = await tableShape(file, table, limits);
   const target = await tableShape(cluster, table, limits);
   const pairs = matchColumns(table, source, target);
-  for (const pair of pairs) await refuseLossyConversion(connections, table, pair);
+  for (const pair of pairs) await rejectLossyConversion(connections, table, pair);
 
   const read = pairs.map((pair) => pair.source.name);
   const columns = pairs.map((pair) => pair.target.name);
@@ -59,7 +59,7 @@ function matchColumns(table: string, from: TableShape, to: TableShape): ColumnPa
     else if (!source.isGenerated) lost.push(source);
   }
   if (lost.length === 0) return pairs;
-  throw importRefused(
+  throw importConflict(
     `The cluster's table "${table}" cannot store these columns of the file: ${listNames(lost)}. Add them in a migration, or rename or drop them in a copy of the file.`,
   );
 }
@@ -88,7 +88,7 @@ function lossCondition(affinity: Exclude<Affinity, 'none'>, cell: string): strin
 }
 
 /** For example, an INTEGER column stores the text `007` as 7. */
-async function refuseLossyConversion(
+async function rejectLossyConversion(
   { file, limits }: ImportConnections,
   table: string,
   { source, target }: ColumnPair,
@@ -102,7 +102,7 @@ async function refuseLossyConversion(
     limits,
   );
   if (rows.length === 0) return;
-  throw importRefused(
+  throw importConflict(
     `The column "${target.name}" of "${table}" has the type ${target.type} in the cluster, which would change the value ${String(rows[0]?.[0])}. Change the type in a migration, or convert the values in a copy of the file.`,
   );
 }

@@ -3,7 +3,7 @@ import type { SchemaObject } from '../../database/schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
 import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
 import { quoteName } from '../../database/sql/sql-literals.js';
-import { importRefused } from './import-plan.js';
+import { importConflict } from './import-plan.js';
 
 /** The shadow tables with one row per entry come first. The others are at least empty when the table is new. */
 const COUNTED_SHADOWS = ['_content', '_docsize', '_rowid', '_idx', '_segdir'];
@@ -45,7 +45,7 @@ export async function countOrphans(
 }
 
 /** @throws MicroclusterError `CONFLICT` if a foreign key has more orphans than `before` */
-export async function refuseNewOrphans(
+export async function rejectNewOrphans(
   connection: AnyConnection,
   before: Orphans,
   limits: CallLimits,
@@ -54,7 +54,7 @@ export async function refuseNewOrphans(
     .filter(([key, count]) => count > (before.get(key) ?? 0))
     .map(([key, count]) => `${count} from ${key}`);
   if (broken.length === 0) return;
-  throw importRefused(
+  throw importConflict(
     `Foreign keys would refer to rows that do not exist: ${broken.join(', ')}. Add the missing rows or delete the referring ones. "PRAGMA foreign_key_check" lists those in the file.`,
   );
 }

@@ -69,8 +69,8 @@ export async function sendDatabase(
     exclude: JSON.stringify(options.exclude ?? []),
     ...(options.replace === true && { replace: '1' }),
   };
-  const reply = await send(client, DATABASE_IMPORT_PATH, query, contentsOf(files), options);
-  return importedDatabaseSchema.parse(reply);
+  const response = await send(client, DATABASE_IMPORT_PATH, query, contentsOf(files), options);
+  return importedDatabaseSchema.parse(response);
 }
 
 interface DatabaseFile {
@@ -161,7 +161,7 @@ async function pollProgress(
   while (!signal.aborted) {
     const running = await sleep(POLL_INTERVAL_MS, undefined, { signal })
       .then(() => client.request('GET', IMPORTS_PATH, { signal }))
-      .then((reply) => runningImportsSchema.parse(reply))
+      .then((response) => runningImportsSchema.parse(response))
       .catch(() => []);
     const own = running.find((one) => one.id === id);
     if (own !== undefined) onProgress({ phase: 'apply', done: own.done, total: own.total });

@@ -17,8 +17,8 @@ import { replaceCounters, writeContents } from '../../database/schema/write-cont
 import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { foldName, quoteName } from '../../database/sql/sql-literals.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
-import { countOrphans, countRows, refuseNewOrphans } from './import-checks.js';
-import { importRefused, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
+import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
+import { importConflict, planImport, type ImportPlan, type PlannedTable } from './import-plan.js';
 import type { ImportedDatabase, ImportRun } from './import-protocol.js';
 import { openSourceDatabase } from './source-database.js';
 import { sqliteReason } from './sqlite-reason.js';
@@ -75,12 +75,12 @@ class DatabaseImport {
       expected.set(table, rows);
       this.total += rows;
     }
-    const orphans = await explained('the file', () => countOrphans(cluster, limits));
+    const orphans = await withImportContext('the file', () => countOrphans(cluster, limits));
     // Triggers may write to a virtual table while the existing tables are filled, so it is replaced after that.
     await this.fillExistingTables(plan, clusterSchema);
-    await explained('the file', () => this.createMissingObjects(plan));
+    await withImportContext('the file', () => this.createMissingObjects(plan));
     await this.requireAllRows(expected);
-    await explained('the file', () => refuseNewOrphans(cluster, orphans, limits));
+    await withImportContext('the file', () => rejectNewOrphans(cluster, orphans, limits));
     return { tables: plan.tables.length, rows: this.total, notes: [...plan.notes, ...this.notes] };
   }
 
@@ -98,7 +98,7 @@ class DatabaseImport {
     if (occupied.length === 0) return;
     const list = occupied.join(', ');
     if (this.run.replace !== true) {
-      throw importRefused(
+      throw importConflict(
         `These tables already have rows: ${list}. Pass --replace to delete those rows, or leave a table out with --exclude.`,
       );
     }
@@ -112,7 +112,7 @@ class DatabaseImport {
     for (const { name } of suspended) await this.execute(`DROP TRIGGER ${quoteName(name)}`);
     for (const { target } of tables) {
       if (target === undefined || isVirtualTable(target)) continue;
-      await explained(`the table "${target.name}"`, () =>
+      await withImportContext(`the table "${target.name}"`, () =>
         fillTable(this.connections, target.name, (rows) => this.advance(rows)),
       );
       if (hasAutoincrement(target)) await this.raiseCounter(target.name);
@@ -190,7 +190,7 @@ class DatabaseImport {
     for (const [{ source }, rows] of expected) {
       const found = await countRows(cluster, source, schema, limits);
       if (found === rows) continue;
-      throw importRefused(
+      throw importConflict(
         `The table "${source.name}" has ${rows} rows in the file, but would have ${found} in the cluster. Check its ON CONFLICT clauses and the cluster's triggers.`,
       );
     }
@@ -208,11 +208,11 @@ class DatabaseImport {
 }
 
 /** Reports what SQLite rejects during `work` as a problem with `subject`. Other failures keep their status. */
-async function explained<T>(subject: string, work: () => Promise<T>): Promise<T> {
+async function withImportContext<T>(subject: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (!isDqliteError(error, 'SQL') && !isDqliteError(error, 'CONSTRAINT')) throw error;
-    throw importRefused(`Cannot import ${subject}: ${sqliteReason(error)}.`, error);
+    throw importConflict(`Cannot import ${subject}: ${sqliteReason(error)}.`, error);
   }
 }

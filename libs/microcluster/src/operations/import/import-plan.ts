@@ -26,7 +26,7 @@ export interface ImportPlan {
 const TYPEORM_MIGRATION_COLUMNS = /"timestamp" bigint NOT NULL, "name" varchar/i;
 
 /** The error for an import that the cluster rejects. @param reason complete sentences */
-export function importRefused(reason: string, cause?: unknown): MicroclusterError {
+export function importConflict(reason: string, cause?: unknown): MicroclusterError {
   const params = { reason: `${reason} Nothing was imported.` };
   return new MicroclusterError('CONFLICT', params, cause === undefined ? undefined : { cause });
 }
@@ -67,7 +67,7 @@ export function planImport(
   const views = objects.filter((one) => one.type === 'view' && counterpartOf(one, cluster));
   const existing = [...filled, ...views];
   const created = without(objects, existing);
-  for (const object of created) refuseFrameworkAccess(object);
+  for (const object of created) rejectFrameworkAccess(object);
 
   const isMissingFrom = (schema: readonly SchemaObject[]) => (object: SchemaObject) =>
     counterpartOf(object, schema) === undefined;
@@ -117,7 +117,7 @@ function excludedObjects(file: readonly SchemaObject[], names: readonly string[]
       (one) =>
         (one.type === 'table' || one.type === 'view') && foldName(one.name) === foldName(name),
     );
-    if (found === undefined) throw importRefused(`The file has no table "${name}" to exclude.`);
+    if (found === undefined) throw importConflict(`The file has no table "${name}" to exclude.`);
     return [found, ...shadowTablesOf(found, file)];
   });
 }
@@ -127,9 +127,9 @@ function reservedTables(objects: readonly SchemaObject[]): SchemaObject[] {
   const reserved = objects.filter(
     ({ type, name }) => type === 'table' && TABLE_REGISTRY.isFrameworkTable(name),
   );
-  const isOfCluster = reserved.some(({ name }) => name !== 'schemas');
-  if (isOfCluster || reserved.length === 0) return reserved;
-  throw importRefused(
+  const isClusterDatabase = reserved.some(({ name }) => name !== 'schemas');
+  if (isClusterDatabase || reserved.length === 0) return reserved;
+  throw importConflict(
     `The table name ${listNames(reserved)} is reserved. Rename the table in a copy of the file, or leave it out with --exclude.`,
   );
 }
@@ -144,7 +144,7 @@ function isTypeormBookkeeping(object: SchemaObject, cluster: readonly SchemaObje
 function requireSameKind({ source, target }: PlannedTable): void {
   if (target === undefined || !(isVirtualTable(source) || isVirtualTable(target))) return;
   if (normalized(source.sql) === normalized(target.sql)) return;
-  throw importRefused(
+  throw importConflict(
     `The virtual table "${source.name}" has a different definition in the cluster. Leave it out with --exclude, and rebuild it after the import.`,
   );
 }
@@ -155,10 +155,10 @@ function normalized(sql: string): string {
 }
 
 /** As in a restore: a trigger from a file must not be able to write a join token, for example. */
-function refuseFrameworkAccess(object: SchemaObject): void {
+function rejectFrameworkAccess(object: SchemaObject): void {
   const used = clusterTablesIn(object);
   if (used.length === 0) return;
-  throw importRefused(
+  throw importConflict(
     `The ${object.type} "${object.name}" uses the reserved table ${used.join(' and ')}. Create "${object.table}" in a migration first, or leave it out with --exclude.`,
   );
 }

@@ -52,7 +52,7 @@ async function checkScript(file: string, signal: AbortSignal): Promise<number> {
   for await (const statement of statementsIn(file)) {
     signal.throwIfAborted();
     refuseLostTable(statement);
-    refuseClusterDump(statement);
+    rejectClusterDump(statement);
     count += 1;
   }
   if (count === 0) throw new InvalidValueError('The script has no statements');
@@ -60,7 +60,7 @@ async function checkScript(file: string, signal: AbortSignal): Promise<number> {
 }
 
 /** The dump of a cluster would add its members and join tokens to this one. */
-function refuseClusterDump({ sql, line }: ScriptStatement): void {
+function rejectClusterDump({ sql, line }: ScriptStatement): void {
   const table = /^CREATE TABLE (?:IF NOT EXISTS )?"?(\w+)"? /.exec(sql)?.[1];
   if (table === undefined || !TABLE_REGISTRY.isFrameworkTable(table)) return;
   throw new InvalidValueError(

@@ -35,8 +35,8 @@ export async function openSourceDatabase(
 async function requireReadable(connection: AnyConnection, limits: CallLimits): Promise<void> {
   const pragma = async (name: string): Promise<string> =>
     String((await connection.run(`PRAGMA ${name}`, [], limits)).rows[0]?.[0]);
-  const complaint = await pragma('quick_check(1)');
-  if (complaint !== 'ok') throw unreadable(complaint.replaceAll('\n', ' '));
+  const problem = await pragma('quick_check(1)');
+  if (problem !== 'ok') throw unreadable(problem.replaceAll('\n', ' '));
   // Texts are copied as bytes.
   const encoding = await pragma('encoding');
   if (encoding === 'UTF-8') return;

@@ -1,6 +1,6 @@
 /** A histogram whose series are found once and then filled by a few additions: for what happens with every request. */
 import { Histogram } from 'prom-client';
-import type { MetricDefinition } from './metric-catalogue.js';
+import type { MetricDefinition } from './metric-catalog.js';
 
 /** One series: durations of one combination of labels. */
 export class Durations {

@@ -1,7 +1,7 @@
 /** Makes the instruments of prom-client that belong to the catalogue. */
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { DurationHistogram } from './duration-histogram.js';
-import { METRICS, type MetricDefinition } from './metric-catalogue.js';
+import { METRICS, type MetricDefinition } from './metric-catalog.js';
 
 /** Those that are set when somebody asks, by their key in the catalogue. */
 export interface Instruments {
@@ -28,7 +28,7 @@ export interface Instruments {
 }
 
 /** Registers every metric of the catalogue in `registry`. */
-export function makeInstruments(registry: Registry): Instruments {
+export function createInstruments(registry: Registry): Instruments {
   const settings = ({ name, help, labels }: MetricDefinition) => ({
     name,
     help: `${help}.`,

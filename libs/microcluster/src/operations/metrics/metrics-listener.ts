@@ -14,7 +14,7 @@ const NAME = 'metrics';
 const PATH = '/metrics';
 /** Scrapers are few; whoever holds connections open must not use up the daemon's. */
 const MAX_CONNECTIONS = 64;
-const REQUEST_LIMIT_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
 /** Open from before the start of the daemon, whose start it lets one watch, to the very end. */
 export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
@@ -44,18 +44,18 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     if (this.address === undefined) return;
     const server = createServer(
       {
-        headersTimeout: REQUEST_LIMIT_MS,
-        requestTimeout: REQUEST_LIMIT_MS,
+        headersTimeout: REQUEST_TIMEOUT_MS,
+        requestTimeout: REQUEST_TIMEOUT_MS,
         maxHeaderSize: 8 * 1024,
       },
-      (request, response) => void this.answer(request, response),
+      (request, response) => void this.respond(request, response),
     );
     server.maxConnections = MAX_CONNECTIONS;
     try {
-      const place = this.placeOf(Address.parse(this.address));
+      const listenOptions = this.listenOptionsFor(Address.parse(this.address));
       await new Promise<void>((resolve, reject) => {
         server.once('error', reject);
-        server.listen(place, resolve);
+        server.listen(listenOptions, resolve);
       });
     } catch (cause) {
       const reason = errorMessage(cause);
@@ -82,7 +82,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     });
   }
 
-  private placeOf(address: Address): ListenOptions & { readonly fd?: number } {
+  private listenOptionsFor(address: Address): ListenOptions & { readonly fd?: number } {
     const fd = this.inherited.descriptorFor(
       NAME,
       (bound) => Address.tryParse(bound)?.covers(address) === true,
@@ -90,7 +90,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     return fd === undefined ? { host: address.host, port: address.port } : { fd };
   }
 
-  private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path] = (request.url ?? '').split('?');
     if (path !== PATH) return end(response, 404, 'not found\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {

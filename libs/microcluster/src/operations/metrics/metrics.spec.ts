@@ -10,7 +10,7 @@ import { freeAddress } from '@microcluster/dqlite/free-address';
 import { metricsRoute } from '../../core-api/metrics.endpoints.js';
 import { CoreApi, ServeUnix } from '../../http/access/decorators.js';
 import { TestApplication } from '../../module/application.fixture.js';
-import { METRICS, metricsTable } from './metric-catalogue.js';
+import { METRICS, metricsTable } from './metric-catalog.js';
 import { Metrics } from './metrics.js';
 
 @CoreApi()
@@ -39,9 +39,9 @@ async function scrape(started: TestApplication): Promise<Map<string, number>> {
 describe('a daemon that belongs to no cluster', () => {
   it('shows what there is', async () => {
     await using started = await TestApplication.start();
-    const answer = await started.app.inject('/core/1.0/metrics');
-    expect(answer.statusCode).toBe(200);
-    expect(answer.headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8');
+    const response = await started.app.inject('/core/1.0/metrics');
+    expect(response.statusCode).toBe(200);
+    expect(response.headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8');
     const samples = await scrape(started);
     expect(samples.get('microcluster_database_open')).toBe(0);
     expect(samples.get('microcluster_has_leader')).toBe(0);
@@ -131,11 +131,11 @@ describe('the listener of the metrics', () => {
     expect(started.app).toBeDefined();
     const get = async (path: string, method = 'GET') => {
       const sent = request({ host: '127.0.0.1', port: port.slice(1), path, method }).end();
-      const [answer]: IncomingMessage[] = await once(sent, 'response');
-      if (answer === undefined) throw new Error('no answer');
+      const [response]: IncomingMessage[] = await once(sent, 'response');
+      if (response === undefined) throw new Error('no answer');
       let body = '';
-      for await (const chunk of answer) body += String(chunk);
-      return { status: answer.statusCode, body };
+      for await (const chunk of response) body += String(chunk);
+      return { status: response.statusCode, body };
     };
     expect(await get('/metrics')).toMatchObject({
       status: 200,
@@ -175,9 +175,9 @@ describe('the reference of the metrics', () => {
   it('names everything that is shown', async () => {
     await using started = await TestApplication.start();
     const { body } = await started.app.inject('/core/1.0/metrics');
-    const shown = [...body.matchAll(/^# TYPE (microcluster_\w+) (\w+)$/gm)].map(
+    const exposed = [...body.matchAll(/^# TYPE (microcluster_\w+) (\w+)$/gm)].map(
       ([, name, type]) => `${name} ${type}`,
     );
-    expect(shown).toEqual(Object.values(METRICS).map(({ name, type }) => `${name} ${type}`));
+    expect(exposed).toEqual(Object.values(METRICS).map(({ name, type }) => `${name} ${type}`));
   });
 });

@@ -1,15 +1,15 @@
 /** The metrics of a daemon: two histograms that are filled as things happen, and everything else read when asked for. */
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { makeInstruments } from './instruments.js';
+import { createInstruments } from './instruments.js';
 import { requestObserver, transactionObserver } from './observers.js';
-import { present } from './set-instruments.js';
+import { updateInstruments } from './update-instruments.js';
 import type { MemberSnapshot } from './snapshot.js';
 
 /** Injectable. Applications may register metrics of their own in {@link registry}; they are shown with ours. */
 export class Metrics {
   /** Everything that is shown; apart from prom-client's default registry, which is the application's. */
   readonly registry = new Registry();
-  private readonly instruments = makeInstruments(this.registry);
+  private readonly instruments = createInstruments(this.registry);
   /** Counts a request that is over. */
   readonly observeRequest = requestObserver(this.instruments.requestDuration);
   /** Counts a transaction that is over. */
@@ -42,7 +42,7 @@ export class Metrics {
       // Measuring garbage collection and the event loop costs a little; a daemon that nobody scrapes does not pay.
       collectDefaultMetrics({ register: this.registry });
     }
-    present(this.instruments, await this.snapshot());
+    updateInstruments(this.instruments, await this.snapshot());
     return this.runCollectors(() => this.registry.metrics());
   }
 }

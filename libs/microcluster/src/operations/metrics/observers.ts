@@ -11,13 +11,13 @@ const STATUS_CLASSES = ['aborted', '1xx', '2xx', '3xx', '4xx', '5xx'];
 class SeriesTable {
   private readonly rows = new Map<string, Map<string, Durations>>();
 
-  constructor(private readonly make: (first: string, second: string) => Durations) {}
+  constructor(private readonly create: (first: string, second: string) => Durations) {}
 
   find(first: string, second: string): Durations {
     let row = this.rows.get(first);
     if (row === undefined) this.rows.set(first, (row = new Map()));
     let series = row.get(second);
-    if (series === undefined) row.set(second, (series = this.make(first, second)));
+    if (series === undefined) row.set(second, (series = this.create(first, second)));
     return series;
   }
 }
@@ -26,12 +26,12 @@ class SeriesTable {
 export function requestObserver(histogram: DurationHistogram): RequestObserver {
   const tables = new Map<string, SeriesTable[]>();
   const tablesOf = (listener: string): SeriesTable[] => {
-    const made = STATUS_CLASSES.map(
+    const created = STATUS_CLASSES.map(
       (status) =>
         new SeriesTable((route, method) => histogram.add({ listener, method, route, status })),
     );
-    tables.set(listener, made);
-    return made;
+    tables.set(listener, created);
+    return created;
   };
   return ({ listener, method, route, status = 0, durationMs }) => {
     const byStatus = tables.get(listener) ?? tablesOf(listener);

@@ -4,10 +4,10 @@ import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
-import type { ClusterWatch } from './cluster-watch.js';
+import type { LeadershipTracker } from './leadership-tracker.js';
 
 /** The database gets this long for each question, milliseconds; what it does not answer is left out. */
-const QUESTION_MS = 1_000;
+const QUERY_TIMEOUT_MS = 1_000;
 /** SQLite's own count of its pages. */
 const DATABASE_SIZE =
   'SELECT page_count * page_size AS size FROM pragma_page_count(), pragma_page_size()';
@@ -47,7 +47,7 @@ export interface SnapshotSources {
     readonly isOpen: boolean;
     readonly opened: Pick<OpenEngine, 'name' | 'library' | 'stalls' | 'leader' | 'sql'>;
   };
-  readonly watch: ClusterWatch;
+  readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
   readonly certificates: () => Promise<MemberSnapshot['certificates']>;
   /** Directory of the database's files. */
@@ -80,11 +80,11 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
   const { opened } = runtime;
   const isOpen = daemon.databaseStatus().open;
   const [leader, sizeBytes, diskBytes] = await Promise.all([
-    opened.leader(timeLimit(QUESTION_MS)).catch(() => undefined),
+    opened.leader(timeLimit(QUERY_TIMEOUT_MS)).catch(() => undefined),
     isOpen ? readSize(opened).catch(() => undefined) : undefined,
     directorySize(sources.databasePath).catch(() => undefined),
   ]);
-  watch.seeLeader(leader ?? '');
+  watch.recordLeader(leader ?? '');
   return {
     engine: opened.name,
     library: opened.library,
@@ -101,7 +101,7 @@ async function readDatabase(sources: SnapshotSources): Promise<MemberSnapshot['d
 
 async function readSize({ sql }: Pick<OpenEngine, 'sql'>): Promise<number | undefined> {
   const { rows } = await sql.run(DATABASE_SIZE, [], {
-    signal: timeLimit(QUESTION_MS),
+    signal: timeLimit(QUERY_TIMEOUT_MS),
     internal: true,
   });
   const size = rows[0]?.[0];

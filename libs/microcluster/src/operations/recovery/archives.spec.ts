@@ -37,7 +37,7 @@ function archive(entries: readonly Entry[]): Buffer {
   return gzipSync(Buffer.concat([...blocks, Buffer.alloc(1024)]));
 }
 
-const honest: Entry[] = [
+const validEntries: Entry[] = [
   { path: 'cluster.yaml', content: 'a' },
   { path: 'recovery.yaml', content: 'b' },
   { path: 'metadata1', content: 'c' },
@@ -76,7 +76,7 @@ describe('the archive for the other members', () => {
       { path: './', type: 'Directory' },
       { path: './dqlite-lock' },
       { path: './info.yaml', content: 'somebody else' },
-      ...honest.map((entry) => ({ ...entry, path: `./${entry.path}` })),
+      ...validEntries.map((entry) => ({ ...entry, path: `./${entry.path}` })),
     ];
     await writeFile(file, archive(entries));
     await unpackDatabase(file, target);
@@ -88,9 +88,9 @@ describe('the archive for the other members', () => {
   });
 
   it('may have been unpacked by a browser', async () => {
-    await writeFile(file, gunzipSync(archive(honest)));
+    await writeFile(file, gunzipSync(archive(validEntries)));
     await unpackDatabase(file, target);
-    expect(Object.keys(await modes(target))).toHaveLength(honest.length);
+    expect(Object.keys(await modes(target))).toHaveLength(validEntries.length);
   });
 
   it.each<[string, Entry]>([
@@ -106,7 +106,7 @@ describe('the archive for the other members', () => {
     ['is no file but a CharacterDevice', { path: 'metadata2', type: 'CharacterDevice' }],
     ['holds "metadata1" twice', { path: './metadata1', content: 'other' }],
   ])('is refused when it %s: %j', async (reason, entry) => {
-    await writeFile(file, archive([...honest, entry]));
+    await writeFile(file, archive([...validEntries, entry]));
     await expect(unpackDatabase(file, target)).rejects.toThrow(reason);
     expect(await readdir(root)).toEqual(['recovery_db.tar.gz']);
   });
@@ -114,8 +114,11 @@ describe('the archive for the other members', () => {
   it.each<[string, Buffer]>([
     ['no archive', Buffer.from('hello')],
     ['empty', Buffer.alloc(0)],
-    ['cut off', archive(honest).subarray(0, 80)],
-    ['without a list of members', archive(honest.filter(({ path: p }) => p !== 'recovery.yaml'))],
+    ['cut off', archive(validEntries).subarray(0, 80)],
+    [
+      'without a list of members',
+      archive(validEntries.filter(({ path: p }) => p !== 'recovery.yaml')),
+    ],
   ])('is refused when it is %s, and nothing is left of it', async (_what, bytes) => {
     await writeFile(file, bytes);
     await expect(unpackDatabase(file, target)).rejects.toMatchObject({

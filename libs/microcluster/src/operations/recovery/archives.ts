@@ -9,8 +9,8 @@ import { isRaftFile } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { fileNameOf, STATE_LAYOUT } from '../../state/layout.js';
-import { isOfDatabase } from '../../state/placed-directory.js';
-import { decideEntry, TRAVELLING_FILES } from './archive-entries.js';
+import { isDatabaseFile } from '../../state/database-directory.js';
+import { decideEntry, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
 
@@ -28,7 +28,7 @@ export function backupName(time: Date): string {
 }
 
 /** What a recovery changes; the member is as it was before when they are back. */
-const CHANGED = ['daemon.yaml', 'database', 'truststore'];
+const BACKED_UP_ENTRIES = ['daemon.yaml', 'database', 'truststore'];
 
 /**
  * Keeps in an archive what a recovery changes.
@@ -38,7 +38,7 @@ const CHANGED = ['daemon.yaml', 'database', 'truststore'];
 export async function backUpDatabase(stateDir: string, now: Date): Promise<string> {
   const file = path.join(stateDir, backupName(now));
   const present = await readdir(stateDir);
-  const names = CHANGED.filter((name) => present.includes(name));
+  const names = BACKED_UP_ENTRIES.filter((name) => present.includes(name));
   const archive = tar.create(
     {
       gzip: true,
@@ -46,7 +46,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
       strict: true,
       // The database may be on another disk, and a link says nothing about what was there.
       follow: true,
-      filter: (entry) => isOfDatabase(path.basename(entry)),
+      filter: (entry) => isDatabaseFile(path.basename(entry)),
     },
     names,
   );
@@ -57,7 +57,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
 /** Packs what the other members need of the database directory: everything but who its owner is. */
 export async function packDatabase(databasePath: string, file: string): Promise<void> {
   const names = (await readdir(databasePath))
-    .filter((name) => TRAVELLING_FILES.includes(name) || isRaftFile(name))
+    .filter((name) => ARCHIVED_METADATA_FILES.includes(name) || isRaftFile(name))
     .filter((name) => !name.startsWith('tmp-'))
     .toSorted();
   const archive = tar.create({ gzip: true, cwd: databasePath, strict: true }, names);
@@ -73,7 +73,7 @@ export async function packDatabase(databasePath: string, file: string): Promise<
 export async function unpackDatabase(file: string, directory: string): Promise<void> {
   await rm(directory, { recursive: true, force: true });
   try {
-    await refuseForeignEntries(file);
+    await validateEntries(file);
     await mkdir(directory, { mode: 0o700 });
     await tar.extract({
       file,
@@ -97,23 +97,23 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
 }
 
 /** Reads the whole archive before anything of it is written. */
-async function refuseForeignEntries(file: string): Promise<void> {
-  const refusals: string[] = [];
+async function validateEntries(file: string): Promise<void> {
+  const problems: string[] = [];
   const names = new Set<string>();
   await tar.list({
     file,
     strict: true,
     onReadEntry: (entry) => {
       const decision = decideEntry({ path: entry.path, type: entry.type });
-      if (decision.kind === 'refuse') refusals.push(decision.reason);
+      if (decision.kind === 'reject') problems.push(decision.reason);
       if (decision.kind !== 'keep') return;
-      if (names.has(decision.name)) refusals.push(`it holds "${decision.name}" twice`);
+      if (names.has(decision.name)) problems.push(`it holds "${decision.name}" twice`);
       names.add(decision.name);
     },
   });
-  const [reason] = refusals;
+  const [reason] = problems;
   if (reason !== undefined) throw unreadable(file, reason);
-  for (const name of TRAVELLING_FILES) {
+  for (const name of ARCHIVED_METADATA_FILES) {
     if (!names.has(name)) throw unreadable(file, `it holds no ${name}`);
   }
 }

@@ -2,9 +2,13 @@
 import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
-import { APPLIED_TARBALL, TARBALL, takeForeignTarball } from './own-archive.js';
+import {
+  APPLIED_RECOVERY_ARCHIVE,
+  RECOVERY_ARCHIVE,
+  setAsideKnownArchive,
+} from './pending-archive.js';
 import { readPlan, runSteps, type RecoveryPlan, type RecoveryStep } from './plan.js';
-import { readOwnId, rewriteSteps } from './rewrite.js';
+import { readLocalNodeId, rewriteSteps } from './rewrite.js';
 
 /** Where it is said what was done; a Nest logger fits. */
 export interface RecoveryLog {
@@ -36,11 +40,12 @@ export async function completeInterrupted(stateDir: string): Promise<RecoveryPla
 export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promise<void> {
   const completed = await completeInterrupted(stateDir);
   if (completed !== undefined) log.warn({ event: 'recovery-completed', kind: completed.kind });
-  const waiting = await takeForeignTarball(stateDir);
-  if (waiting === 'own') log.warn({ event: 'recovery-archive-kept', file: APPLIED_TARBALL });
+  const waiting = await setAsideKnownArchive(stateDir);
+  if (waiting === 'own')
+    log.warn({ event: 'recovery-archive-kept', file: APPLIED_RECOVERY_ARCHIVE });
   if (waiting !== 'foreign') return;
-  if ((await readOwnId(stateDir)) === undefined) {
-    const reason = `${TARBALL} is in the state directory ${stateDir}, but no member's database that it could replace; remove it`;
+  if ((await readLocalNodeId(stateDir)) === undefined) {
+    const reason = `${RECOVERY_ARCHIVE} is in the state directory ${stateDir}, but no member's database that it could replace; remove it`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
   const { plan } = await prepareLoad(stateDir, currentDate());

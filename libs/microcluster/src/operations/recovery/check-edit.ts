@@ -16,10 +16,10 @@ export function checkEdit(
   current: readonly DqliteMember[],
   edited: readonly DqliteMember[],
 ): RecoveredMember[] {
-  if (edited.length !== current.length) throw refused('members cannot be added or removed');
+  if (edited.length !== current.length) throw invalidEdit('members cannot be added or removed');
   const identified = edited.map((member) => ({ ...member, id: knownId(current, member) }));
   if (new Set(identified.map(({ id }) => id)).size < edited.length) {
-    throw refused('members cannot be added or removed');
+    throw invalidEdit('members cannot be added or removed');
   }
   const seen = new Set<string>();
   const members = identified.map((member): RecoveredMember => {
@@ -27,12 +27,12 @@ export function checkEdit(
     // One that a member has had all along is no reason to refuse the recovery.
     const parse = isKept ? Address.parse : parseMemberAddress;
     const address = parse(member.address).toString();
-    if (seen.has(address)) throw refused(`Duplicate address "${member.address}"`);
+    if (seen.has(address)) throw invalidEdit(`Duplicate address "${member.address}"`);
     seen.add(address);
     return { ...member, address, role: checkedRole(member.role) };
   });
   if (!members.some(({ role }) => role === 'voter')) {
-    throw refused('At least one voter is required');
+    throw invalidEdit('At least one voter is required');
   }
   return members;
 }
@@ -44,7 +44,7 @@ export function checkEdit(
 function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): bigint {
   const ids = current.filter((member) => member.name === name).map((member) => member.id);
   const known = ids.includes(id) ? id : ids.find((one) => Number(one) === Number(id));
-  if (known === undefined) throw refused(`ID or name changed for member ${name}`);
+  if (known === undefined) throw invalidEdit(`ID or name changed for member ${name}`);
   return known;
 }
 
@@ -52,9 +52,9 @@ function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): 
 export function checkedRole(given: string): RecoveredMember['role'] {
   const role = given.toLowerCase();
   if (role === 'voter' || role === 'stand-by' || role === 'spare') return role;
-  throw refused(`invalid dqlite role "${given}"`);
+  throw invalidEdit(`invalid dqlite role "${given}"`);
 }
 
-function refused(reason: string): MicroclusterError {
+function invalidEdit(reason: string): MicroclusterError {
   return new MicroclusterError('BAD_REQUEST', { reason });
 }

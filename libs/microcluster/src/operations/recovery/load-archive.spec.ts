@@ -9,9 +9,9 @@ import { prepareLoad } from './load.js';
 import { readLogPosition } from './log-position.js';
 import { formatMembers, nodeOf, parseMembers } from './member-records.js';
 import { MEMBERS, Members, MOVED, openNode } from './member.fixture.js';
-import { TARBALL } from './own-archive.js';
+import { RECOVERY_ARCHIVE } from './pending-archive.js';
 import { recoverFromQuorumLoss } from './recover.js';
-import { holdStoppedState } from './running-daemon.js';
+import { acquireOfflineLock } from './offline-lock.js';
 
 let members: Members;
 /** The state directories of c1 before and after one more write, each after `cluster edit`. */
@@ -32,10 +32,10 @@ async function edited(state: string, list = MEMBERS, lost: string[] = []): Promi
   return copy;
 }
 
-/** A copy of `state` in which the archive of `maker` waits. */
-async function receiving(state: string, maker: string): Promise<string> {
+/** A copy of `state` in which the archive of `source` waits. */
+async function receiving(state: string, source: string): Promise<string> {
   const copy = await copyOf(state);
-  await copyFile(path.join(maker, TARBALL), path.join(copy, TARBALL));
+  await copyFile(path.join(source, RECOVERY_ARCHIVE), path.join(copy, RECOVERY_ARCHIVE));
   return copy;
 }
 
@@ -80,7 +80,7 @@ it('refuses a stale archive in the format of a Go member', async () => {
     { name: 'recovery.yaml', content: Buffer.from(formatMembers(MEMBERS)) },
   );
   const state = await copyOf(members.state('c1'));
-  await writeFile(path.join(state, TARBALL), goArchive(files, 'ustar'));
+  await writeFile(path.join(state, RECOVERY_ARCHIVE), goArchive(files, 'ustar'));
   await expect(loadRecoveryArchive(state)).rejects.toMatchObject({
     code: 'RECOVERY_ARCHIVE_STALE',
   });
@@ -110,7 +110,7 @@ it('completes an interrupted load with discardNewerData without the option', asy
 it('loads an archive that replaced the one of an interrupted load', async () => {
   const state = await receiving(members.state('c2'), stale);
   await prepareLoad(state, new Date());
-  await copyFile(path.join(newest, TARBALL), path.join(state, TARBALL));
+  await copyFile(path.join(newest, RECOVERY_ARCHIVE), path.join(state, RECOVERY_ARCHIVE));
   expect(await loadRecoveryArchive(state)).toMatchObject({ status: 'loaded' });
   expect((await readLogPosition(state))?.index).toBe((await readLogPosition(newest))?.index);
 });
@@ -120,14 +120,16 @@ it('changes nothing when it is aborted, the state is locked, or the archive is m
   const options = { discardNewerData: true };
   const signal = AbortSignal.abort(new Error('aborted'));
   await expect(loadRecoveryArchive(state, { ...options, signal })).rejects.toThrow('aborted');
-  const lock = await holdStoppedState(state);
+  const lock = await acquireOfflineLock(state);
   try {
     await expect(loadRecoveryArchive(state, options)).rejects.toThrow('Daemon is running');
   } finally {
     lock.release();
   }
-  await rm(path.join(state, TARBALL));
-  await expect(loadRecoveryArchive(state, options)).rejects.toThrow(`${TARBALL} does not exist`);
+  await rm(path.join(state, RECOVERY_ARCHIVE));
+  await expect(loadRecoveryArchive(state, options)).rejects.toThrow(
+    `${RECOVERY_ARCHIVE} does not exist`,
+  );
   expect(await readLogPosition(state)).toEqual(await readLogPosition(members.state('c1')));
   expect((await readdir(state)).filter((name) => /^(recover|db_backup)/.test(name))).toEqual([]);
 });

@@ -2,14 +2,14 @@
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { refuseMisnamedFiles } from '../../state/misnamed-files.js';
+import { rejectMisnamedFiles } from '../../state/misnamed-files.js';
 import { completeInterrupted } from './at-start.js';
 import { loadSteps, prepareLoad, type LoadOptions } from './load.js';
 import type { NewerData } from './newer-data.js';
 import { readOfflineMembers } from './offline-members.js';
-import { TARBALL, waitingTarball } from './own-archive.js';
+import { RECOVERY_ARCHIVE, pendingArchiveStatus } from './pending-archive.js';
 import { runSteps } from './plan.js';
-import { withStoppedState } from './running-daemon.js';
+import { withOfflineLock } from './offline-lock.js';
 
 /**
  * - `loaded`: the archive replaced the member's database;
@@ -39,14 +39,14 @@ export async function loadRecoveryArchive(
 ): Promise<LoadOutcome> {
   // Fails on a mistyped path before the lock creates a file there.
   await readOfflineMembers(stateDir);
-  return withStoppedState(stateDir, async () => {
-    await refuseMisnamedFiles(stateDir);
+  return withOfflineLock(stateDir, async () => {
+    await rejectMisnamedFiles(stateDir);
     const completed = await completeInterrupted(stateDir);
-    const waiting = await waitingTarball(stateDir);
+    const waiting = await pendingArchiveStatus(stateDir);
     if (waiting === 'own') return { status: 'unchanged' };
     if (waiting === 'none') {
       if (completed !== undefined) return { status: 'resumed' };
-      const reason = `${path.join(stateDir, TARBALL)} does not exist. Copy it from the member on which you ran microctl cluster edit.`;
+      const reason = `${path.join(stateDir, RECOVERY_ARCHIVE)} does not exist. Copy it from the member on which you ran microctl cluster edit.`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const { plan, backup, discarded } = await prepareLoad(stateDir, currentDate(), options);

@@ -8,16 +8,16 @@ import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { moveAside } from '../../state/placed-directory.js';
-import { withTrash } from '../../state/wipe.js';
+import { moveDatabaseInto } from '../../state/database-directory.js';
+import { withScratchDirectory } from '../../state/wipe.js';
 import { backUpDatabase, digestOfContents, syncFile, unpackDatabase } from './archives.js';
 import { checkEdit } from './check-edit.js';
 import { parseMembers, type RecoveredMember } from './member-records.js';
 import { findNewerData, newerDataError, type NewerData } from './newer-data.js';
-import { dropMemberTablePatch, writeOwnAddress, writeTrustedMembers } from './own-records.js';
+import { dropMemberTablePatch, writeLocalAddress, writeTrustedMembers } from './local-records.js';
 import { removePlan, writePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
-import { readOwnId } from './rewrite.js';
-import { rememberArchive, TARBALL } from './own-archive.js';
+import { readLocalNodeId } from './rewrite.js';
+import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
 /** Where the archive is unpacked. */
 const STAGING = STATE_LAYOUT.recoveryStaging.name;
@@ -61,23 +61,23 @@ async function unpackForLoad(
   { discardNewerData = false, signal }: LoadOptions,
 ): Promise<PreparedLoad> {
   const staging = path.join(stateDir, STAGING);
-  await unpackDatabase(path.join(stateDir, TARBALL), staging);
+  await unpackDatabase(path.join(stateDir, RECOVERY_ARCHIVE), staging);
   try {
     const members = await readList(path.join(staging, 'recovery.yaml'));
-    const self = await readOwnId(stateDir);
+    const self = await readLocalNodeId(stateDir);
     const own = members.find(({ id }) => id === self);
     if (own === undefined) {
-      const reason = `Missing local cluster member in incoming recovery.yaml; remove ${path.join(stateDir, TARBALL)}, or copy the one of this member's cluster there`;
+      const reason = `Missing local cluster member in incoming recovery.yaml; remove ${path.join(stateDir, RECOVERY_ARCHIVE)}, or copy the one of this member's cluster there`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const known = await new NodeDirectory(path.join(stateDir, 'database')).readServers();
-    if (known !== undefined && !isOfOneCluster(known, members, own.id)) {
-      const reason = `${TARBALL} is of another cluster, since it has none of the other members that this one knows; remove ${path.join(stateDir, TARBALL)}, or copy the one of this member's cluster there`;
+    if (known !== undefined && !isSameCluster(known, members, own.id)) {
+      const reason = `${RECOVERY_ARCHIVE} is of another cluster, since it has none of the other members that this one knows; remove ${path.join(stateDir, RECOVERY_ARCHIVE)}, or copy the one of this member's cluster there`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const newer = await findNewerData(stateDir, staging);
     if (newer !== undefined && !discardNewerData) throw newerDataError(stateDir, own.name, newer);
-    const archive = await digestOfContents(path.join(stateDir, TARBALL));
+    const archive = await digestOfContents(path.join(stateDir, RECOVERY_ARCHIVE));
     signal?.throwIfAborted();
     await new NodeDirectory(staging).writeInfo(own);
     await removeFileDurably(path.join(staging, 'recovery.yaml'));
@@ -90,7 +90,7 @@ async function unpackForLoad(
 }
 
 /** The founders of all clusters have one identifier; those who joined have identifiers of their own. */
-function isOfOneCluster(
+function isSameCluster(
   known: readonly { readonly id: bigint }[],
   members: readonly { readonly id: bigint }[],
   self: bigint,
@@ -106,12 +106,12 @@ export function loadSteps(
   const database = path.join(stateDir, 'database');
   const staging = path.join(stateDir, STAGING);
   return [
-    { name: 'exchange the database', run: () => exchange(stateDir, staging, database) },
+    { name: 'exchange the database', run: () => replaceDatabase(stateDir, staging, database) },
     {
       name: 'change the address in daemon.yaml',
       async run() {
         const own = members.find(({ id }) => id === self);
-        if (own !== undefined) await writeOwnAddress(stateDir, own);
+        if (own !== undefined) await writeLocalAddress(stateDir, own);
       },
     },
     {
@@ -125,11 +125,11 @@ export function loadSteps(
     {
       name: 'remove the archive',
       async run() {
-        const file = path.join(stateDir, TARBALL);
+        const file = path.join(stateDir, RECOVERY_ARCHIVE);
         if (!(await isPresent(file))) return;
         // The operator may have copied another archive here after an interruption. That one is loaded next.
         if (archive !== undefined && archive !== (await digestOfContents(file))) return;
-        await rememberArchive(stateDir, file);
+        await recordArchiveDigest(stateDir, file);
         await removeFileDurably(file);
       },
     },
@@ -138,14 +138,14 @@ export function loadSteps(
 }
 
 /** Puts the unpacked directory in the place of the old one; nothing is left to do where that happened. */
-async function exchange(stateDir: string, staging: string, database: string): Promise<void> {
+async function replaceDatabase(stateDir: string, staging: string, database: string): Promise<void> {
   if (!(await isPresent(staging))) return;
   if (await isPresent(database)) {
     // A database process that is still on its way out must not write into the new files.
     const lock = DirectoryLock.acquire(database);
     try {
-      await withTrash(stateDir, randomUUID(), async (trash) => {
-        await rm(await moveAside(database, trash), { recursive: true, force: true });
+      await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {
+        await rm(await moveDatabaseInto(database, scratch), { recursive: true, force: true });
       });
     } finally {
       lock.release();

@@ -4,7 +4,7 @@ import { readLogHistory, type LogHistory } from '@microcluster/dqlite/internal';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { readOwnId } from './rewrite.js';
+import { readLocalNodeId } from './rewrite.js';
 
 /** The end of a member's Raft log. The higher term is newer; with equal terms, the higher index is newer. */
 export interface MemberLogPosition {
@@ -25,7 +25,7 @@ export interface MemberLogPosition {
  */
 export async function readLogPosition(stateDir: string): Promise<MemberLogPosition | undefined> {
   const database = path.join(stateDir, 'database');
-  const id = await readOwnId(stateDir);
+  const id = await readLocalNodeId(stateDir);
   if (id === undefined || (await recordedEngine(database)) === 'sqlite') return undefined;
   const { position } = await historyOf(database);
   return { id, ...position };

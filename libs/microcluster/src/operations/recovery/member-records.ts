@@ -23,7 +23,7 @@ export interface RecoveredMember extends DqliteMember {
 }
 
 /** Of what an error says about a text; it may quote a key or a line of any length. */
-const MOST_SAID = 200;
+const MAX_DETAIL_LENGTH = 200;
 
 /** Some tools can keep an identifier whole only as a text. */
 const identifier = z.union(
@@ -102,7 +102,7 @@ function issuePath({ path }: { readonly path: readonly PropertyKey[] }): string 
 }
 
 function shortened(detail: string): string {
-  return detail.length <= MOST_SAID ? detail : `${detail.slice(0, MOST_SAID)}...`;
+  return detail.length <= MAX_DETAIL_LENGTH ? detail : `${detail.slice(0, MAX_DETAIL_LENGTH)}...`;
 }
 
 function badRequest(reason: string, cause: unknown): MicroclusterError {

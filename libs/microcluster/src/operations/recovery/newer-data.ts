@@ -4,7 +4,7 @@ import type { LogPosition } from '@microcluster/dqlite';
 import { hasEntriesMissingFrom } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { historyOf } from './log-position.js';
-import { TARBALL } from './own-archive.js';
+import { RECOVERY_ARCHIVE } from './pending-archive.js';
 
 /** A member's log has entries that an archive lacks. */
 export interface NewerData {
@@ -38,7 +38,7 @@ export async function findNewerData(
 export function newerDataError(stateDir: string, name: string, data: NewerData): MicroclusterError {
   const code = data.hasDiverged ? 'RECOVERY_ARCHIVE_DIVERGED' : 'RECOVERY_ARCHIVE_STALE';
   return new MicroclusterError(code, {
-    file: path.join(stateDir, TARBALL),
+    file: path.join(stateDir, RECOVERY_ARCHIVE),
     name,
     stateDir,
     memberPosition: describe(data.member),

@@ -3,18 +3,18 @@ import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { certificateOfLost } from '../../state/trust/lost-member.js';
+import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';
 import { backUpDatabase } from './archives.js';
 import { completeInterrupted, stepsOf } from './at-start.js';
 import { checkEdit } from './check-edit.js';
-import { refuseRunningMembers } from './contact-members.js';
+import { rejectRunningMembers } from './running-members.js';
 import type { DqliteMember } from './member-records.js';
 import { readOfflineMembers } from './offline-members.js';
 import { runSteps, writePlan, type LostMember, type RecoveryPlan } from './plan.js';
 import { requireData } from './require-data.js';
-import { readOwnId, removeLeftovers } from './rewrite.js';
-import { withStoppedState } from './running-daemon.js';
-import { TARBALL, waitingTarball } from './own-archive.js';
+import { readLocalNodeId, removeLeftovers } from './rewrite.js';
+import { withOfflineLock } from './offline-lock.js';
+import { RECOVERY_ARCHIVE, pendingArchiveStatus } from './pending-archive.js';
 
 /** What a recovery leaves for the operator. */
 export interface RecoveryOutcome {
@@ -51,15 +51,19 @@ export async function recoverFromQuorumLoss(
 ): Promise<RecoveryOutcome> {
   // Reads only, so that a mistyped path is not made into a state directory by the lock.
   await readOfflineMembers(stateDir);
-  return withStoppedState(stateDir, async () => {
-    await refuseEmbedded(stateDir);
+  return withOfflineLock(stateDir, async () => {
+    await rejectEmbeddedEngine(stateDir);
     await completeInterrupted(stateDir);
     const current = await readOfflineMembers(stateDir);
     const edited = checkEdit(current, members);
-    const lost = await strangersFrom(edited, await readOwnId(stateDir), options.lost ?? []);
+    const lost = await resolveLostMembers(
+      edited,
+      await readLocalNodeId(stateDir),
+      options.lost ?? [],
+    );
     await requireData(path.join(stateDir, 'database'));
-    await refuseWaitingTarball(stateDir);
-    await refuseRunningMembers(
+    await rejectPendingArchive(stateDir);
+    await rejectRunningMembers(
       stateDir,
       [...current, ...edited],
       options.signal,
@@ -69,19 +73,19 @@ export async function recoverFromQuorumLoss(
     await removeLeftovers(stateDir);
     const plan: RecoveryPlan = {
       kind: 'rewrite',
-      self: await ownId(stateDir),
+      self: await requireLocalNodeId(stateDir),
       members: edited,
       lost,
     };
     const backup = await backUpDatabase(stateDir, currentDate());
     await writePlan(stateDir, plan);
     await runSteps(stepsOf(stateDir, plan));
-    return { tarball: path.join(stateDir, TARBALL), backup };
+    return { tarball: path.join(stateDir, RECOVERY_ARCHIVE), backup };
   });
 }
 
 /** @throws MicroclusterError `BAD_REQUEST` when one is not among the members, or is this one */
-async function strangersFrom(
+async function resolveLostMembers(
   members: readonly DqliteMember[],
   self: bigint | undefined,
   names: readonly string[],
@@ -96,12 +100,12 @@ async function strangersFrom(
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
   return Promise.all(
-    names.map(async (name) => ({ name, certificate: await certificateOfLost(name) })),
+    names.map(async (name) => ({ name, certificate: await generateLostMemberCertificate(name) })),
   );
 }
 
-async function ownId(stateDir: string): Promise<bigint> {
-  const id = await readOwnId(stateDir);
+async function requireLocalNodeId(stateDir: string): Promise<bigint> {
+  const id = await readLocalNodeId(stateDir);
   if (id !== undefined) return id;
   throw new MicroclusterError('STATE_FILE_UNREADABLE', {
     file: path.join(stateDir, 'database', 'info.yaml'),
@@ -110,13 +114,13 @@ async function ownId(stateDir: string): Promise<bigint> {
 }
 
 /** The archive of another member would be lost, and with it the newer data, perhaps. */
-async function refuseWaitingTarball(stateDir: string): Promise<void> {
-  if ((await waitingTarball(stateDir)) !== 'foreign') return;
-  const reason = `${path.join(stateDir, TARBALL)} waits to be loaded at the next start, and would be written over; start the daemon to load it, or delete it to recover from this member instead`;
+async function rejectPendingArchive(stateDir: string): Promise<void> {
+  if ((await pendingArchiveStatus(stateDir)) !== 'foreign') return;
+  const reason = `${path.join(stateDir, RECOVERY_ARCHIVE)} waits to be loaded at the next start, and would be written over; start the daemon to load it, or delete it to recover from this member instead`;
   throw new MicroclusterError('CONFLICT', { reason });
 }
 
-async function refuseEmbedded(stateDir: string): Promise<void> {
+async function rejectEmbeddedEngine(stateDir: string): Promise<void> {
   if ((await recordedEngine(path.join(stateDir, 'database'))) !== 'sqlite') return;
   throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
 }

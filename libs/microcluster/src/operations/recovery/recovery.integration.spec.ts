@@ -20,7 +20,7 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
 import { readTrustFiles } from '../../state/trust/trust-files.js';
 import { recoverAtStart, stepsOf } from './at-start.js';
-import { refuseRunningMembers } from './contact-members.js';
+import { rejectRunningMembers } from './running-members.js';
 import { goArchive, type GoFormat } from './go-archive.fixture.js';
 import { loadSteps, prepareLoad } from './load.js';
 import { MEMBERS, Members, MOVED, openNode } from './member.fixture.js';
@@ -180,10 +180,10 @@ describe('the member whose data the cluster goes on with', () => {
     await attempt('c2');
     const after = await trusted();
     expect(after.get('c1.yaml')?.certificate).toBe(before.get('c1.yaml')?.certificate);
-    const stranger = after.get('c2.yaml')?.certificate ?? '';
-    expect(stranger).not.toBe(before.get('c2.yaml')?.certificate);
+    const replacement = after.get('c2.yaml')?.certificate ?? '';
+    expect(replacement).not.toBe(before.get('c2.yaml')?.certificate);
     expect(await readFile(path.join(state, 'patch.global.sql'), 'utf8')).toBe(
-      `${PATCH}UPDATE core_cluster_members SET certificate = '${stranger}' WHERE name = 'c2';\n`,
+      `${PATCH}UPDATE core_cluster_members SET certificate = '${replacement}' WHERE name = 'c2';\n`,
     );
   });
 
@@ -226,7 +226,7 @@ describe('asking whether members are running', () => {
         { name: 'c1', address: '127.0.0.1:1' },
         { name: 'c2', address: `127.0.0.1:${peer.port}` },
       ];
-      await expect(refuseRunningMembers(state, members, undefined, 5_000)).rejects.toThrow(
+      await expect(rejectRunningMembers(state, members, undefined, 5_000)).rejects.toThrow(
         'Contacted cluster member at "c2"; please shut down all cluster members',
       );
       expect(peer.requests.map(({ url }) => url)).toEqual(['/core/1.0']);

@@ -12,9 +12,9 @@ import { isSystemError } from '../../errors/system-error.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { packDatabase } from './archives.js';
 import { formatMembers, nodeOf } from './member-records.js';
-import { patchMemberTable, writeOwnAddress, writeTrustedMembers } from './own-records.js';
+import { patchMemberTable, writeLocalAddress, writeTrustedMembers } from './local-records.js';
 import { removePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
-import { rememberArchive, TARBALL } from './own-archive.js';
+import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
 /** Travels with the data: the list of members, which also says that the Raft configuration was rewritten. */
 const LIST_FILE = 'recovery.yaml';
@@ -26,7 +26,7 @@ export function rewriteSteps(
 ): readonly RecoveryStep[] {
   const database = path.join(stateDir, 'database');
   const list = path.join(database, LIST_FILE);
-  const tarball = path.join(stateDir, TARBALL);
+  const tarball = path.join(stateDir, RECOVERY_ARCHIVE);
   const nodes = members.map(nodeOf);
   return [
     {
@@ -44,7 +44,7 @@ export function rewriteSteps(
         const packed = path.join(stateDir, STATE_LAYOUT.newRecoveryArchive.name);
         await packDatabase(database, packed);
         // Known as our own before it is there: this member must never take it for another one's.
-        await rememberArchive(stateDir, packed);
+        await recordArchiveDigest(stateDir, packed);
         await rename(packed, tarball);
         await syncDirectory(stateDir);
         await removeFileDurably(list);
@@ -54,7 +54,7 @@ export function rewriteSteps(
       name: 'change the addresses in daemon.yaml',
       async run() {
         const own = members.find(({ id }) => id === self);
-        if (own !== undefined) await writeOwnAddress(stateDir, own);
+        if (own !== undefined) await writeLocalAddress(stateDir, own);
       },
     },
     {
@@ -70,7 +70,7 @@ export function rewriteSteps(
 }
 
 /** The identifier of the member whose database directory it is; undefined where there is none. */
-export async function readOwnId(stateDir: string): Promise<bigint | undefined> {
+export async function readLocalNodeId(stateDir: string): Promise<bigint | undefined> {
   return (await new NodeDirectory(path.join(stateDir, 'database')).readInfo())?.id;
 }
 

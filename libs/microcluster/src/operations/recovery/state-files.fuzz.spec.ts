@@ -19,8 +19,8 @@ import { finishReplacement, readTrustFiles } from '../../state/trust/trust-files
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { formatTrustFile } from '../../state/trust/trusted-member.js';
 import { finishWipe } from '../../state/wipe.js';
-import { textBackup } from '../backup/text-backup.fixture.js';
-import { readTextBackup } from '../backup/text-backup.js';
+import { textBackup } from '../backup/legacy/text-backup.fixture.js';
+import { readTextBackup } from '../backup/legacy/text-backup.js';
 import { packDatabase, unpackDatabase } from './archives.js';
 import { formatMembers, parseMembers } from './member-records.js';
 import { readOfflineMembers } from './offline-members.js';
@@ -68,7 +68,7 @@ async function contentOf(directory: string): Promise<Record<string, string>> {
 }
 
 /** A sentence of ours that says which file it is about, and nothing of a key. */
-function expectFault(error: unknown, what: string, ...codes: MicroclusterErrorCode[]): void {
+function expectSafeError(error: unknown, what: string, ...codes: MicroclusterErrorCode[]): void {
   if (!isMicroclusterError(error, ...codes)) throw error;
   expect(error.message).toContain(what);
   expect(error.message).not.toContain('\n');
@@ -95,7 +95,7 @@ async function survives(
       try {
         await read();
       } catch (error) {
-        expectFault(error, name.split('/').at(-1) ?? name, ...codes);
+        expectSafeError(error, name.split('/').at(-1) ?? name, ...codes);
       }
       expect(await contentOf(root)).toEqual(before);
     }),
@@ -160,7 +160,7 @@ describe('a damaged file is told by its name, and nothing is written over it', (
         try {
           await finishWipe(state);
         } catch (error) {
-          expectFault(error, path.join(state, '.wipe'), 'STATE_FILE_UNREADABLE');
+          expectSafeError(error, path.join(state, '.wipe'), 'STATE_FILE_UNREADABLE');
           expect(await contentOf(state)).toMatchObject({ 'daemon.yaml': 'precious' });
           return;
         }
@@ -185,8 +185,8 @@ describe('a damaged file', () => {
           await writeFile(file, bytes);
           await store.reload();
           expect(store.list()).toHaveLength(1);
-          const { entries, faults } = await readTrustFiles(directory);
-          expect([...entries.keys(), ...faults.keys()]).toEqual(['c1.yaml']);
+          const { entries, invalidFiles } = await readTrustFiles(directory);
+          expect([...entries.keys(), ...invalidFiles.keys()]).toEqual(['c1.yaml']);
           expect(await readFile(file)).toEqual(bytes);
         }),
       );
@@ -204,8 +204,8 @@ describe('a damaged file', () => {
         await mkdir(directory);
         await writeFile(path.join(directory, '.replace.json'), bytes);
         const fault = await finishReplacement(directory);
-        const { entries, faults } = await readTrustFiles(directory);
-        expect(faults.size).toBe(0);
+        const { entries, invalidFiles } = await readTrustFiles(directory);
+        expect(invalidFiles.size).toBe(0);
         expect(fault === undefined || entries.size === 0).toBe(true);
         const files = Object.keys(await contentOf(around)).toSorted();
         expect(files).toEqual([...entries.keys()].map((file) => path.join('truststore', file)));
@@ -232,7 +232,7 @@ describe('a damaged file', () => {
           const read = parseMembers(bytes.toString('utf8'), 'recovery.yaml');
           expect(read.every(({ id }) => typeof id === 'bigint')).toBe(true);
         } catch (error) {
-          expectFault(error, 'recovery.yaml', 'BAD_REQUEST');
+          expectSafeError(error, 'recovery.yaml', 'BAD_REQUEST');
         }
       }),
     );
@@ -260,7 +260,7 @@ describe('a damaged archive', () => {
             'recovery.yaml',
           ]);
         } catch (error) {
-          expectFault(error, file, 'STATE_FILE_UNREADABLE');
+          expectSafeError(error, file, 'STATE_FILE_UNREADABLE');
           expect(await readdir(root)).not.toContain('recovery_db');
         }
       }),
@@ -283,7 +283,7 @@ describe('a damaged archive', () => {
           const { records } = await readTextBackup(Readable.from([bytes]), 'The backup');
           for await (const _record of records);
         } catch (error) {
-          expectFault(error, 'The backup', 'BAD_REQUEST');
+          expectSafeError(error, 'The backup', 'BAD_REQUEST');
         }
       }),
       { examples: [[quotedInTheError]] },

@@ -17,10 +17,10 @@ import {
   expiryOf,
   fingerprintOf,
   isWithinValidity,
-  keyPairFault,
+  keyPairProblem,
   pemOfCertificate,
 } from './inspect.js';
-import { receivedAuthority } from './received-authority.js';
+import { parseReceivedCa } from './received-ca.js';
 
 const NOW = new Date('2027-01-01T00:00:00Z');
 const pair = await generateKeyPair({ commonName: 'a.test', now: NOW });
@@ -85,7 +85,7 @@ describe('a damaged certificate', () => {
         const sent = { cert, key: intact ? pair.privateKey : key, ca: '' };
         const fault = faultOf(() => checkKeyPair('cluster', sent, { names: 'dns', now: NOW }));
         if (fault === undefined) {
-          expect(keyPairFault({ certificate: sent.cert, privateKey: sent.key })).toBeUndefined();
+          expect(keyPairProblem({ certificate: sent.cert, privateKey: sent.key })).toBeUndefined();
           expect(isWithinValidity(sent.cert, NOW)).toBe(true);
           return;
         }
@@ -103,7 +103,7 @@ describe('a damaged certificate', () => {
     );
     fc.assert(
       fc.property(received, (text) => {
-        expect(receivedAuthority(text) ?? '-----BEGIN').toMatch(/-----BEGIN/);
+        expect(parseReceivedCa(text) ?? '-----BEGIN').toMatch(/-----BEGIN/);
         expect(faultOf(() => pemOfCertificate(Buffer.from(text, 'latin1'))) ?? undefined).toSatisfy(
           (fault: unknown) => fault === undefined || isInvalidValueError(fault),
         );

@@ -22,7 +22,7 @@ import {
   dnsNamesOf,
   fingerprintOf,
   isWithinValidity,
-  keyPairFault,
+  keyPairProblem,
   pemOfCertificate,
 } from './inspect.js';
 import { loadKeyPair, loadOrGenerateKeyPair, writeKeyPair } from './key-pair-files.js';
@@ -82,7 +82,7 @@ describe('a generated key pair', () => {
     expect(pair.privateKey).toMatch(/^-----BEGIN EC PRIVATE KEY-----\n/);
     expect(certificate.checkPrivateKey(createPrivateKey(pair.privateKey))).toBe(true);
     expect(certificate.verify(certificate.publicKey)).toBe(true);
-    expect(keyPairFault(pair)).toBeUndefined();
+    expect(keyPairProblem(pair)).toBeUndefined();
     expect(certificate.toString()).toBe(pair.certificate);
   });
 
@@ -166,10 +166,10 @@ describe('reading certificates', () => {
 
   it('tells a foreign key from a broken one, and never quotes it', async () => {
     const [a, b] = await Promise.all([generateKeyPair(), generateKeyPair()]);
-    expect(keyPairFault({ ...a, privateKey: b.privateKey })).toMatch(/does not belong/);
-    expect(keyPairFault({ ...a, privateKey: 'secret' })).toMatch(/^the private key is not/);
-    expect(keyPairFault({ ...a, certificate: 'x' })).toMatch(/^the certificate is not/);
-    expect(keyPairFault({ ...a, certificate: b.certificate + a.certificate })).toBe(
+    expect(keyPairProblem({ ...a, privateKey: b.privateKey })).toMatch(/does not belong/);
+    expect(keyPairProblem({ ...a, privateKey: 'secret' })).toMatch(/^the private key is not/);
+    expect(keyPairProblem({ ...a, certificate: 'x' })).toMatch(/^the certificate is not/);
+    expect(keyPairProblem({ ...a, certificate: b.certificate + a.certificate })).toBe(
       'the certificate of the private key is number 2 in its file; put it first, and those of its authorities after it',
     );
   });
@@ -219,7 +219,7 @@ describe('key pair files', () => {
   it('are generated beside those of other names', async () => {
     const others = ['web2.key', 'web.example.crt', 'web.ca', 'site.pem'];
     for (const file of others) await writeFile(path.join(directory, file), '');
-    expect(keyPairFault(await loadOrGenerateKeyPair(directory, 'web'))).toBeUndefined();
+    expect(keyPairProblem(await loadOrGenerateKeyPair(directory, 'web'))).toBeUndefined();
   });
 
   it('keep the old pair and refuse a pair that does not fit', async () => {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { exposedKeys, rememberReadableKeys, warnOfReadableKeys } from './exposed-keys.js';
+import { exposedKeys, recordReadableKeys, warnAboutReadableKeys } from './exposed-keys.js';
 import { generateKeyPair } from './generate.js';
 import { loadKeyPair, writeKeyPair } from './key-pair-files.js';
 
@@ -27,7 +27,7 @@ it('names each private key that others may read, and no other file', async () =>
     await chmod(path.join(root, name), mode);
   }
   const warnings: unknown[] = [];
-  await warnOfReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
+  await warnAboutReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
   expect(warnings).toMatchObject([
     { event: 'private-key-exposed', file: path.join(root, 'cluster.key'), mode: '644' },
     { event: 'private-key-exposed', file: path.join(root, 'certificates/extra.key'), mode: '620' },
@@ -45,7 +45,7 @@ it('leaves links to whoever renews what they lead to, and passes over those that
   for (const name of ['web.crt', 'web.key']) await symlink(combined, path.join(certificates, name));
   await symlink('/nowhere/mounted', path.join(certificates, 'away.key'));
   const warnings: unknown[] = [];
-  await warnOfReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
+  await warnAboutReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
 
   expect(warnings).toContainEqual(
     expect.objectContaining({ file: path.join(certificates, 'web.crt'), mode: '644' }),
@@ -70,7 +70,7 @@ it.skipIf(process.getuid?.() !== 0)(
       }
       mount('remount,ro');
       const warnings: unknown[] = [];
-      await warnOfReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
+      await warnAboutReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
       expect(warnings).toMatchObject([{ todo: expect.stringContaining('move the private key') }]);
     } finally {
       execFileSync('umount', [certificates]);
@@ -92,7 +92,7 @@ it('takes a key out of the file of its certificate, and leaves the only copy of 
   };
   for (const [name, text] of Object.entries(files)) await writeFile(path.join(root, name), text);
   const warnings: unknown[] = [];
-  await warnOfReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
+  await warnAboutReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
 
   expect(warnings).toEqual(
     expect.arrayContaining([
@@ -118,7 +118,7 @@ it('leaves a key alone that was taken for an authority, says so, and sends it to
   await writeKeyPair(root, 'cluster', own);
   await writeFile(path.join(root, 'cluster.ca'), own.privateKey);
   const warnings: unknown[] = [];
-  await warnOfReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
+  await warnAboutReadableKeys(root, { warn: (message: unknown) => warnings.push(message) });
   expect(warnings).toMatchObject([{ todo: expect.stringContaining('move the private key') }]);
   expect(await loadKeyPair(root, 'cluster')).toEqual(own);
 });
@@ -139,9 +139,9 @@ describe('a key that others could read', () => {
 
   it('is remembered after the file was closed, until there is a new one', async () => {
     await chmod(file, 0o644);
-    await rememberReadableKeys(root, silent);
+    await recordReadableKeys(root, silent);
     await chmod(file, 0o600);
-    await warnOfReadableKeys(root, silent);
+    await warnAboutReadableKeys(root, silent);
     expect(await exposedKeys(root)).toEqual([{ name: 'server', file }]);
     expect((await stat(path.join(root, 'exposed-keys.json'))).mode & 0o777).toBe(0o600);
     await writeKeyPair(root, 'server', await generateKeyPair());
@@ -154,7 +154,7 @@ describe('a key that others could read', () => {
       certificate,
       (await readFile(file, 'utf8')) + (await readFile(certificate, 'utf8')),
     );
-    await warnOfReadableKeys(root, silent);
+    await warnAboutReadableKeys(root, silent);
     expect(await exposedKeys(root)).toEqual([{ name: 'server', file: certificate }]);
   });
 
@@ -164,21 +164,21 @@ describe('a key that others could read', () => {
       await writeFile(one, (await readFile(one, 'utf8')).replace(/^/gm, '  '));
     }
     await chmod(file, 0o644);
-    await rememberReadableKeys(root, silent);
+    await recordReadableKeys(root, silent);
     expect(await exposedKeys(root)).toEqual([{ name: 'server', file }]);
   });
 
   it('is none where nobody else gets into the directory', async () => {
     await chmod(root, 0o700);
     await chmod(file, 0o644);
-    await rememberReadableKeys(root, silent);
+    await recordReadableKeys(root, silent);
     expect(await exposedKeys(root)).toEqual([]);
   });
 
   it('is looked for in spite of a damaged memory', async () => {
     await writeFile(path.join(root, 'exposed-keys.json'), '{');
     await chmod(file, 0o644);
-    await rememberReadableKeys(root, silent);
+    await recordReadableKeys(root, silent);
     expect(await exposedKeys(root)).toHaveLength(1);
   });
 });

@@ -16,13 +16,13 @@ import {
 } from '../../protocol/pem.js';
 import { isLink, isPresent, readIfPresent } from '../file-presence.js';
 import { STATE_LAYOUT } from '../layout.js';
-import { readersOf } from '../open-places.js';
+import { readersOf } from '../insecure-paths.js';
 import { jsonFormat, StateFile } from '../state-file.js';
 import { publicKeyIdOf } from './inspect.js';
 
-const OTHERS = 0o077;
+const GROUP_AND_OTHERS = 0o077;
 
-const memorySchema = z.array(
+const recordsSchema = z.array(
   z.object({
     /** `server`, `cluster`, or an additional server's name. */
     name: z.string(),
@@ -32,12 +32,12 @@ const memorySchema = z.array(
     file: z.string(),
   }),
 );
-type Memory = z.output<typeof memorySchema>;
+type ExposureRecords = z.output<typeof recordsSchema>;
 type Log = Pick<LoggerService, 'warn'>;
 
 const exposedKeysFile = new StateFile({
   entry: STATE_LAYOUT.exposedKeys,
-  format: jsonFormat(memorySchema),
+  format: jsonFormat(recordsSchema),
   // The next check finds every key that is still readable.
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
@@ -55,20 +55,20 @@ export interface ExposedKey {
  * is in the file of a certificate, which is for everybody, and out of which it is taken. Remembers those that others
  * could read.
  */
-export async function warnOfReadableKeys(stateDir: string, logger: Log): Promise<void> {
-  await rememberReadableKeys(stateDir, logger);
+export async function warnAboutReadableKeys(stateDir: string, logger: Log): Promise<void> {
+  await recordReadableKeys(stateDir, logger);
   for (const file of await filesIn(stateDir)) {
     if (file.endsWith('.key')) await checkMode(file, logger);
-    else if (/\.(crt|ca)$/.test(file)) await takeOutKey(stateDir, file, logger);
+    else if (/\.(crt|ca)$/.test(file)) await removeEmbeddedKey(stateDir, file, logger);
   }
 }
 
 /** Remembers the keys that others can read now, before somebody closes the files. Never rejects. */
-export async function rememberReadableKeys(stateDir: string, logger: Log): Promise<void> {
+export async function recordReadableKeys(stateDir: string, logger: Log): Promise<void> {
   try {
     for (const file of await filesIn(stateDir)) {
       if (!file.endsWith('.key') || (await readersOf(stateDir, file)) === undefined) continue;
-      await remember(stateDir, file, await readFile(file, 'utf8'));
+      await recordKeyFile(stateDir, file, await readFile(file, 'utf8'));
     }
   } catch (error) {
     // A full disk, say, which is no reason not to start or to answer.
@@ -78,8 +78,8 @@ export async function rememberReadableKeys(stateDir: string, logger: Log): Promi
 
 /** The remembered keys that have not been replaced. */
 export async function exposedKeys(stateDir: string): Promise<ExposedKey[]> {
-  const memory = await inUse(stateDir, await read(stateDir));
-  return memory.map(({ name, file }) => ({ name, file }));
+  const records = await stillInUse(stateDir, await readRecords(stateDir));
+  return records.map(({ name, file }) => ({ name, file }));
 }
 
 /**
@@ -88,33 +88,33 @@ export async function exposedKeys(stateDir: string): Promise<ExposedKey[]> {
  *
  * @param pem a text with the key or its certificate
  */
-async function rememberExposedKey(
+async function recordExposedKey(
   stateDir: string,
   { name, file }: ExposedKey,
   pem: string,
 ): Promise<void> {
   const key = publicKeyIdOf(pem);
-  const memory = await read(stateDir);
-  if (key === undefined || memory.some((one) => one.key === key && one.file === file)) return;
-  const current = await inUse(stateDir, memory);
+  const records = await readRecords(stateDir);
+  if (key === undefined || records.some((one) => one.key === key && one.file === file)) return;
+  const current = await stillInUse(stateDir, records);
   // The doctor may be root's, who must not leave a file behind that the daemon cannot read. That has made the database.
   const { uid, gid } = await stat(path.join(stateDir, 'database')).catch(() => stat(stateDir));
   await exposedKeysFile.write(stateDir, [...current, { name, key, file }], { uid, gid });
 }
 
 /** Told by the certificates, which every account that may ask can read. */
-async function inUse(stateDir: string, memory: Memory): Promise<Memory> {
-  const found: Memory = [];
-  for (const one of memory) {
-    const isOwn = one.name === 'server' || one.name === 'cluster';
-    const directory = isOwn ? stateDir : path.join(stateDir, 'certificates');
+async function stillInUse(stateDir: string, records: ExposureRecords): Promise<ExposureRecords> {
+  const found: ExposureRecords = [];
+  for (const one of records) {
+    const isTopLevel = one.name === 'server' || one.name === 'cluster';
+    const directory = isTopLevel ? stateDir : path.join(stateDir, 'certificates');
     const certificate = await readIfPresent(path.join(directory, `${one.name}.crt`));
     if (certificate !== undefined && publicKeyIdOf(certificate) === one.key) found.push(one);
   }
   return found;
 }
 
-async function read(stateDir: string): Promise<Memory> {
+async function readRecords(stateDir: string): Promise<ExposureRecords> {
   return (await exposedKeysFile.read(stateDir)) ?? [];
 }
 
@@ -125,17 +125,17 @@ async function filesIn(stateDir: string): Promise<string[]> {
   const files = directories.flatMap((directory, at) =>
     (names[at] ?? []).map((name) => path.join(directory, name)),
   );
-  const areThere = await Promise.all(files.map(isPresent));
-  return files.filter((_, index) => areThere[index]);
+  const exists = await Promise.all(files.map(isPresent));
+  return files.filter((_, index) => exists[index]);
 }
 
-function remember(stateDir: string, file: string, pem: string): Promise<void> {
-  return rememberExposedKey(stateDir, { name: path.parse(file).name, file }, pem);
+function recordKeyFile(stateDir: string, file: string, pem: string): Promise<void> {
+  return recordExposedKey(stateDir, { name: path.parse(file).name, file }, pem);
 }
 
 async function checkMode(file: string, logger: Log): Promise<void> {
   const { mode } = await stat(file);
-  if ((mode & OTHERS) === 0) return;
+  if ((mode & GROUP_AND_OTHERS) === 0) return;
   const todo = hintFor('KEY_FILE_READABLE');
   logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
 }
@@ -144,12 +144,12 @@ async function checkMode(file: string, logger: Log): Promise<void> {
  * Only a key that is in its own file as well is taken out: of another, this may be the only copy. What a link leads to
  * belongs to whoever renews it there.
  */
-async function takeOutKey(stateDir: string, file: string, logger: Log): Promise<void> {
+async function removeEmbeddedKey(stateDir: string, file: string, logger: Log): Promise<void> {
   const text = decodeText(await readFile(file));
   if (!holdsPrivateKey(text)) return;
   const { mode } = await stat(file);
   if (await isLink(file)) {
-    if ((mode & OTHERS) === 0) return;
+    if ((mode & GROUP_AND_OTHERS) === 0) return;
     const todo = hintFor('KEY_IN_LINKED_CERTIFICATE');
     logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
     return;
@@ -157,9 +157,9 @@ async function takeOutKey(stateDir: string, file: string, logger: Log): Promise<
   const key = (await readIfPresent(file.replace(/\.(crt|ca)$/, '.key'))) ?? '';
   const isCopy = certificateBlocks(text).length > 0 && isSameKey(text, key);
   // Also where nobody could read the file: members sent each other its text, and the member table had it.
-  if (isCopy) await remember(stateDir, file, key);
-  const isTakenOut = isCopy && (await replaceIfPossible(file, certificatesIn(text), mode & 0o777));
-  const todo = hintFor(isTakenOut ? 'KEY_REMOVED_FROM_CERTIFICATE' : 'KEY_IN_CERTIFICATE');
+  if (isCopy) await recordKeyFile(stateDir, file, key);
+  const wasRemoved = isCopy && (await replaceIfPossible(file, certificatesIn(text), mode & 0o777));
+  const todo = hintFor(wasRemoved ? 'KEY_REMOVED_FROM_CERTIFICATE' : 'KEY_IN_CERTIFICATE');
   logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
 }
 

@@ -5,22 +5,25 @@ import { originalName } from '../../protocol/operator-input/original-name.js';
 import { isLink, isPresent } from '../file-presence.js';
 
 /** What follows the name of a pair where other programs and systems have named its files. */
-const OTHER_ENDINGS =
+const ALTERNATIVE_SUFFIXES =
   /^(?:\.(?:crt|cer|cert|der|pem|key|p12|pfx)|[-_.](?:crt|cert|key|fullchain|chain|privkey)\.pem)$/;
 /** What certbot, Kubernetes and others call the files of every pair. */
-const NAMELESS = /^(?:fullchain|chain|cert|privkey|tls|server)\d*\.(?:pem|crt|key)$/;
+const GENERIC_NAME = /^(?:fullchain|chain|cert|privkey|tls|server)\d*\.(?:pem|crt|key)$/;
 
 /**
  * Looks for a part of a pair, under its own name or another.
  *
  * @returns undefined where the pair is complete, or nothing of it is there
  */
-export async function incompletePair(directory: string, name: string): Promise<string | undefined> {
+export async function describeIncompletePair(
+  directory: string,
+  name: string,
+): Promise<string | undefined> {
   const found = await readdir(directory);
   const files = [`${name}.crt`, `${name}.key`];
-  const loose = await linksToNothing(directory, files);
-  if (loose.length > 0) {
-    return `${loose.join(', ')} in ${directory} ${loose.length === 1 ? 'is a link' : 'are links'} to what is not there; mount or restore that, or remove the link`;
+  const dangling = await danglingLinks(directory, files);
+  if (dangling.length > 0) {
+    return `${dangling.join(', ')} in ${directory} ${dangling.length === 1 ? 'is a link' : 'are links'} to what is not there; mount or restore that, or remove the link`;
   }
   const missing = files.filter((file) => !found.includes(file));
   const present = files.filter((file) => found.includes(file));
@@ -28,32 +31,32 @@ export async function incompletePair(directory: string, name: string): Promise<s
   if (missing.length === 0 || present.length + misnamed.length === 0) return undefined;
   const subject =
     missing.length === 1 ? `file ${missing[0]} is` : `files ${missing.join(', ')} are`;
-  const beside = [...present, ...misnamed].join(', ');
+  const existing = [...present, ...misnamed].join(', ');
   const todo =
     misnamed.length === 0
-      ? `put it there, or remove ${beside}`
+      ? `put it there, or remove ${existing}`
       : `${misnamed.join(', ')} is not read under this name; rename it`;
-  return `the ${subject} missing beside ${beside} in ${directory}: ${todo}`;
+  return `the ${subject} missing beside ${existing} in ${directory}: ${todo}`;
 }
 
 /** Programs that renew certificates keep them elsewhere, which may not be mounted yet. */
-async function linksToNothing(
+async function danglingLinks(
   directory: string,
   files: readonly string[],
 ): Promise<readonly string[]> {
-  const isLoose = await Promise.all(
+  const isDangling = await Promise.all(
     files.map(async (name) => {
       const file = path.join(directory, name);
       return !(await isPresent(file)) && (await isLink(file));
     }),
   );
-  return files.filter((_, index) => isLoose[index]);
+  return files.filter((_, index) => isDangling[index]);
 }
 
 function isPartOf(file: string, name: string): boolean {
   const original = originalName(file);
   const start = name.toLowerCase();
-  return original.startsWith(start) && OTHER_ENDINGS.test(original.slice(start.length));
+  return original.startsWith(start) && ALTERNATIVE_SUFFIXES.test(original.slice(start.length));
 }
 
 /**
@@ -61,8 +64,11 @@ function isPartOf(file: string, name: string): boolean {
  *
  * @returns undefined where there are none
  */
-export async function namelessPair(directory: string, name: string): Promise<string | undefined> {
-  const found = (await readdir(directory)).filter((file) => NAMELESS.test(originalName(file)));
+export async function describeGenericPair(
+  directory: string,
+  name: string,
+): Promise<string | undefined> {
+  const found = (await readdir(directory)).filter((file) => GENERIC_NAME.test(originalName(file)));
   if (found.length === 0) return undefined;
   return `${found.toSorted().join(', ')} in ${directory} may be meant for "${name}"; name them ${name}.crt and ${name}.key then`;
 }

@@ -74,7 +74,7 @@ export function expiryOf(pem: string): Date {
  *
  * @returns undefined when they can
  */
-export function keyPairFault(pair: {
+export function keyPairProblem(pair: {
   readonly certificate: string;
   readonly privateKey: string;
 }): string | undefined {
@@ -82,8 +82,10 @@ export function keyPairFault(pair: {
   try {
     certificate = parseCertificate(pair.certificate);
   } catch {
-    const held = labelsIn(pair.certificate).filter((label) => !label.endsWith('CERTIFICATE'));
-    const instead = held.length === 0 ? '' : `, but ${held.join(', ')}`;
+    const otherLabels = labelsIn(pair.certificate).filter(
+      (label) => !label.endsWith('CERTIFICATE'),
+    );
+    const instead = otherLabels.length === 0 ? '' : `, but ${otherLabels.join(', ')}`;
     return `the certificate is not an X.509 certificate in PEM${instead}`;
   }
   let key: KeyObject;
@@ -96,9 +98,9 @@ export function keyPairFault(pair: {
       : 'the private key is not a key in PEM';
   }
   if (certificate.checkPrivateKey(key)) return undefined;
-  const place = certificateBlocks(pair.certificate).findIndex((pem) => belongsTo(pem, key));
-  return place > 0
-    ? `the certificate of the private key is number ${place + 1} in its file; put it first, and those of its authorities after it`
+  const position = certificateBlocks(pair.certificate).findIndex((pem) => belongsTo(pem, key));
+  return position > 0
+    ? `the certificate of the private key is number ${position + 1} in its file; put it first, and those of its authorities after it`
     : 'the private key does not belong to the certificate';
 }
 

@@ -10,8 +10,8 @@ import { Journal } from '../journal.js';
 import { fileNameOf, KEY_PAIR_MODES, STATE_LAYOUT } from '../layout.js';
 import { jsonFormat } from '../state-file.js';
 import { generateKeyPair, type CertificateRequest, type KeyPair } from './generate.js';
-import { incompletePair } from './incomplete-pair.js';
-import { keyPairFault } from './inspect.js';
+import { describeIncompletePair } from './incomplete-pair.js';
+import { keyPairProblem } from './inspect.js';
 
 const storedPairSchema = z.object({
   certificate: z.string(),
@@ -36,7 +36,7 @@ function journalOf(name: string): Journal<z.output<typeof storedPairSchema>> {
  * @throws MicroclusterError `INVALID_KEY_PAIR` when key and certificate do not fit; no file is changed then
  */
 export async function writeKeyPair(directory: string, name: string, pair: KeyPair): Promise<void> {
-  const reason = keyPairFault(pair);
+  const reason = keyPairProblem(pair);
   if (reason !== undefined) throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason });
   const stored = asKeyPair(pair);
   await journalOf(name).run(directory, stored, () => writePairFiles(directory, name, stored));
@@ -59,9 +59,9 @@ export async function loadKeyPair(directory: string, name: string): Promise<KeyP
   ]);
   if (certificate === undefined || privateKey === undefined) return undefined;
   const pair = asKeyPair({ certificate, privateKey, ca });
-  const fault = keyPairFault(pair);
-  if (fault !== undefined) {
-    const reason = `${fault} (files ${name}.crt and ${name}.key in ${directory})`;
+  const problem = keyPairProblem(pair);
+  if (problem !== undefined) {
+    const reason = `${problem} (files ${name}.crt and ${name}.key in ${directory})`;
     throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason });
   }
   return pair;
@@ -79,7 +79,7 @@ export async function loadOrGenerateKeyPair(
 ): Promise<KeyPair> {
   const existing = await loadKeyPair(directory, name);
   if (existing !== undefined) return existing;
-  const reason = await incompletePair(directory, name);
+  const reason = await describeIncompletePair(directory, name);
   if (reason !== undefined) throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason });
   const generated = await generateKeyPair(request);
   await writeKeyPair(directory, name, generated);
@@ -105,10 +105,10 @@ function asKeyPair(pair: z.output<typeof storedPairSchema>): KeyPair {
     certificate: certificatesIn(pair.certificate),
     privateKey: privateKeyIn(pair.privateKey),
   };
-  const authority = ca === undefined ? undefined : certificatesIn(ca);
-  return authority === undefined || holdsPrivateKey(authority)
+  const caChain = ca === undefined ? undefined : certificatesIn(ca);
+  return caChain === undefined || holdsPrivateKey(caChain)
     ? required
-    : { ...required, ca: authority };
+    : { ...required, ca: caChain };
 }
 
 const CERTIFICATE = '.crt';
@@ -122,7 +122,7 @@ const CERTIFICATE = '.crt';
  */
 export async function loadAdditionalKeyPairs(
   directory: string,
-  unusable: 'refuse' | 'leave out' = 'refuse',
+  onInvalid: 'throw' | 'skip' = 'throw',
 ): Promise<Map<string, KeyPair>> {
   const names = (await readdir(directory))
     .filter((file) => file.endsWith(CERTIFICATE) && !file.startsWith('.'))
@@ -130,7 +130,7 @@ export async function loadAdditionalKeyPairs(
   const pairs = new Map<string, KeyPair>();
   for (const name of names.toSorted()) {
     const pair = await loadKeyPair(directory, name).catch((error: unknown) => {
-      if (unusable === 'leave out' && isMicroclusterError(error, 'INVALID_KEY_PAIR')) return;
+      if (onInvalid === 'skip' && isMicroclusterError(error, 'INVALID_KEY_PAIR')) return;
       throw error;
     });
     if (pair !== undefined) {

@@ -15,13 +15,13 @@ export class AnnouncedCertificates {
   /** @param onChange called when a certificate begins or ceases to count */
   constructor(private readonly onChange: () => void) {}
 
-  /** Lets `certificate` count as that of the member called `name` for `limitMs` from now, milliseconds. */
-  add(name: string, certificate: string, fingerprint: string, limitMs: number): void {
+  /** Lets `certificate` count as that of the member called `name` for `ttlMs` from now, milliseconds. */
+  add(name: string, certificate: string, fingerprint: string, ttlMs: number): void {
     clearTimeout(this.#byFingerprint.get(fingerprint)?.timer);
     const timer = setTimeout(() => {
       this.#byFingerprint.delete(fingerprint);
       this.onChange();
-    }, limitMs).unref();
+    }, ttlMs).unref();
     this.#byFingerprint.set(fingerprint, { name, certificate, timer });
     this.onChange();
   }

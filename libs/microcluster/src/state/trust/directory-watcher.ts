@@ -3,7 +3,7 @@ import { statSync, watch, type FSWatcher } from 'node:fs';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '@microcluster/dqlite/timers';
 
 /** An editor's save is several events; this is how long, in milliseconds, they are gathered. */
-const GATHER_MS = 50;
+const DEBOUNCE_MS = 50;
 /** How often to look, in milliseconds, where the kernel has no watch left to give. */
 const POLL_MS = 5_000;
 
@@ -11,9 +11,9 @@ const POLL_MS = 5_000;
 export class DirectoryWatcher {
   #watcher: FSWatcher | undefined;
   /** The inode that is watched: the kernel follows it, and not the path. */
-  #watched: bigint | undefined;
-  #gathering: NodeJS.Timeout | undefined;
-  #polling: NodeJS.Timeout | undefined;
+  #watchedInode: bigint | undefined;
+  #debounceTimer: NodeJS.Timeout | undefined;
+  #pollTimer: NodeJS.Timeout | undefined;
   #closed = false;
 
   /**
@@ -25,45 +25,45 @@ export class DirectoryWatcher {
     private readonly onChange: () => void,
     private readonly onDegraded: (error: unknown) => void,
   ) {
-    this.#follow();
+    this.#watch();
   }
 
   /** Idempotent. */
   close(): void {
     this.#closed = true;
     this.#watcher?.close();
-    clearTimeout(this.#gathering);
-    clearInterval(this.#polling);
+    clearTimeout(this.#debounceTimer);
+    clearInterval(this.#pollTimer);
   }
 
-  #gather(): void {
-    if (this.#closed || this.#gathering !== undefined) return;
-    this.#gathering = setTimeout(() => {
-      this.#gathering = undefined;
-      if (this.#polling === undefined) this.#follow();
+  #debounce(): void {
+    if (this.#closed || this.#debounceTimer !== undefined) return;
+    this.#debounceTimer = setTimeout(() => {
+      this.#debounceTimer = undefined;
+      if (this.#pollTimer === undefined) this.#watch();
       this.onChange();
-    }, GATHER_MS);
-    this.#gathering.unref();
+    }, DEBOUNCE_MS);
+    this.#debounceTimer.unref();
   }
 
-  #follow(): void {
+  #watch(): void {
     try {
       const { ino } = statSync(this.directory, { bigint: true });
-      if (ino === this.#watched) return;
+      if (ino === this.#watchedInode) return;
       this.#watcher?.close();
-      this.#watcher = watch(this.directory, { persistent: false }, () => this.#gather());
-      this.#watcher.on('error', (error) => this.#degrade(error));
-      this.#watched = ino;
+      this.#watcher = watch(this.directory, { persistent: false }, () => this.#debounce());
+      this.#watcher.on('error', (error) => this.#fallBackToPolling(error));
+      this.#watchedInode = ino;
     } catch (error) {
-      this.#degrade(error);
+      this.#fallBackToPolling(error);
     }
   }
 
-  #degrade(error: unknown): void {
-    if (this.#closed || this.#polling !== undefined) return;
+  #fallBackToPolling(error: unknown): void {
+    if (this.#closed || this.#pollTimer !== undefined) return;
     this.#watcher?.close();
-    this.#polling = setInterval(() => this.#gather(), POLL_MS);
-    this.#polling.unref();
+    this.#pollTimer = setInterval(() => this.#debounce(), POLL_MS);
+    this.#pollTimer.unref();
     this.onDegraded(error);
   }
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { generateKeyPair } from '../certificates/generate.js';
-import { certificateOfLost, isLost } from './lost-member.js';
+import { generateLostMemberCertificate, isLost } from './lost-member.js';
 
 it('a lost member is known by its certificate', async () => {
   const own = await generateKeyPair({ commonName: 'c1' });
-  expect(isLost({ certificate: await certificateOfLost('c1') })).toBe(true);
+  expect(isLost({ certificate: await generateLostMemberCertificate('c1') })).toBe(true);
   expect(isLost(own)).toBe(false);
 });

@@ -9,7 +9,7 @@ import type { TrustedMember } from './trusted-member.js';
 const ORGANIZATION = 'Lost member';
 
 /** The certificate, PEM, that a lost member gets in the place of its own. */
-export async function certificateOfLost(name: string): Promise<string> {
+export async function generateLostMemberCertificate(name: string): Promise<string> {
   const subject = { organization: ORGANIZATION, commonName: name };
   return (await generateKeyPair({ commonName: name, subject })).certificate;
 }

@@ -33,7 +33,7 @@ export interface TrustFiles {
   /** Valid entries by file name. */
   readonly entries: ReadonlyMap<string, TrustEntry>;
   /** Why a file is not valid, by file name. */
-  readonly faults: ReadonlyMap<string, Error>;
+  readonly invalidFiles: ReadonlyMap<string, Error>;
 }
 
 /** The file of a member. */
@@ -44,7 +44,7 @@ export function trustFileName(name: string): string {
 /** Reads every regular file that ends in `.yaml`; other files are somebody else's. */
 export async function readTrustFiles(directory: string): Promise<TrustFiles> {
   const entries = new Map<string, TrustEntry>();
-  const faults = new Map<string, Error>();
+  const invalidFiles = new Map<string, Error>();
   for (const file of (await readdir(directory)).toSorted()) {
     if (!STATE_LAYOUT.trustEntry.pattern.test(file)) continue;
     try {
@@ -53,10 +53,10 @@ export async function readTrustFiles(directory: string): Promise<TrustFiles> {
       entries.set(file, parseTrustFile(decodeText(await readFile(location))));
     } catch (error) {
       if (isSystemError(error, 'ENOENT')) continue;
-      faults.set(file, toError(error));
+      invalidFiles.set(file, toError(error));
     }
   }
-  return { entries, faults };
+  return { entries, invalidFiles };
 }
 
 /** Writes the file of one member. */
@@ -108,7 +108,7 @@ async function applyReplacement(directory: string, entries: readonly TrustEntry[
     if (current === undefined || !sameEntry(current, entry)) await writeTrustFile(directory, entry);
   }
   const wanted = new Set(entries.map((entry) => trustFileName(entry.name)));
-  const files = [...existing.entries.keys(), ...existing.faults.keys()];
+  const files = [...existing.entries.keys(), ...existing.invalidFiles.keys()];
   const obsolete = files.filter((file) => !wanted.has(file));
   if (obsolete.length > 0) await deleteTrustFiles(directory, obsolete);
 }

@@ -71,9 +71,9 @@ describe('TrustStore', () => {
     await opened.add(member(0));
     await opened.add(longest);
 
-    const refusal = /name of 251 characters is too long/;
-    await expect(opened.add(tooLong)).rejects.toThrow(refusal);
-    await expect(opened.replace([member(0), tooLong])).rejects.toThrow(refusal);
+    const rejection = /name of 251 characters is too long/;
+    await expect(opened.add(tooLong)).rejects.toThrow(rejection);
+    await expect(opened.replace([member(0), tooLong])).rejects.toThrow(rejection);
 
     await opened.reload();
     expect(namesIn(opened)).toEqual([longest.name, 'c1']);

@@ -45,9 +45,9 @@ export class TrustStore {
   #byName: ReadonlyMap<string, TrustEntry> = new Map();
   #byAddress: ReadonlyMap<string, TrustEntry> = new Map();
   #byFingerprint: ReadonlyMap<string, TrustEntry> = new Map();
-  readonly #announced = new AnnouncedCertificates(() => this.#tell());
+  readonly #announced = new AnnouncedCertificates(() => this.#notifyListeners());
   /** Faults that were logged already, so that each is logged once. */
-  #knownFaults: ReadonlyMap<string, string> = new Map();
+  #loggedErrors: ReadonlyMap<string, string> = new Map();
   #watcher: DirectoryWatcher | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   #closed = false;
@@ -110,18 +110,18 @@ export class TrustStore {
   }
 
   /**
-   * Believes a member by `certificate`, PEM, as well as by its present one, for as long as `limitMs`: it is
+   * Believes a member by `certificate`, PEM, as well as by its present one, for as long as `ttlMs`: it is
    * about to replace it. Nothing is written; who leaves the store is believed by neither.
    *
    * @throws MicroclusterError `RECORD_NOT_FOUND` when nobody called `name` is trusted
    */
-  announce(name: string, certificate: string, limitMs: number): void {
+  announce(name: string, certificate: string, ttlMs: number): void {
     const member = this.#byName.get(name);
     if (member === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Trusted member "${name}"` });
     }
-    this.#announced.add(name, member.certificate, member.fingerprint, limitMs);
-    this.#announced.add(name, certificate, fingerprintOf(certificate), limitMs);
+    this.#announced.add(name, member.certificate, member.fingerprint, ttlMs);
+    this.#announced.add(name, certificate, fingerprintOf(certificate), ttlMs);
   }
 
   /** Calls `listener` after each change, whoever made it. @returns a function that ends this */
@@ -138,7 +138,7 @@ export class TrustStore {
   async add(member: TrustedMember): Promise<void> {
     const entry = trustEntry(member);
     await this.#exclusive(async () => {
-      this.#adopt(await this.#read());
+      this.#applyFiles(await this.#read());
       const file = trustFileName(entry.name);
       if (this.#byName.has(entry.name)) {
         throw conflict(`A remote with name "${entry.name}" already exists`);
@@ -170,7 +170,7 @@ export class TrustStore {
     }
     await this.#exclusive(async () => {
       const current = await this.#read();
-      if (current.faults.size > 0 || !sameFiles(current.entries, files)) {
+      if (current.invalidFiles.size > 0 || !sameFiles(current.entries, files)) {
         await replaceTrustFiles(this.#directory, entries);
       }
       this.#set(files);
@@ -185,12 +185,12 @@ export class TrustStore {
    */
   async remove(name: string): Promise<boolean> {
     return this.#exclusive(async () => {
-      this.#adopt(await this.#read());
+      this.#applyFiles(await this.#read());
       if (!this.#byName.has(name)) return false;
       const rest = new Map([...this.#files].filter(([, entry]) => entry.name !== name));
       if (rest.size === 0) throw badRequest('Received empty remotes');
-      const gone = [...this.#files.keys()].filter((file) => !rest.has(file));
-      await deleteTrustFiles(this.#directory, gone);
+      const obsolete = [...this.#files.keys()].filter((file) => !rest.has(file));
+      await deleteTrustFiles(this.#directory, obsolete);
       this.#set(rest);
       return true;
     });
@@ -198,7 +198,7 @@ export class TrustStore {
 
   /** Reads the directory again. */
   async reload(): Promise<void> {
-    await this.#exclusive(async () => this.#adopt(await this.#read()));
+    await this.#exclusive(async () => this.#applyFiles(await this.#read()));
   }
 
   /** Forgets what is in memory and takes what the directory holds, also nothing: for use after a wipe. */
@@ -206,7 +206,7 @@ export class TrustStore {
     await this.#exclusive(async () => {
       this.#announced.clear();
       this.#set(new Map());
-      this.#adopt(await this.#read());
+      this.#applyFiles(await this.#read());
     });
   }
 
@@ -221,16 +221,17 @@ export class TrustStore {
 
   /** Reads the directory, after completing a replacement that a crash or a full disk interrupted. */
   async #read(): Promise<TrustFiles> {
-    const fault = await finishReplacement(this.#directory);
-    if (fault !== undefined) this.#warn('trust-plan-unreadable', { error: fault.message });
+    const parseError = await finishReplacement(this.#directory);
+    if (parseError !== undefined)
+      this.#warn('trust-plan-unreadable', { error: parseError.message });
     return readTrustFiles(this.#directory);
   }
 
   /** Takes over what was read; where a file is not valid, its last good entry stays. */
-  #adopt(read: TrustFiles): void {
-    this.#reportFaults(read.faults);
+  #applyFiles(read: TrustFiles): void {
+    this.#logInvalidFiles(read.invalidFiles);
     const files = new Map(read.entries);
-    for (const file of read.faults.keys()) {
+    for (const file of read.invalidFiles.keys()) {
       const lastGood = this.#files.get(file);
       if (lastGood !== undefined) files.set(file, lastGood);
     }
@@ -255,10 +256,10 @@ export class TrustStore {
     this.#byName = new Map(members.map((entry) => [entry.name, entry]));
     this.#byAddress = new Map(members.map((entry) => [entry.address, entry]));
     this.#byFingerprint = new Map(members.map((entry) => [entry.fingerprint, entry]));
-    this.#tell();
+    this.#notifyListeners();
   }
 
-  #tell(): void {
+  #notifyListeners(): void {
     const members = this.list();
     for (const listener of this.#listeners) {
       try {
@@ -269,18 +270,20 @@ export class TrustStore {
     }
   }
 
-  #reportFaults(faults: ReadonlyMap<string, Error>): void {
-    for (const [file, fault] of faults) {
-      if (this.#knownFaults.get(file) === fault.message) continue;
+  #logInvalidFiles(invalidFiles: ReadonlyMap<string, Error>): void {
+    for (const [file, parseError] of invalidFiles) {
+      if (this.#loggedErrors.get(file) === parseError.message) continue;
       const kept = this.#files.has(file);
       const location = path.join(this.#directory, file);
       this.#warn('trust-file-invalid', {
         file: location,
-        error: fault.message,
+        error: parseError.message,
         lastGoodKept: kept,
       });
     }
-    this.#knownFaults = new Map([...faults].map(([file, fault]) => [file, fault.message]));
+    this.#loggedErrors = new Map(
+      [...invalidFiles].map(([file, parseError]) => [file, parseError.message]),
+    );
   }
 
   #warn(event: string, fields: Readonly<Record<string, unknown>>): void {

@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import type { SqlEngine } from '@microcluster/dqlite';
-import { readContents } from '../../database/schema/read-contents.js';
-import { cellLiteralSql, quoteName } from '../../database/sql/sql-literals.js';
-import { tableShape } from '../../database/sql/table-shape.js';
-import type { BackupHeader } from './backup-format.js';
+import { readContents } from '../../../database/schema/read-contents.js';
+import { cellLiteralSql, quoteName } from '../../../database/sql/sql-literals.js';
+import { tableShape } from '../../../database/sql/table-shape.js';
+import type { BackupHeader } from '../backup-format.js';
 import type { BackupLine } from './text-backup.js';
 
 export type TextHeader = Omit<BackupHeader, 'format' | 'version'>;

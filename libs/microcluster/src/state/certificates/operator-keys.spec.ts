@@ -12,7 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { keepFoundFiles, keepFoundKeys, putBackFoundKeys, settleFoundKeys } from './found-keys.js';
+import {
+  backUpOperatorFiles,
+  backUpOperatorKeys,
+  restoreOperatorKeys,
+  finishOperatorKeyBackup,
+} from './operator-keys.js';
 import { generateKeyPair, type KeyPair } from './generate.js';
 import { writeKeyPair } from './key-pair-files.js';
 
@@ -33,23 +38,23 @@ const certificates = () => at('certificates');
 
 it('stays beside the one that a cluster has put in its place', async () => {
   await writeKeyPair(certificates(), 'web', web);
-  await keepFoundKeys(root);
+  await backUpOperatorKeys(root);
   await writeKeyPair(certificates(), 'web', await generateKeyPair());
 
-  const stay = await settleFoundKeys(root, now);
+  const archive = await finishOperatorKeyBackup(root, now);
 
-  expect(stay).toBe(at('replaced-keys.20270131T102030'));
-  const key = await readFile(path.join(String(stay), 'certificates/web.key'), 'utf8');
+  expect(archive).toBe(at('replaced-keys.20270131T102030'));
+  const key = await readFile(path.join(String(archive), 'certificates/web.key'), 'utf8');
   expect(key).toBe(web.privateKey);
 });
 
 it('leaves nothing behind where it is still in force, nor does one that the daemon has made', async () => {
   await writeKeyPair(certificates(), 'web', web);
   await writeKeyPair(root, 'server', await generateKeyPair());
-  await keepFoundKeys(root);
+  await backUpOperatorKeys(root);
   await writeKeyPair(root, 'server', await generateKeyPair());
 
-  expect(await settleFoundKeys(root, now)).toBeUndefined();
+  expect(await finishOperatorKeyBackup(root, now)).toBeUndefined();
   expect(await readdir(root)).toEqual(['certificates', 'server.crt', 'server.key']);
 });
 
@@ -57,25 +62,25 @@ it('is there again after a wipe, with what was a link, and is the identity that 
   await writeKeyPair(root, 'server', web);
   await writeFile(at('issued.crt'), web.certificate);
   await symlink('../issued.crt', at('certificates/web.crt'));
-  await keepFoundKeys(root);
+  await backUpOperatorKeys(root);
   await rm(at('certificates/web.crt'));
   await writeKeyPair(root, 'server', await generateKeyPair());
 
-  expect(await putBackFoundKeys(root)).toEqual(web);
+  expect(await restoreOperatorKeys(root)).toEqual(web);
 
   expect(await readlink(at('certificates/web.crt'))).toBe('../issued.crt');
   expect(await readFile(at('server.key'), 'utf8')).toBe(web.privateKey);
-  expect(await settleFoundKeys(root, now)).toBeUndefined();
+  expect(await finishOperatorKeyBackup(root, now)).toBeUndefined();
 });
 
 it('does not take the place of one that somebody has put there since', async () => {
   await writeKeyPair(root, 'server', web);
-  await keepFoundKeys(root);
+  await backUpOperatorKeys(root);
   const subject = { organization: 'Operator', commonName: 'c1' };
   const later = await generateKeyPair({ commonName: 'c1', subject });
   await writeKeyPair(root, 'server', later);
 
-  expect(await putBackFoundKeys(root)).toEqual(later);
+  expect(await restoreOperatorKeys(root)).toEqual(later);
 
   expect(await readFile(at('server.key'), 'utf8')).toBe(later.privateKey);
 });
@@ -83,16 +88,16 @@ it('does not take the place of one that somebody has put there since', async () 
 it('comes back with the SQL for the next start, unless that has run meanwhile', async () => {
   const put = () => writeFile(at('patch.global.sql'), 'DELETE FROM notes;');
   await put();
-  await keepFoundKeys(root);
-  await keepFoundFiles(root);
+  await backUpOperatorKeys(root);
+  await backUpOperatorFiles(root);
   await rm(at('patch.global.sql'));
-  await putBackFoundKeys(root);
+  await restoreOperatorKeys(root);
   expect(await readFile(at('patch.global.sql'), 'utf8')).toBe('DELETE FROM notes;');
-  expect(await settleFoundKeys(root, now)).toBeUndefined();
+  expect(await finishOperatorKeyBackup(root, now)).toBeUndefined();
 
-  await keepFoundKeys(root);
+  await backUpOperatorKeys(root);
   await rm(at('patch.global.sql'));
-  await keepFoundFiles(root);
-  await putBackFoundKeys(root);
+  await backUpOperatorFiles(root);
+  await restoreOperatorKeys(root);
   expect(await readdir(root)).toEqual(['certificates']);
 });

@@ -1,6 +1,6 @@
 /** What is remembered of the rounds. */
 import { expect, it } from 'vitest';
-import { ClusterWatch } from './cluster-watch.js';
+import { LeadershipTracker } from './leadership-tracker.js';
 
 const round = (leader: string) => ({
   isLeader: false,
@@ -12,12 +12,12 @@ const round = (leader: string) => ({
 });
 
 it('counts changes of the leader, not the first one and not its absence', () => {
-  const watch = new ClusterWatch();
-  for (const leader of ['', 'a', 'a', '', 'a']) watch.seeLeader(leader);
+  const watch = new LeadershipTracker();
+  for (const leader of ['', 'a', 'a', '', 'a']) watch.recordLeader(leader);
   expect(watch.leaderChanges).toBe(0);
-  watch.see(round('b'));
-  watch.seeLeader('');
-  watch.see(round('a'));
+  watch.recordRound(round('b'));
+  watch.recordLeader('');
+  watch.recordRound(round('a'));
   expect(watch.leaderChanges).toBe(2);
   expect([...watch.members]).toEqual([
     ['a', 'voter'],

@@ -3,12 +3,12 @@ import { lchown, readdir, stat, lstat } from 'node:fs/promises';
 import path from 'node:path';
 import { isSystemError } from '../errors/system-error.js';
 import { scopeOf, SHARED_SUBDIRECTORIES, type StateSubdirectory } from './layout.js';
-import { isOfDatabase } from './placed-directory.js';
+import { isDatabaseFile } from './database-directory.js';
 
 const ROOT = 0;
 
 /** Gives the member's files that belong to root to the account that has the directory; only root can, and needs to. */
-export async function giveToOwner(stateDir: string): Promise<void> {
+export async function restoreOwnership(stateDir: string): Promise<void> {
   if (process.geteuid?.() !== ROOT) return;
   const { uid, gid } = await stat(stateDir);
   if (uid === ROOT) return;
@@ -27,7 +27,7 @@ export async function giveToOwner(stateDir: string): Promise<void> {
 }
 
 function belongsToDaemon(directory: StateSubdirectory, name: string): boolean {
-  if (directory === 'database') return isOfDatabase(name);
+  if (directory === 'database') return isDatabaseFile(name);
   const scope = scopeOf(directory, name);
   return scope === 'member' || scope === 'daemon';
 }

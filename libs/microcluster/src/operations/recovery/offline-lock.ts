@@ -5,11 +5,11 @@ import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { isSystemError } from '../../errors/system-error.js';
-import { giveToOwner } from '../../state/give-to-owner.js';
+import { restoreOwnership } from '../../state/restore-ownership.js';
 import { acquireStateLock, type StateLock } from '../../state/state-lock.js';
 
 /** How long a process behind the socket may take to accept, milliseconds. */
-const CONNECT_LIMIT = 5_000;
+const CONNECT_TIMEOUT_MS = 5_000;
 
 /**
  * Takes the state directory for an offline change. The socket that a crashed daemon left does not stand in
@@ -17,39 +17,39 @@ const CONNECT_LIMIT = 5_000;
  *
  * @throws MicroclusterError `CONFLICT` when a daemon is running
  */
-export async function holdStoppedState(stateDir: string): Promise<StateLock> {
+export async function acquireOfflineLock(stateDir: string): Promise<StateLock> {
   const socketPath = path.join(stateDir, 'control.socket');
-  if (await isListenedOn(socketPath)) throw isRunning(socketPath);
+  if (await hasListener(socketPath)) throw daemonRunningError(socketPath);
   try {
     return acquireStateLock(stateDir);
   } catch (cause) {
-    throw cause instanceof MicroclusterError ? isRunning(socketPath, cause) : cause;
+    throw cause instanceof MicroclusterError ? daemonRunningError(socketPath, cause) : cause;
   }
 }
 
 /**
- * Does offline work in the state directory, as {@link holdStoppedState} allows it. Who repairs a member at night is often
+ * Does offline work in the state directory, as {@link acquireOfflineLock} allows it. Who repairs a member at night is often
  * root; its files stay those of the daemon's account.
  */
-export async function withStoppedState<T>(stateDir: string, work: () => Promise<T>): Promise<T> {
-  const held = await holdStoppedState(stateDir);
+export async function withOfflineLock<T>(stateDir: string, work: () => Promise<T>): Promise<T> {
+  const held = await acquireOfflineLock(stateDir);
   try {
     return await work();
   } finally {
-    await giveToOwner(stateDir).finally(() => held.release());
+    await restoreOwnership(stateDir).finally(() => held.release());
   }
 }
 
 /** Whether somebody accepts connections; whatever else cannot be told counts as yes. */
-function isListenedOn(socketPath: string): Promise<boolean> {
+function hasListener(socketPath: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ path: socketPath });
-    const settle = (answer: boolean) => {
+    const settle = (result: boolean) => {
       clearTimeout(timer);
       socket.destroy();
-      resolve(answer);
+      resolve(result);
     };
-    const timer = setTimeout(() => settle(true), CONNECT_LIMIT);
+    const timer = setTimeout(() => settle(true), CONNECT_TIMEOUT_MS);
     socket.once('connect', () => settle(true));
     socket.once('error', (error) => {
       settle(!isSystemError(error, 'ENOENT') && !isSystemError(error, 'ECONNREFUSED'));
@@ -57,7 +57,7 @@ function isListenedOn(socketPath: string): Promise<boolean> {
   });
 }
 
-function isRunning(socketPath: string, cause?: unknown): MicroclusterError {
+function daemonRunningError(socketPath: string, cause?: unknown): MicroclusterError {
   const message = `Daemon is running (socket path exists: "${socketPath}")`;
   return specificError('DAEMON_RUNNING', message, { cause });
 }

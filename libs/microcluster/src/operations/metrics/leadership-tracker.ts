@@ -1,7 +1,7 @@
 /** Remembers what the rounds of the replication say: who leads, how often that changed, and everybody's role. */
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
 
-export class ClusterWatch {
+export class LeadershipTracker {
   private lastLeader = '';
   private changes = 0;
   private roles: ReadonlyMap<string, string> = new Map();
@@ -17,13 +17,13 @@ export class ClusterWatch {
   }
 
   /** Notes a round. */
-  see(round: EngineRound): void {
+  recordRound(round: EngineRound): void {
     this.roles = new Map(round.members.map(({ address, role }) => [address, role]));
-    this.seeLeader(round.leader);
+    this.recordLeader(round.leader);
   }
 
   /** Notes who leads now; without a leader nothing has changed yet. */
-  seeLeader(address: string): void {
+  recordLeader(address: string): void {
     if (address === '' || address === this.lastLeader) return;
     if (this.lastLeader !== '') this.changes += 1;
     this.lastLeader = address;

@@ -15,8 +15,8 @@ export interface Reporter {
 
 /** The machines that gave a report and belong to a cluster. */
 export function reportersOf(facts: Facts): Reporter[] {
-  return facts.members.flatMap(({ name, address, answer }) =>
-    answer.kind === 'report' ? [{ ...answer, name, address }] : [],
+  return facts.members.flatMap(({ name, address, response }) =>
+    response.kind === 'report' ? [{ ...response, name, address }] : [],
   );
 }
 
@@ -30,24 +30,28 @@ export function nodesOf(facts: Facts): MemberReport['nodes'] | undefined {
 /** The name of the machine at an address; the address itself where none is known. */
 export function nameAt(facts: Facts, address: string): string {
   const row = facts.table?.find((member) => sameAddress(member.address, address));
-  const asked = facts.members.find((member) => sameAddress(member.address, address));
-  return row?.name ?? (asked?.name || address);
+  const queried = facts.members.find((member) => sameAddress(member.address, address));
+  return row?.name ?? (queried?.name || address);
 }
 
 /** Whether a machine takes part: it answered, whatever it is. */
-export function answers({ answer }: MemberFacts): boolean {
-  return answer.kind === 'report' || answer.kind === 'other' || answer.kind === 'refused';
+export function isResponding({ response }: MemberFacts): boolean {
+  return (
+    response.kind === 'report' || response.kind === 'no-report' || response.kind === 'forbidden'
+  );
 }
 
 /** Whether the machine of a node answers. */
 export function isUp(facts: Facts, { address }: { readonly address: string }): boolean {
-  return facts.members.some((member) => sameAddress(member.address, address) && answers(member));
+  return facts.members.some(
+    (member) => sameAddress(member.address, address) && isResponding(member),
+  );
 }
 
 type Node = MemberReport['nodes'][number];
 
 /** Who has a vote, as far as anybody knows, and how many must answer; undefined when nobody could tell. */
-export function votesIn(facts: Facts):
+export function quorumStatus(facts: Facts):
   | {
       readonly voters: readonly Node[];
       readonly up: readonly Node[];
@@ -72,7 +76,7 @@ export function microctl(facts: Pick<Facts, 'stateDir'>, command: string): strin
 }
 
 /** `a, b and c` */
-export function listed(names: readonly string[]): string {
+export function formatList(names: readonly string[]): string {
   const [last = '', ...rest] = names.toReversed();
   return rest.length === 0 ? last : `${rest.toReversed().join(', ')} and ${last}`;
 }

@@ -11,7 +11,7 @@ import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import { libraryLabel } from '../../database/engine/library-advice.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { exposedKeys, rememberReadableKeys } from '../../state/certificates/exposed-keys.js';
+import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -19,10 +19,10 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { MemberReport } from './report.js';
 
 /** The database gets this long to name its leader and nodes, milliseconds. */
-const DATABASE_LIMIT = 3_000;
+const DATABASE_TIMEOUT_MS = 3_000;
 
 /** Knows where each part of the report is found. */
-export class ReportWriter {
+export class ReportBuilder {
   constructor(
     private readonly args: ParsedDaemonArgs,
     private readonly state: StateDirectory,
@@ -35,7 +35,7 @@ export class ReportWriter {
   ) {}
 
   /** The report of this moment. @param signal ends the questions to the database */
-  async write(signal: AbortSignal): Promise<MemberReport> {
+  async build(signal: AbortSignal): Promise<MemberReport> {
     const [disk, database, exposed] = await Promise.all([
       this.disk(),
       this.database(signal),
@@ -67,8 +67,11 @@ export class ReportWriter {
   private async database(signal: AbortSignal): Promise<Pick<MemberReport, 'leader' | 'nodes'>> {
     if (!this.runtime.isOpen) return { leader: '', nodes: [] };
     const engine = this.runtime.opened;
-    const limit = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_LIMIT)]);
-    const [leader, nodes] = await Promise.allSettled([engine.leader(limit), engine.members(limit)]);
+    const deadline = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
+    const [leader, nodes] = await Promise.allSettled([
+      engine.leader(deadline),
+      engine.members(deadline),
+    ]);
     return {
       leader: leader.status === 'fulfilled' ? (leader.value ?? '') : '',
       nodes:
@@ -96,12 +99,12 @@ export class ReportWriter {
   private async exposedKeys(signal: AbortSignal): Promise<MemberReport['exposed_keys']> {
     const { state, args, identity } = this;
     // Somebody may close a file that is open now, and with that the doctor's eyes.
-    await rememberReadableKeys(state.path, args.logger);
+    await recordReadableKeys(state.path, args.logger);
     const inFiles = await exposedKeys(state.path).catch(() => []);
-    const limit = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_LIMIT)]);
+    const deadline = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
     const known = this.daemon.databaseStatus().open
       ? await this.records
-          .read((tables) => tables.exposedKeys.list(), { signal: limit })
+          .read((tables) => tables.exposedKeys.list(), { signal: deadline })
           .catch(() => [])
       : [];
     const own = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);

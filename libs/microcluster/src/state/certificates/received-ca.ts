@@ -7,7 +7,7 @@ import { pemOfCertificate } from './inspect.js';
  *
  * @returns PEM; `undefined` where nothing of use was received
  */
-export function receivedAuthority(text: string): string | undefined {
+export function parseReceivedCa(text: string): string | undefined {
   if (text.includes('-----BEGIN CERTIFICATE-----')) return text;
   // One character for each byte, or the bytes were encoded in some other way.
   const isBytes = [...text].every((character) => (character.codePointAt(0) ?? 0) < 256);

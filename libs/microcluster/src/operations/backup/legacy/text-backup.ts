@@ -3,9 +3,14 @@ import { createHash } from 'node:crypto';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
-import { SEQUENCES, type ContentsRecord } from '../../database/schema/contents.js';
-import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { endSchema, headerSchema, notIntact, type BackupHeader } from './backup-format.js';
+import { SEQUENCES, type ContentsRecord } from '../../../database/schema/contents.js';
+import { MicroclusterError } from '../../../errors/microcluster-error.js';
+import {
+  endSchema,
+  headerSchema,
+  invalidBackupError,
+  type BackupHeader,
+} from '../backup-format.js';
 
 /** A line is held in memory; a row with two of SQLite's largest values would not fit anyway. */
 const MAX_LINE_BYTES = 512 * 1024 * 1024;
@@ -55,7 +60,7 @@ export interface TextBackup {
  */
 export async function readTextBackup(bytes: Readable, source: string): Promise<TextBackup> {
   const hash = createHash('sha256');
-  const lines = split(unpacked(bytes, source));
+  const lines = splitLines(decompressed(bytes, source));
   async function* recordsOf(): AsyncGenerator<ContentsRecord, void, undefined> {
     try {
       for await (const line of lines) {
@@ -72,7 +77,7 @@ export async function readTextBackup(bytes: Readable, source: string): Promise<T
       }
       throw new Error('it was cut off');
     } catch (cause) {
-      throw notIntact(source, cause);
+      throw invalidBackupError(source, cause);
     } finally {
       bytes.destroy();
     }
@@ -80,14 +85,14 @@ export async function readTextBackup(bytes: Readable, source: string): Promise<T
   try {
     const first = await lines.next();
     if (first.done === true) throw new Error('it is empty');
-    if (first.value[0] !== OPENING_BRACE) throw foreign(source);
+    if (first.value[0] !== OPENING_BRACE) throw notABackupError(source);
     hash.update(first.value);
     const header = headerSchema.safeParse(jsonOf(first.value));
     if (!header.success) throw new Error(header.error.issues[0]?.message ?? 'its header is wrong');
     return { header: header.data, records: recordsOf() };
   } catch (cause) {
     bytes.destroy();
-    throw notIntact(source, cause);
+    throw invalidBackupError(source, cause);
   }
 }
 
@@ -123,13 +128,13 @@ function* recordsIn(line: BackupLine): Generator<ContentsRecord, void, undefined
 }
 
 /** An error on one side destroys the other. */
-function compressed(from: Readable, through: Transform): Readable {
+function pipeThrough(from: Readable, through: Transform): Readable {
   pipeline(from, through, () => undefined);
   return through;
 }
 
 /** Browsers and download programs may have unpacked it already. */
-async function* unpacked(
+async function* decompressed(
   bytes: Readable,
   source: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -141,18 +146,20 @@ async function* unpacked(
     yield* { [Symbol.asyncIterator]: () => chunks };
   }
   if (first.value[0] === OPENING_BRACE) yield* all();
-  else if (first.value[0] === GZIP) yield* compressed(Readable.from(all()), createGunzip());
-  else throw foreign(source);
+  else if (first.value[0] === GZIP) yield* pipeThrough(Readable.from(all()), createGunzip());
+  else throw notABackupError(source);
 }
 
 /** People pack a backup before they send it, and give `restore` a dump: neither is damaged. */
-function foreign(source: string): MicroclusterError {
+function notABackupError(source: string): MicroclusterError {
   const reason = `${source} is no backup, or was packed after it was made; unpack it, or use another one`;
   return new MicroclusterError('BAD_REQUEST', { reason });
 }
 
 /** The lines with their newline. */
-async function* split(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, undefined> {
+async function* splitLines(
+  bytes: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Buffer, void, undefined> {
   let parts: Buffer[] = [];
   let length = 0;
   for await (const chunk of bytes) {

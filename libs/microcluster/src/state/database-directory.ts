@@ -7,7 +7,7 @@ import path from 'node:path';
 import { isSystemError } from '../errors/system-error.js';
 import { STATE_LAYOUT } from './layout.js';
 
-/** What is not the database's: what file systems keep for themselves, and what {@link moveAside} has made. */
+/** What is not the database's: what file systems keep for themselves, and what {@link moveDatabaseInto} has made. */
 const FOREIGN_ENTRIES = [
   /^lost\+found$/,
   STATE_LAYOUT.scratch.pattern,
@@ -15,17 +15,17 @@ const FOREIGN_ENTRIES = [
 ];
 
 /** Whether an entry of a database directory is part of the database. */
-export function isOfDatabase(name: string): boolean {
+export function isDatabaseFile(name: string): boolean {
   return !FOREIGN_ENTRIES.some((pattern) => pattern.test(name));
 }
 
 /**
- * Moves `directory` into the directory `target`, which is named so that {@link isOfDatabase} knows it. Where it is on
+ * Moves `directory` into the directory `target`, which is named so that {@link isDatabaseFile} knows it. Where it is on
  * another disk, its contents go into a directory of the same name there, to which a link is left. Can be repeated.
  *
  * @returns where the contents are
  */
-export async function moveAside(directory: string, target: string): Promise<string> {
+export async function moveDatabaseInto(directory: string, target: string): Promise<string> {
   const moved = path.join(target, path.basename(directory));
   if (!(await lstat(directory)).isSymbolicLink()) {
     try {
@@ -38,7 +38,7 @@ export async function moveAside(directory: string, target: string): Promise<stri
   }
   const inside = path.join(await realpath(directory), path.basename(target));
   await mkdir(inside, { recursive: true, mode: 0o700 });
-  for (const name of (await readdir(directory)).filter(isOfDatabase)) {
+  for (const name of (await readdir(directory)).filter(isDatabaseFile)) {
     await rename(path.join(directory, name), path.join(inside, name));
   }
   await symlink(inside, moved).catch((error: unknown) => {

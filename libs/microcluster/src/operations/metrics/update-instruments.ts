@@ -7,9 +7,9 @@ import type { MemberSnapshot } from './snapshot.js';
 const ROLES = ['voter', 'stand-by', 'spare'];
 
 /** What is not known any more disappears, rather than staying at its last value. */
-export function present(to: Instruments, snapshot: MemberSnapshot): void {
+export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): void {
   const { name, version, database, certificates } = snapshot;
-  forget(to);
+  clearInstruments(to);
   to.info.set({ name, version, engine: database?.engine ?? '' }, 1);
   to.databaseOpen.set(Number(snapshot.databaseOpen));
   to.isLeader.set(Number(database?.isLeader ?? false));
@@ -19,10 +19,13 @@ export function present(to: Instruments, snapshot: MemberSnapshot): void {
   for (const { name: certificate, expires } of certificates) {
     to.certificateExpiry.set({ certificate }, expires.getTime() / 1000);
   }
-  if (database !== undefined) presentDatabase(to, database);
+  if (database !== undefined) updateDatabaseInstruments(to, database);
 }
 
-function presentDatabase(to: Instruments, database: NonNullable<MemberSnapshot['database']>): void {
+function updateDatabaseInstruments(
+  to: Instruments,
+  database: NonNullable<MemberSnapshot['database']>,
+): void {
   const { library, stats, sizeBytes, diskBytes } = database;
   if (library !== undefined) {
     const { name, version, isPinned } = library;
@@ -47,10 +50,10 @@ function presentDatabase(to: Instruments, database: NonNullable<MemberSnapshot['
   if (diskBytes !== undefined) to.databaseDisk.set(diskBytes);
 }
 
-function forget(to: Instruments): void {
+function clearInstruments(to: Instruments): void {
   const { info, role, members, poolConnections, poolWaiting, certificateExpiry } = to;
-  for (const labelled of [info, role, members, poolConnections, poolWaiting, certificateExpiry]) {
-    labelled.reset();
+  for (const labeled of [info, role, members, poolConnections, poolWaiting, certificateExpiry]) {
+    labeled.reset();
   }
   to.engineInfo.reset();
   // Without labels, a reset would be a 0.

@@ -3,15 +3,15 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { TARBALL, waitingTarball } from './own-archive.js';
+import { RECOVERY_ARCHIVE, pendingArchiveStatus } from './pending-archive.js';
 
 it('knows the archive that release 0.1.0 has made, by what that has noted', async () => {
   const state = await mkdtemp(path.join(tmpdir(), 'archive-'));
   onTestFinished(() => rm(state, { recursive: true }));
-  await writeFile(path.join(state, TARBALL), 'an archive');
+  await writeFile(path.join(state, RECOVERY_ARCHIVE), 'an archive');
   const digest = createHash('sha256').update('an archive').digest('hex');
   await writeFile(path.join(state, 'recovery_db.made-here'), digest);
-  expect(await waitingTarball(state)).toBe('own');
-  await writeFile(path.join(state, TARBALL), 'that of another member');
-  expect(await waitingTarball(state)).toBe('foreign');
+  expect(await pendingArchiveStatus(state)).toBe('own');
+  await writeFile(path.join(state, RECOVERY_ARCHIVE), 'that of another member');
+  expect(await pendingArchiveStatus(state)).toBe('foreign');
 });

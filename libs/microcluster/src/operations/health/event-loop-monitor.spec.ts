@@ -2,13 +2,13 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { decideLive } from './decide-health.js';
-import { EventLoopWatch } from './event-loop-watch.js';
+import { EventLoopMonitor } from './event-loop-monitor.js';
 import { failuresOf, healthReport } from './health-report.js';
 
-let watch: EventLoopWatch;
+let watch: EventLoopMonitor;
 
 beforeEach(() => {
-  watch = new EventLoopWatch(500);
+  watch = new EventLoopMonitor(500);
   watch.onModuleInit();
 });
 
@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 /** Lets nothing else happen in this process. */
-function standStill(milliseconds: number): void {
+function blockEventLoop(milliseconds: number): void {
   const end = performance.now() + milliseconds;
   while (performance.now() < end);
 }
@@ -27,7 +27,7 @@ function failures(): string {
 }
 
 it('fails who asks after a stall, and no longer when the loop turns on time again', async () => {
-  standStill(600);
+  blockEventLoop(600);
   expect(failures()).toMatch(
     /^event-loop: it stood still for \d+\.\d s, longer than 0\.5 s; look for/,
   );
@@ -39,6 +39,6 @@ it('fails who asks after a stall, and no longer when the loop turns on time agai
 
 it('does not fail while it is not watched', () => {
   watch.onApplicationShutdown();
-  standStill(600);
+  blockEventLoop(600);
   expect(failures()).toBe('');
 });

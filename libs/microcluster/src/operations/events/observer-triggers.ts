@@ -11,7 +11,7 @@ import { ClusterObserver } from './cluster-observer.js';
 
 /** Looks while the daemon runs, and at once when a hook says that something has happened. */
 @Injectable()
-export class ObservedMoments
+export class ObserverTriggers
   implements OnApplicationBootstrap, BeforeApplicationShutdown, OnApplicationShutdown
 {
   constructor(
@@ -33,11 +33,11 @@ export class ObservedMoments
 
   @OnNewMember()
   memberJoined(): void {
-    this.observer.look();
+    this.observer.poll();
   }
 
   @OnPostRemove()
   memberLeft(): void {
-    this.observer.look();
+    this.observer.poll();
   }
 }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { acquireStateLock } from '../../state/state-lock.js';
-import { holdStoppedState } from './running-daemon.js';
+import { acquireOfflineLock } from './offline-lock.js';
 
 let root: string;
 let socketPath: string;
@@ -22,7 +22,7 @@ describe('taking a state directory for an offline change', () => {
     const server = createServer().listen(socketPath);
     await once(server, 'listening');
     try {
-      await expect(holdStoppedState(root)).rejects.toThrow(
+      await expect(acquireOfflineLock(root)).rejects.toThrow(
         `Daemon is running (socket path exists: "${socketPath}")`,
       );
     } finally {
@@ -33,7 +33,7 @@ describe('taking a state directory for an offline change', () => {
   it('is refused while a daemon that has no socket yet holds it', async () => {
     const lock = acquireStateLock(root);
     try {
-      await expect(holdStoppedState(root)).rejects.toThrow('Daemon is running');
+      await expect(acquireOfflineLock(root)).rejects.toThrow('Daemon is running');
     } finally {
       lock.release();
     }
@@ -48,7 +48,7 @@ describe('taking a state directory for an offline change', () => {
     child.kill('SIGKILL');
     await once(child, 'exit');
     expect((await stat(socketPath)).isSocket()).toBe(true);
-    const held = await holdStoppedState(root);
+    const held = await acquireOfflineLock(root);
     expect(() => acquireStateLock(root)).toThrow('Another daemon');
     held.release();
   });

@@ -4,14 +4,14 @@ import path from 'node:path';
 import { shellWord } from '../protocol/operator-input/typed-word.js';
 import { scopeOf, STATE_LAYOUT, type StateSubdirectory } from './layout.js';
 
-const EVERYBODY_WRITES = 0o002;
-const EVERYBODY_ENTERS = 0o001;
-const EVERYBODY_READS = 0o004;
-const GROUP_WRITES = 0o020;
-const GROUP_READS = 0o040;
+const WORLD_WRITABLE = 0o002;
+const WORLD_SEARCHABLE = 0o001;
+const WORLD_READABLE = 0o004;
+const GROUP_WRITABLE = 0o020;
+const GROUP_READABLE = 0o040;
 const SETGID = 0o2000;
 const ROOT = 0;
-const EVERYBODY = 'Every user of this machine';
+const ALL_USERS = 'Every user of this machine';
 
 type FileFilter = (name: string) => boolean;
 
@@ -24,10 +24,10 @@ const CHECKED_DIRECTORIES = new Map<StateSubdirectory, FileFilter>([
 ]);
 
 /** A directory or file that more accounts may write to than may control the daemon. */
-export interface OpenPlace {
+export interface InsecurePath {
   readonly path: string;
   /** Who may, as the beginning of a sentence. */
-  readonly who: string;
+  readonly writers: string;
   /** Octal. */
   readonly mode: string;
 }
@@ -37,13 +37,13 @@ export interface AccountFiles {
   readonly passwd: string;
   readonly group: string;
   /** One of them exists in a container. */
-  readonly containerMarks: readonly string[];
+  readonly containerMarkers: readonly string[];
 }
 
 const ACCOUNT_FILES: AccountFiles = {
   passwd: '/etc/passwd',
   group: '/etc/group',
-  containerMarks: ['/.dockerenv', '/run/.containerenv', '/var/run/secrets/kubernetes.io'],
+  containerMarkers: ['/.dockerenv', '/run/.containerenv', '/var/run/secrets/kubernetes.io'],
 };
 
 /**
@@ -52,32 +52,32 @@ const ACCOUNT_FILES: AccountFiles = {
  *
  * @param controlGroup id of the control socket's group; by default the one that a new socket gets in `root`
  */
-export async function findOpenPlaces(
+export async function findInsecurePaths(
   root: string,
   controlGroup?: number,
   files = ACCOUNT_FILES,
-): Promise<OpenPlace[]> {
+): Promise<InsecurePath[]> {
   const own = await stat(root).catch(() => undefined);
   if (own === undefined) return [];
   const inherited = (own.mode & SETGID) === 0 ? process.getegid?.() : own.gid;
-  const mayControl = new Set([ROOT, controlGroup ?? inherited]);
-  const found: OpenPlace[] = [];
-  const isClosed = (own.mode & EVERYBODY_ENTERS) === 0;
-  for (const [part, isChecked] of CHECKED_DIRECTORIES) {
-    const directory = path.join(root, part);
+  const privilegedGroups = new Set([ROOT, controlGroup ?? inherited]);
+  const found: InsecurePath[] = [];
+  const isPrivate = (own.mode & WORLD_SEARCHABLE) === 0;
+  for (const [subdirectory, isChecked] of CHECKED_DIRECTORIES) {
+    const directory = path.join(root, subdirectory);
     const status = await stat(directory).catch(() => undefined);
     if (status?.isDirectory() !== true) continue;
     const mode = octal(status.mode);
-    const everybody = isClosed ? 0 : status.mode;
-    if ((everybody & EVERYBODY_ENTERS) !== 0)
-      found.push(...(await openFiles(directory, isChecked)));
-    if ((everybody & EVERYBODY_WRITES) !== 0) {
-      if (part === '' && (await isVolume(directory, status.dev, files))) continue;
-      found.push({ path: directory, who: EVERYBODY, mode });
-    } else if ((status.mode & GROUP_WRITES) !== 0 && !mayControl.has(status.gid)) {
-      const others = await othersIn(status.gid, status.uid, files);
+    const effectiveMode = isPrivate ? 0 : status.mode;
+    if ((effectiveMode & WORLD_SEARCHABLE) !== 0)
+      found.push(...(await worldWritableFiles(directory, isChecked)));
+    if ((effectiveMode & WORLD_WRITABLE) !== 0) {
+      if (subdirectory === '' && (await isVolume(directory, status.dev, files))) continue;
+      found.push({ path: directory, writers: ALL_USERS, mode });
+    } else if ((status.mode & GROUP_WRITABLE) !== 0 && !privilegedGroups.has(status.gid)) {
+      const others = await otherAccountsIn(status.gid, status.uid, files);
       if (others.length === 0) continue;
-      found.push({ path: directory, who: groupOf(others), mode });
+      found.push({ path: directory, writers: describeGroup(others), mode });
     }
   }
   return found;
@@ -93,32 +93,34 @@ export async function readersOf(
   files = ACCOUNT_FILES,
 ): Promise<string | undefined> {
   const [own, status] = await Promise.all([stat(root), stat(file)]);
-  if ((own.mode & EVERYBODY_ENTERS) !== 0 && (status.mode & EVERYBODY_READS) !== 0)
-    return EVERYBODY;
-  if ((status.mode & GROUP_READS) === 0 || status.gid === ROOT) return undefined;
-  const others = await othersIn(status.gid, status.uid, files);
-  return others.length === 0 ? undefined : groupOf(others);
+  if ((own.mode & WORLD_SEARCHABLE) !== 0 && (status.mode & WORLD_READABLE) !== 0) return ALL_USERS;
+  if ((status.mode & GROUP_READABLE) === 0 || status.gid === ROOT) return undefined;
+  const others = await otherAccountsIn(status.gid, status.uid, files);
+  return others.length === 0 ? undefined : describeGroup(others);
 }
 
 /** The command that mends them. */
-export function closingCommand(places: readonly OpenPlace[]): string {
-  return `chmod go-w ${places.map((one) => shellWord(one.path)).join(' ')}`;
+export function chmodCommand(places: readonly InsecurePath[]): string {
+  return `chmod go-w ${places.map((candidate) => shellWord(candidate.path)).join(' ')}`;
 }
 
 /** Files that everybody may write to, in a directory that everybody may enter. */
-async function openFiles(directory: string, isChecked: FileFilter): Promise<OpenPlace[]> {
+async function worldWritableFiles(
+  directory: string,
+  isChecked: FileFilter,
+): Promise<InsecurePath[]> {
   const names = await readdir(directory).catch(() => []);
-  const found: OpenPlace[] = [];
+  const found: InsecurePath[] = [];
   for (const name of names.filter(isChecked)) {
     const file = path.join(directory, name);
     const status = await stat(file).catch(() => undefined);
-    if (status?.isFile() !== true || (status.mode & EVERYBODY_WRITES) === 0) continue;
-    found.push({ path: file, who: EVERYBODY, mode: octal(status.mode) });
+    if (status?.isFile() !== true || (status.mode & WORLD_WRITABLE) === 0) continue;
+    found.push({ path: file, writers: ALL_USERS, mode: octal(status.mode) });
   }
   return found;
 }
 
-function groupOf(accounts: readonly string[]): string {
+function describeGroup(accounts: readonly string[]): string {
   return `The group of ${accounts.slice(0, 3).join(', ')}`;
 }
 
@@ -130,31 +132,31 @@ function octal(mode: number): string {
 async function isVolume(
   directory: string,
   device: number,
-  { containerMarks }: AccountFiles,
+  { containerMarkers }: AccountFiles,
 ): Promise<boolean> {
   const parent = await stat(path.dirname(directory));
   if (parent.dev === device) return false;
-  const marks = containerMarks.map((mark) => access(mark));
-  return Promise.any(marks).then(
+  const markers = containerMarkers.map((marker) => access(marker));
+  return Promise.any(markers).then(
     () => true,
     () => false,
   );
 }
 
 /** The accounts in a group besides its owner, this process's and root's. Groups that the files don't know are nobody's. */
-async function othersIn(
+async function otherAccountsIn(
   group: number,
   owner: number,
   { passwd, group: groups }: AccountFiles,
 ): Promise<string[]> {
   const [accounts, memberships] = await Promise.all([linesOf(passwd), linesOf(groups)]);
   const own = new Set([String(ROOT), String(owner), String(process.geteuid?.())]);
-  const ours = accounts.filter(([, , id = '']) => own.has(id)).map(([name]) => name);
+  const excludedNames = accounts.filter(([, , id = '']) => own.has(id)).map(([name]) => name);
   const primary = accounts.filter(([, , , id]) => id === String(group)).map(([name = '']) => name);
   const listed = memberships
     .filter(([, , id]) => id === String(group))
     .flatMap(([, , , members = '']) => members.split(',').filter((name) => name !== ''));
-  return [...new Set([...primary, ...listed])].filter((name) => !ours.includes(name));
+  return [...new Set([...primary, ...listed])].filter((name) => !excludedNames.includes(name));
 }
 
 async function linesOf(file: string): Promise<string[][]> {

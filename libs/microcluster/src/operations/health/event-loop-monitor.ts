@@ -3,23 +3,23 @@ import { clearInterval, performance, setInterval } from '@microcluster/dqlite/ti
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 
 /** Standing still for this long is a defect, milliseconds: probes, heartbeats and clients have given up long before. */
-export const EVENT_LOOP_LIMIT_MS = 5_000;
+export const MAX_EVENT_LOOP_DELAY_MS = 5_000;
 
 /** Looks ten times within the limit whether the loop comes on time. Keeps no process alive. */
-export class EventLoopWatch implements OnModuleInit, OnApplicationShutdown {
+export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
   private readonly intervalMs: number;
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
   private lastDelayMs = 0;
 
-  /** @param limitMs how late the loop may be, milliseconds; see {@link EVENT_LOOP_LIMIT_MS} */
+  /** @param limitMs how late the loop may be, milliseconds; see {@link MAX_EVENT_LOOP_DELAY_MS} */
   constructor(readonly limitMs: number) {
     this.intervalMs = limitMs / 10;
   }
 
   onModuleInit(): void {
     this.dueAt = performance.now() + this.intervalMs;
-    this.timer = setInterval(() => this.look(), this.intervalMs).unref();
+    this.timer = setInterval(() => this.sample(), this.intervalMs).unref();
   }
 
   onApplicationShutdown(): void {
@@ -36,7 +36,7 @@ export class EventLoopWatch implements OnModuleInit, OnApplicationShutdown {
     return Math.max(this.lastDelayMs, performance.now() - this.dueAt, 0);
   }
 
-  private look(): void {
+  private sample(): void {
     const now = performance.now();
     this.lastDelayMs = now - this.dueAt;
     this.dueAt = now + this.intervalMs;

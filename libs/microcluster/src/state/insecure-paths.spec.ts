@@ -2,7 +2,7 @@ import { chmod, chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findOpenPlaces, type AccountFiles } from './open-places.js';
+import { findInsecurePaths, type AccountFiles } from './insecure-paths.js';
 import { StateDirectory } from './state-directory.js';
 
 const USERS = 4_000;
@@ -22,7 +22,7 @@ beforeEach(async () => {
   files = {
     passwd: path.join(parent, 'passwd'),
     group: path.join(parent, 'group'),
-    containerMarks: [],
+    containerMarkers: [],
   };
   await writeFile(
     files.passwd,
@@ -35,18 +35,18 @@ afterEach(() => rm(parent, { recursive: true }));
 describe('the directories of a state', () => {
   it.each([0o700, 0o711, 0o750, 0o755, 0o1755])('may have the mode %o', async (mode) => {
     await chmod(root, mode);
-    expect(await findOpenPlaces(root, undefined, files)).toEqual([]);
+    expect(await findInsecurePaths(root, undefined, files)).toEqual([]);
   });
 
-  it.each(['', 'truststore'])('may not be open for everybody: "%s"', async (part) => {
-    const directory = path.join(root, part);
+  it.each(['', 'truststore'])('may not be open for everybody: "%s"', async (subdirectory) => {
+    const directory = path.join(root, subdirectory);
     await chmod(directory, 0o1777);
-    expect(await findOpenPlaces(root, undefined, files)).toEqual([
-      { path: directory, who: 'Every user of this machine', mode: '1777' },
+    expect(await findInsecurePaths(root, undefined, files)).toEqual([
+      { path: directory, writers: 'Every user of this machine', mode: '1777' },
     ]);
     // Whatever is in a directory that nobody else enters is out of reach.
     await chmod(root, 0o700);
-    expect(await findOpenPlaces(root, undefined, files)).toEqual([]);
+    expect(await findInsecurePaths(root, undefined, files)).toEqual([]);
   });
 
   it('may not hold files of the member that everybody can change', async () => {
@@ -55,7 +55,8 @@ describe('the directories of a state', () => {
       await writeFile(path.join(root, name), '');
       await chmod(path.join(root, name), 0o666);
     }
-    const found = async () => (await findOpenPlaces(root, undefined, files)).map((one) => one.path);
+    const found = async () =>
+      (await findInsecurePaths(root, undefined, files)).map((candidate) => candidate.path);
     // Nobody else gets into the trust store.
     expect(await found()).toEqual([path.join(root, 'patch.global.sql')]);
     await chmod(path.join(root, 'truststore'), 0o755);
@@ -63,7 +64,7 @@ describe('the directories of a state', () => {
   });
 
   it('may be missing', async () => {
-    expect(await findOpenPlaces(path.join(root, 'none'), undefined, files)).toEqual([]);
+    expect(await findInsecurePaths(path.join(root, 'none'), undefined, files)).toEqual([]);
   });
 });
 
@@ -72,7 +73,7 @@ describe.skipIf(process.getuid?.() !== 0)('a directory that its group may write 
   async function openTo(group: number, controlGroup?: number, mode = 0o775) {
     await chown(root, ALICE, group);
     await chmod(root, mode);
-    return findOpenPlaces(root, controlGroup, files);
+    return findInsecurePaths(root, controlGroup, files);
   }
 
   it('is fine when nobody else is in the group', async () => {
@@ -87,7 +88,7 @@ describe.skipIf(process.getuid?.() !== 0)('a directory that its group may write 
   });
 
   it('is found otherwise, with who is in the group', async () => {
-    expect(await openTo(USERS)).toEqual([{ path: root, who: 'The group of bob', mode: '775' }]);
+    expect(await openTo(USERS)).toEqual([{ path: root, writers: 'The group of bob', mode: '775' }]);
     expect(await openTo(USERS, ALICE, 0o2775)).toMatchObject([{ mode: '2775' }]);
   });
 });

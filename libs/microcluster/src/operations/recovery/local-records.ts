@@ -20,7 +20,7 @@ const MEMBER_UPDATES =
   /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
 
 /** Writes this member's own address into `daemon.yaml`; everything else there stays. */
-export async function writeOwnAddress(stateDir: string, self: RecoveredMember): Promise<void> {
+export async function writeLocalAddress(stateDir: string, self: RecoveredMember): Promise<void> {
   const file = path.join(stateDir, 'daemon.yaml');
   const config = (await readDaemonConfigFile(file)) ?? { name: self.name, servers: {} };
   await writeDaemonConfigFile(file, { ...config, address: self.address });

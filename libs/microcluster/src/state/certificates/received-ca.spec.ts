@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { generateKeyPair } from './generate.js';
+import { certificateDer } from './inspect.js';
+import { parseReceivedCa } from './received-ca.js';
+
+it('reads an authority from PEM and from DER, and makes nothing of what Go has destroyed', async () => {
+  const { certificate } = await generateKeyPair({ commonName: 'authority' });
+  const der = certificateDer(certificate);
+  expect(parseReceivedCa(certificate)).toBe(certificate);
+  expect(parseReceivedCa(der.toString('latin1'))).toBe(certificate);
+  expect(parseReceivedCa(der.toString('utf8'))).toBeUndefined();
+  expect(parseReceivedCa('')).toBeUndefined();
+  expect(parseReceivedCa('0\u0003abc')).toBeUndefined();
+});
