@@ -1,0 +1,45 @@
+/**
+ * Runs a command in a temporary copy of this clone that has the newest Nest and TypeORM that our version ranges allow:
+ * `node scripts/on-newest.mjs npm test`. The clone and its lockfile do not change.
+ *
+ * Fastify is updated with `@nestjs/platform-fastify`, which depends on one exact version of it.
+ */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { openScratch } from './scratch.mjs';
+import { root } from './setup.mjs';
+import { run, runOrThrow } from './setup/run.mjs';
+
+const [command, ...args] = process.argv.slice(2);
+if (command === undefined) {
+  console.error('Error: specify a command, for example: on-newest.mjs npm test');
+  process.exit(1);
+}
+
+try {
+  const copy = join(openScratch('newest').directory, 'clone');
+  await runOrThrow('cp', ['--archive', root, copy]);
+  await updateDependencies(copy);
+  const { code, output } = await run(command, args, { cwd: copy, show: true });
+  // The output of the command is not captured, so this is the reason why it did not start.
+  if (output !== '') console.error(`Error: ${output}`);
+  process.exitCode = code;
+} catch (error) {
+  console.error(`Error: ${error.message}`);
+  process.exitCode = 1;
+}
+
+async function updateDependencies(clone) {
+  const { devDependencies } = await manifestOf(clone);
+  const names = Object.keys(devDependencies).filter((name) => /^(@nestjs\/|typeorm$)/.test(name));
+  const flags = ['--ignore-scripts', '--include=dev', '--no-audit', '--no-fund'];
+  await runOrThrow('npm', ['update', ...flags, ...names], { cwd: clone });
+  for (const name of ['@nestjs/core', '@nestjs/platform-fastify', 'fastify', 'typeorm']) {
+    const { version } = await manifestOf(join(clone, 'node_modules', name));
+    console.log(`${name} ${version}`);
+  }
+}
+
+async function manifestOf(folder) {
+  return JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
+}
