@@ -1,12 +1,12 @@
 /**
- * Prints how many test cases of a Vitest JSON report passed, failed and were skipped, and below that each that failed
- * with how long it took and why; fails when none was executed.
+ * Prints the numbers of passed, failed and skipped tests in a Vitest JSON report, then each failed test with its
+ * duration and reason. Exits with 1 if no test ran.
  */
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 
-/** Characters of a reason that are shown: the whole of it stands further up in the output. */
+/** Maximum length of a printed reason. The full text is earlier in the CI output. */
 const REASON_LENGTH = 2000;
 
 const report = JSON.parse(readFileSync(process.argv[2], 'utf8'));
@@ -20,13 +20,13 @@ for (const file of report.testResults) {
     const seconds = (duration / 1000).toFixed(1);
     console.log(`${name}: ${fullName} (${seconds} s): ${beginning(failureMessages.join('; '))}`);
   }
-  // A file that cannot be loaded, or a suite whose hook fails, has no failed test case to its name.
+  // A file that fails to load, or a suite whose hook fails, reports no failed test case.
   if (file.status === 'failed' && failures.length === 0) {
     console.log(`${name}: ${beginning(file.message ?? 'failed')}`);
   }
 }
 
-/** What went wrong, without colours and on one line: the message, and where it was thrown as far as there is room. */
+/** The failure message on one line and without colors, truncated to `REASON_LENGTH`. */
 function beginning(message) {
   return stripVTControlCharacters(message).replaceAll(/\s+/g, ' ').trim().slice(0, REASON_LENGTH);
 }

@@ -1,22 +1,24 @@
 /**
- * Measures single-row inserts of 1 KiB and point reads on three members, and requests over HTTP: `npm run bench`.
+ * Measures inserts of 1 KiB and point reads on three members, and HTTP requests: `npm run bench`.
  *
- *   --duration 3      seconds of one measurement
- *   --rounds 3        how often each case is measured, in turn with the others
- *   --workers 1,8,64  how many at the same time
- *   --connections 20  how many HTTP clients at the same time
- *   --cases a,b,c,...   a: our client over plain TCP, b: through the Core API's TLS tunnel,
- *                     c: the TypeORM data source through the tunnel, d: Debian's dqlite-benchmark,
- *                     e: as c, but all numbers of workers in turn on one cluster, compared with the first,
- *                     f: HTTP on every kind of listener, beside Fastify and Nest,
- *                     g: items created over HTTP, beside Debian's etcd,
- *                     h: 100,000 rows found and streamed, 10,000 inserted, beside TypeORM's own driver for SQLite,
- *                     i: a round of heartbeats to 50 members, beside the same requests from undici alone,
- *                     j: writes beside a gigabyte of data, compared with a hundredth of it,
- *                     k: backups and restores, beside copying a file
- *   --output FILE     where the figures are written, default bench-results.json
+ *   --duration 3      seconds per measurement
+ *   --rounds 3        measurements per case; the cases alternate
+ *   --workers 1,8,64  numbers of concurrent workers
+ *   --connections 20  number of concurrent HTTP clients
+ *   --cases a,b,...   a: our client over plain TCP
+ *                     b: our client through the Core API's TLS tunnel
+ *                     c: the TypeORM data source through the tunnel
+ *                     d: Debian's dqlite-benchmark
+ *                     e: save() with each number of workers on one cluster, compared with the first
+ *                     f: HTTP on every kind of listener, compared with Fastify and Nest
+ *                     g: items created over HTTP, compared with Debian's etcd
+ *                     h: 100,000 rows read and 10,000 inserted, compared with better-sqlite3
+ *                     i: a heartbeat round to 50 members, compared with plain undici requests
+ *                     j: writes to a database of 1 GB, compared with one of 10 MB
+ *                     k: backups and restores, compared with copying a file
+ *   --output FILE     file for the results (default: bench-results.json)
  *
- * Same work, same run, same machine, and the disk's floor first: only the ratios mean something elsewhere.
+ * Only the ratios within one run carry over to another machine.
  */
 import { cpus } from 'node:os';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -49,7 +51,8 @@ const cases = new Set(flags.cases.split(','));
 const isCount = (n) => Number.isInteger(n) && n > 0;
 if (!(durationMs >= 100) || ![rounds, connections, ...workerCounts].every(isCount)) {
   console.error(
-    'Error: --duration is in seconds, --rounds and --connections numbers, --workers a list like 1,8,64',
+    'Error: --duration takes seconds, --rounds and --connections take integers, and --workers takes a list ' +
+      'such as 1,8,64',
   );
   process.exit(1);
 }
@@ -60,12 +63,12 @@ if (flags.setup) {
   await build({ log });
 }
 if (cases.has('d') && !(await hasProgram(GO))) {
-  log(`${GO} is not installed (apt-get install go-dqlite): case d is left out`);
+  log(`${GO} is not installed (apt-get install go-dqlite): skipping case d`);
   cases.delete('d');
 }
 const hasEtcd = cases.has('g') && (await hasProgram('etcd'));
 if (cases.has('g') && !hasEtcd) {
-  log('etcd is not installed (apt-get install etcd-server): case g has nothing beside it');
+  log('etcd is not installed (apt-get install etcd-server): case g runs without a baseline');
 }
 const library = await describeLibrary();
 const { directory } = openScratch('bench');
@@ -100,7 +103,7 @@ const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().le
 const report = { machine, library, durationMs, rounds, memory, results };
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 
-/** The library that the members load. Some cases need none. */
+/** Describes the library that the members load. Some cases run without one. */
 async function describeLibrary() {
   const { findLibrary, isDqliteError } = await import('@microcluster/dqlite');
   try {
@@ -133,7 +136,7 @@ async function measureDatabase() {
   }
 }
 
-/** All cases with one number of workers, on fresh clusters. */
+/** Runs cases a to d with one number of workers, on fresh clusters. */
 async function measure(folder, workers) {
   const closing = [];
   const writes = [];

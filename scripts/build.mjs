@@ -1,8 +1,7 @@
 /**
- * Compiles the libraries and the programs, and makes few files of each program: `npm run build`.
+ * Compiles the libraries and bundles the programs: `npm run build`.
  *
- * The programs import some 2,000 files. Read one by one, these take longer than everything else that a daemon does
- * until it answers.
+ * An unbundled daemon imports about 2,000 files. Loading them takes longer than the rest of its startup.
  */
 import { createHash } from 'node:crypto';
 import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
@@ -13,7 +12,7 @@ import { run, tail } from './setup/run.mjs';
 import { root } from './setup.mjs';
 
 const DATABASE_PROCESS = { 'database-process': 'libs/dqlite/dist/process/main.js' };
-/** Applications that tests start as daemons of their own; the name is that of their source. */
+/** Applications that tests start as daemons, by source path. */
 const TEST_PROGRAMS = [
   'test/failpoints/microd',
   'test/faults/cluster/application',
@@ -24,8 +23,8 @@ const TEST_PROGRAMS = [
   'test/upgrades/shop',
 ];
 /**
- * What is bundled, by its folder in `dist`. Programs of one bundle share files, so that the command line is one of its
- * own: it would load what only a daemon needs.
+ * The entry points of each bundle, by folder in `dist`. Entry points of one bundle share chunks, so the CLI has a
+ * separate bundle to avoid loading daemon code.
  */
 const BUNDLES = {
   microd: { main: 'build/microd/main.js', ...DATABASE_PROCESS },
@@ -39,10 +38,10 @@ const BUNDLES = {
 };
 
 /**
- * Builds what is not up to date.
+ * Builds everything that is out of date.
  *
- * @param {{log?: (text: string) => void, tests?: boolean}} [options] `tests` also bundles what tests start. Default: false
- * @throws {Error} with what the compiler says
+ * @param {{log?: (text: string) => void, tests?: boolean}} [options] `tests` also bundles the test programs
+ * @throws {Error} with the compiler's output
  */
 export async function build({ log = console.log, tests = false } = {}) {
   await withLock(root, () => compileAndBundle(log, tests), log);
@@ -60,7 +59,7 @@ async function compileAndBundle(log, tests) {
   await Promise.all(wanted.map((name) => bundle(name, sources)));
 }
 
-/** Changes with every file that goes into the programs. */
+/** A hash that changes whenever an input of the bundles changes. */
 async function fingerprint() {
   const libraries = ['cli', 'dqlite', 'microcluster', 'testing'];
   const compiled = ['build', ...libraries.map((name) => `libs/${name}/dist`)];
@@ -77,14 +76,14 @@ async function fingerprint() {
   return hash.digest('hex');
 }
 
-/** Makes a bundle, unless it is there and made of the same sources. */
+/** Writes a bundle, unless an existing one was built from the same sources. */
 async function bundle(name, sources) {
   const folder = join(root, 'dist', name);
-  // Written last: it is missing while the bundle is incomplete.
+  // Written last, so an incomplete bundle has no stamp.
   const stamp = join(folder, '.made-of');
   if ((await readFile(stamp, 'utf8').catch(() => '')) === sources) return;
   await rm(folder, { recursive: true, force: true });
-  // Not before the packages are installed.
+  // Imported here because this script is loaded before the packages are installed.
   const { rolldown } = await import('rolldown');
   const made = await rolldown({
     cwd: root,
@@ -93,12 +92,12 @@ async function bundle(name, sources) {
     external: ['koffi', 'sqlite3'],
     plugins: [withoutOldTypeorm],
     onLog(level, entry, print) {
-      // Nest and TypeORM ask for packages that an application may do without.
+      // Nest and TypeORM import optional packages that need not be installed.
       if (entry.code !== 'UNRESOLVED_IMPORT' && entry.code !== 'EVAL') print(level, entry);
     },
   });
   try {
-    // Nest and TypeORM go by the names of classes.
+    // Nest and TypeORM depend on class names.
     await made.write({ dir: folder, format: 'esm', keepNames: true });
   } finally {
     await made.close();
@@ -107,8 +106,8 @@ async function bundle(name, sources) {
 }
 
 /**
- * `@nestjs/typeorm` looks for classes of TypeORM 0.3 by a `require` that no bundler follows: it would load the whole of
- * TypeORM a second time, only to find that they are gone.
+ * `@nestjs/typeorm` probes for classes of TypeORM 0.3 with a `require` that bundlers do not follow. At run time that
+ * would load all of TypeORM a second time, only to find that the classes no longer exist.
  */
 const withoutOldTypeorm = {
   name: 'without-old-typeorm',

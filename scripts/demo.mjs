@@ -1,11 +1,11 @@
 /**
- * Forms a real cluster on this machine and shows what it does: `npm run demo`.
+ * Forms a real cluster on this machine and demonstrates replication and failover: `npm run demo`.
  *
- *   --keep        leave the cluster running, and print how to talk to it
- *   --single      one member on the embedded engine (chosen by itself where libdqlite is missing)
- *   --no-setup    everything is installed and built already
+ *   --keep        leave the cluster running, and print example commands
+ *   --single      run one member on the embedded engine (the default if libdqlite is missing)
+ *   --no-setup    skip installation and build
  *
- * Exits with 0 only if every step was verified. Leaves nothing behind, also after a failure or Ctrl-C.
+ * Exits with 0 only if every check passed. Removes its files and processes, also after a failure or Ctrl-C.
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ async function main() {
     setup: { type: 'boolean', default: true },
   });
   const log = (text) => tell.note(text);
-  // Three members need no embedded engine, and it takes longest to install.
+  // A cluster does not need the embedded engine, which is the slowest part of the setup.
   if (flags.setup) await setUp({ log, embedded: flags.single });
   const single = flags.single || !(await hasDqlite());
   if (flags.setup) {
@@ -39,7 +39,7 @@ async function main() {
   }
 
   const { directory, keep } = openScratch('demo');
-  // From 22 on, Node keeps compiled code in the temporary folder.
+  // Node 22 and later would otherwise leave a compile cache in the system's temporary folder.
   process.env.NODE_COMPILE_CACHE = join(directory, 'compiled');
   const members = await createMembers(directory, single);
   const cleanUp = async () => {
@@ -55,7 +55,7 @@ async function main() {
       );
       await singleStory(tell, members[0], flags);
     } else {
-      tell.title('Three members of one cluster, on this machine');
+      tell.title('A three-member cluster on this machine');
       await clusterStory(tell, members, flags);
     }
   } catch (error) {
@@ -65,13 +65,13 @@ async function main() {
     return 1;
   }
   if (flags.keep) {
-    tell.success(`Verified ${tell.verified} facts. The cluster is still running.`);
+    tell.success(`${tell.verified} checks passed. The cluster is still running.`);
     explainKept(members, directory);
     keep();
     return 0;
   }
   await cleanUp();
-  tell.success(`Verified ${tell.verified} facts, and left nothing behind.`);
+  tell.success(`${tell.verified} checks passed. All files and processes were removed.`);
   return 0;
 }
 
@@ -96,12 +96,12 @@ function explainKept(members, directory) {
   const [first] = members;
   const socket = join(first.stateDir, 'control.socket');
   tell.note('');
-  tell.note('Talk to it:');
+  tell.note('Try these commands:');
   tell.command(`npx microctl --state-dir ${first.stateDir} cluster list`);
   tell.command(`npx microctl --state-dir ${first.stateDir} sql 'select * from items'`);
   tell.command(`curl --unix-socket ${socket} http://localhost/1.0/items`);
   tell.command(`curl --unix-socket ${socket} --json '{"name":"mine"}' http://localhost/1.0/items`);
-  tell.note('Stop it:');
+  tell.note('To stop it:');
   for (const { stateDir } of members) tell.command(`npx microctl --state-dir ${stateDir} shutdown`);
   tell.command(`rm -r ${directory}`);
 }

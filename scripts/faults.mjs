@@ -1,7 +1,7 @@
 /**
- * Runs a cluster under faults and judges what it did: `npm run test:faults -- --help`.
+ * Runs a cluster under injected faults and checks its history: `npm run test:faults -- --help`.
  *
- * What it runs is in `test/faults`; Vite loads it as it is written.
+ * The harness is in `test/faults`. Vite loads its TypeScript sources directly.
  */
 import { build } from './build.mjs';
 import { root, setUp } from './setup.mjs';
@@ -11,7 +11,7 @@ const log = (text) => console.log(text.replaceAll(/^/gm, '[setup] '));
 try {
   const args = process.argv.slice(2);
   const needsNoNamespaces = args.some((arg) => /^(-h|--help)$|loopback$/.test(arg));
-  // Only root can make them.
+  // Only root can create network namespaces.
   await setUp({ log, faults: process.getuid?.() === 0 && !needsNoNamespaces });
   await build({ log, tests: true });
   const { runnerImport } = await import('vite');

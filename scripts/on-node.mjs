@@ -1,6 +1,6 @@
 /**
- * Runs a command on another version of Node, taken from the npm package `node`:
- * `node scripts/on-node.mjs 22 npm test -- --rest`. Everything must be installed already.
+ * Runs a command on another version of Node from the npm registry: `node scripts/on-node.mjs 22 npm test -- --rest`.
+ * Run `npm run setup` first.
  */
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { run, tail } from './setup/run.mjs';
 
 const [version, command, ...args] = process.argv.slice(2);
 if (version === undefined || !/^\d+(\.\d+)*$/.test(version) || command === undefined) {
-  console.error('Error: say which version of Node, and what to run: on-node.mjs 22 npm run demo');
+  console.error('Error: specify a Node version and a command, for example: on-node.mjs 22 npm run demo');
   process.exit(1);
 }
 
@@ -30,8 +30,8 @@ try {
 }
 
 /**
- * Installs it and returns the binary. The package `node` itself only runs a script that installs the one for the
- * platform; asking for that directly needs no script.
+ * Installs Node and returns the path of the binary. The `node` package only runs an install script that fetches the
+ * platform's package, so this installs the platform's package directly.
  */
 async function fetchNode(prefix, wanted) {
   await writeFile(join(prefix, 'package.json'), '{"private":true}');
@@ -40,7 +40,7 @@ async function fetchNode(prefix, wanted) {
   const install = await run('npm', ['install', ...quiet, `${name}@${wanted}`], { cwd: prefix });
   const binary = join(prefix, 'node_modules', name, 'bin', 'node');
   if (install.code !== 0 || !existsSync(binary)) {
-    throw new Error(`npm install ${name}@${wanted} brought no Node:\n${tail(install.output)}`);
+    throw new Error(`npm install ${name}@${wanted} did not install Node:\n${tail(install.output)}`);
   }
   return binary;
 }

@@ -1,12 +1,12 @@
-/** The options of a script that a developer runs. */
+/** Parses the options of a development script. */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
 /**
- * Reads them from the command line. `--help` prints the comment at the beginning of the script, and ends it; so does an
- * option that there is not, with a sentence.
+ * Parses the command line. `--help` prints the script's header comment and exits. An unknown option prints an error and
+ * exits with 1.
  *
- * @param {string} script its path
+ * @param {string} script the path of the script
  * @param {import('node:util').ParseArgsConfig['options']} options
  */
 export function optionsOf(script, options) {

@@ -1,6 +1,6 @@
 /**
- * Writes the packages into a folder, from which applications install them: `npm run pack -- DIR`, and there
- * `npm install DIR/*.tgz`. Installs and builds what is missing before.
+ * Packs the packages into a folder: `npm run pack -- DIR`. An application then installs them with `npm install
+ * DIR/*.tgz`. Runs the setup and the build first.
  *
  *   --no-engine   omit the package with the pinned engine; applications then need the distribution's libdqlite
  */
@@ -11,7 +11,7 @@ import { EngineBuildError, engineFolderOf, gitEngineFolderOf } from './engine/ca
 import { run, tail } from './setup/run.mjs';
 import { root, setUp } from './setup.mjs';
 
-/** What `npm pack` calls our packages, of any version and platform. */
+/** Matches the file names that `npm pack` gives our packages, for any version and platform. */
 const TARBALL = /^microcluster-(?:cli|dqlite|nest|testing|engine-[a-z]+-[a-z\d]+)-\d.*\.tgz$/;
 const NO_ENGINE = '--no-engine';
 
@@ -20,15 +20,15 @@ try {
   const hasEngine = !args.includes(NO_ENGINE);
   const [folder, ...others] = args.filter((argument) => argument !== NO_ENGINE);
   if (folder === undefined || folder.startsWith('-') || others.length > 0) {
-    throw new Error(`Say into which folder the packages go: npm run pack -- DIR [${NO_ENGINE}]`);
+    throw new Error(`Specify the output folder: npm run pack -- DIR [${NO_ENGINE}]`);
   }
-  // npm runs this in the repository, whatever folder it was called in.
+  // npm runs scripts in the repository, not in the folder in which it was called.
   const target = resolve(process.env['INIT_CWD'] ?? '.', folder);
   await makeFolder(target);
   await setUp({ embedded: false, interop: false, pinned: hasEngine ? 'required' : 'skipped' });
   await build();
   await pack(target, hasEngine);
-  console.log(`The packages are in ${target}. In an application: npm install ${target}/*.tgz`);
+  console.log(`The packages are in ${target}. In an application, run: npm install ${target}/*.tgz`);
 } catch (error) {
   console.error(`Error: ${error.message}`);
   if (error instanceof EngineBuildError) {
@@ -42,17 +42,17 @@ async function makeFolder(target) {
     await mkdir(target, { recursive: true });
   } catch (error) {
     const reason = ['EEXIST', 'ENOTDIR'].includes(error.code) ? 'it is a file' : error.message;
-    throw new Error(`${target} cannot be the folder of the packages: ${reason}; name another one`, {
+    throw new Error(`Cannot use ${target} as the output folder: ${reason}. Specify another folder`, {
       cause: error,
     });
   }
 }
 
 async function pack(target, hasEngine) {
-  // `*.tgz` would install those of another version beside the new ones.
+  // Remove old tarballs, or `*.tgz` would install two versions.
   const old = (await readdir(target)).filter((name) => TARBALL.test(name));
   for (const name of old) await rm(join(target, name));
-  // A package manager that prepared this clone has left it there, and @microcluster/dqlite is for every platform.
+  // `prepare.mjs` may have put the engine here, but @microcluster/dqlite must be platform-independent.
   await rm(gitEngineFolderOf(root), { recursive: true, force: true });
   await npmPack('--workspaces', target);
   if (hasEngine) await npmPack(engineFolderOf(root), target);

@@ -1,8 +1,8 @@
 /**
- * Builds a clone that a package manager has made to install it from a git URL. Such a clone of npm has everything that
- * package-lock.json names; one of pnpm has only what a single workspace needs.
+ * Builds the clone that a package manager creates to install from a git URL. npm's clone has every package of
+ * package-lock.json; pnpm's has only the dependencies of one workspace.
  *
- * npm runs it as `prepare` of the root; pnpm and Yarn as `prepack` of the workspace that they select.
+ * npm runs this as the root's `prepare` script. pnpm and Yarn run it as `prepack` of the selected workspace.
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -11,13 +11,13 @@ import { gitEngineFolderOf, installEngine } from './engine/cache.mjs';
 import { installPackages, packagesAreInstalled } from './setup/npm-packages.mjs';
 import { root } from './setup.mjs';
 
-// npm also prepares after an installation in the repository itself, where this would undo `npm ci --omit=dev`.
+// npm also runs `prepare` after an installation in the repository itself, where a build would undo `npm ci --omit=dev`.
 const { npm_lifecycle_event: event, npm_config_local_prefix: project } = process.env;
 if (event === 'prepare' && project === root) process.exit(0);
 
 try {
   if (!packagesAreInstalled(root)) await installPackages(root);
-  // That of pnpm is in a node_modules, which the installation has made anew.
+  // pnpm's temporary folder is inside node_modules, which the installation has just recreated.
   await mkdir(tmpdir(), { recursive: true });
   await build();
   if (event === 'prepare' || process.env['npm_package_name'] === '@microcluster/dqlite') {
@@ -28,7 +28,7 @@ try {
   process.exitCode = 1;
 }
 
-/** Installs no system package. Where the engine cannot be built, the application uses the distribution's library. */
+/** Installs no system package. If the engine cannot be built, the application uses the distribution's library. */
 async function addEngine() {
   const folder = gitEngineFolderOf(root);
   try {

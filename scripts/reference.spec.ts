@@ -1,10 +1,10 @@
-/** The reference pages are those that the sources make, and pages and sources say what the other one has to say. */
+/** Checks that the generated pages are up to date, and that links and citations point to existing headings. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 
-/** It loads all sources; where it hangs, this ends it. */
+/** Timeout for the generator, which loads all sources. */
 const LIMIT_MS = 170_000;
 const root = path.resolve(import.meta.dirname, '..');
 
@@ -18,7 +18,7 @@ function run(code: string): string {
   return stdout;
 }
 
-it('the reference pages are up to date: npm run docs makes them', () => {
+it('the generated pages match the output of npm run docs', () => {
   const { stderr, status } = spawnSync(process.execPath, ['scripts/reference.mjs', '--check'], {
     cwd: root,
     encoding: 'utf8',
@@ -28,7 +28,7 @@ it('the reference pages are up to date: npm run docs makes them', () => {
   expect(status).toBe(0);
 });
 
-it('every option says its default, and numbers their unit and range', () => {
+it('every option documents its default, and every number its unit and range', () => {
   const faults = run(`
     import { daemonOptions } from './scripts/reference/daemon-args.mjs';
     for (const [name, { doc, members }] of await daemonOptions(process.cwd())) {
@@ -46,7 +46,7 @@ it('every option says its default, and numbers their unit and range', () => {
   expect(faults).toBe('');
 });
 
-/** The anchors of a page's headings, as GitHub makes them. */
+/** The anchors of a page's headings, as GitHub generates them. */
 function anchorsOf(page: string): string[] {
   return [...page.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
@@ -56,7 +56,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-/** A text on one line, without what begins the lines of a comment. */
+/** Joins the lines of a text and removes comment markers. */
 function joined(text: string): string {
   return text.replaceAll(/\s*\n\s*(?:\*(?!\/)|\/\/)?\s*/g, ' ');
 }
@@ -72,7 +72,7 @@ const texts = new Map(
     .map((file) => [file, readFileSync(path.join(root, file), 'utf8')]),
 );
 
-it('every heading that a page links to is there', () => {
+it('every heading that a page links to exists', () => {
   const missing = [...texts]
     .filter(([file]) => file.endsWith('.md'))
     .flatMap(([file, text]) =>
@@ -86,7 +86,7 @@ it('every heading that a page links to is there', () => {
   expect(missing).toEqual([]);
 });
 
-it('every heading that a comment names, as in protocol.md, "Trust", is there', () => {
+it('every heading that a comment cites, as in protocol.md, "Trust", exists', () => {
   const names = [...texts].flatMap(([file, text]) =>
     [...joined(text).matchAll(/([\w-]+\.md), "([^"]+)"/g)].map(
       ([name, page = '', heading = '']) => ({

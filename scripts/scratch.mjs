@@ -1,23 +1,25 @@
-/** A temporary folder for a script that starts daemons, which goes with all of them when the script ends. */
+/**
+ * A temporary folder for a script that starts daemons. The folder and the daemons are removed when the script exits.
+ */
 import { subscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { groupIsAlive, signalGroup } from './demo/process-group.mjs';
 
-/** Exit codes, as a shell gives them for SIGINT and SIGPIPE. */
+/** The exit codes that a shell reports for SIGINT and SIGPIPE. */
 const INTERRUPTED = 130;
 const NO_READER = 141;
 const END_LIMIT_MS = 5000;
 const POLL_MS = 10;
 
 /**
- * Makes the folder. At the exit, also by a signal, an uncaught error or a closed pipe, the processes that were started
- * since then are killed, and it is removed. That is synchronous, so that the script starts nothing new meanwhile, and
- * a second Ctrl-C does not cut it short.
+ * Creates the folder. When the script exits, even because of a signal, an uncaught error or a closed pipe, its child
+ * processes are killed and the folder is removed. The cleanup is synchronous, so the script cannot start new processes
+ * during it, and a second Ctrl-C cannot interrupt it.
  *
- * @param {string} name of the script
- * @returns {{directory: string, keep: () => void}} `keep` lets folder and processes outlive the script
+ * @param {string} name the name of the script
+ * @returns {{directory: string, keep: () => void}} `keep` cancels the cleanup
  */
 export function openScratch(name) {
   exitWhenAbandoned();
@@ -46,7 +48,7 @@ function exitWhenAbandoned() {
   }
 }
 
-/** The child processes that run, whichever module has started them. */
+/** Tracks the running child processes, regardless of which module started them. */
 function watchChildren() {
   const children = new Set();
   subscribe('child_process', ({ process: child }) => {
@@ -56,7 +58,7 @@ function watchChildren() {
   return children;
 }
 
-/** Kills each with the group that it leads, if any, and waits until those write no more. */
+/** Kills each child and its process group, and waits until they have exited and can no longer write files. */
 function killAll(children) {
   for (const child of children) {
     if (!signalGroup(child.pid, 'SIGKILL')) child.kill('SIGKILL');

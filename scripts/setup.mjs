@@ -1,8 +1,8 @@
 /**
- * Makes a fresh clone ready: npm packages, the pinned engine, and the compiled sqlite3. It does only what is missing,
- * and says exactly what to install where it can't.
+ * Prepares a fresh clone: installs the npm packages, builds the pinned engine and compiles sqlite3. Skips completed
+ * steps, and prints the command for anything that it cannot install.
  *
- * `npm run setup`; also called by `npm test`, `npm run demo` and `npm run bench`.
+ * Run it with `npm run setup`. `npm test`, `npm run demo` and `npm run bench` also call it.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -26,15 +26,15 @@ import { hasProgram, hasSystemDqlite, installSystemPackages } from './setup/syst
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
 
 /**
- * Installs what is missing.
+ * Installs whatever is missing.
  *
  * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
  *   pinned?: 'required' | 'preferred' | 'skipped'}} [options]
- *   `embedded` compiles sqlite3, which only the embedded engine needs; `interop` also installs Debian's dqlite tools,
- *   which some tests use; `faults` what network namespaces need; `pinned` is whether to build the pinned engine,
- *   where `preferred` falls back to the distribution's library
- * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} which engines can be used
- * @throws {Error} when the npm packages or a required engine can't be installed
+ *   `embedded` compiles sqlite3 for the embedded engine. `interop` installs Debian's dqlite tools for the
+ *   interoperability tests. `faults` installs the tools for network namespaces. `pinned` selects whether to build
+ *   the pinned engine; `preferred` falls back to the distribution's library.
+ * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} the available engines
+ * @throws {Error} if the npm packages or a required engine cannot be installed
  */
 export async function setUp({
   log = console.log,
@@ -61,11 +61,11 @@ export async function hasDqlite() {
 function assertNodeVersion() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major < 20 || (major === 20 && minor < 19)) {
-    throw new Error(`Node ${process.versions.node} is too old: 20.19 or later is needed`);
+    throw new Error(`Node ${process.versions.node} is too old. Install 20.19 or later`);
   }
 }
 
-/** What is missing: the npm packages, the engine, the compiled sqlite3, and what {@link SYSTEM_NEEDS} names. */
+/** Checks the npm packages, the engine, the compiled sqlite3 and each entry of {@link SYSTEM_NEEDS}. */
 async function whatIsMissing({ embedded, interop, faults, pinned }) {
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
@@ -124,7 +124,10 @@ async function useSystemLibrary(failure, log) {
   if (!(await hasSystemDqlite())) await installFromSystem(['dqlite'], log);
 }
 
-/** All at once, which takes a fraction of the time; one by one where that fails, so that one stops no other. */
+/**
+ * Installs all packages with one apt call, which is much faster. If that fails, retries each group separately, so that
+ * one failure does not block the others.
+ */
 async function installFromSystem(needs, log) {
   const packages = needs.flatMap((name) => SYSTEM_NEEDS[name].packages);
   if (packages.length === 0) return;

@@ -1,9 +1,9 @@
-/** No test is lost between the two parts of the suite. */
+/** Checks that the quick and the slow projects together cover the whole suite. */
 import { expect, it } from 'vitest';
 import config from '../vitest.config.js';
 import { QUICK, SLOW } from './test-projects.mjs';
 
-it('every project of the tests is run by npm test or behind it', () => {
+it('every Vitest project is either quick or slow', () => {
   const names = config.test?.projects?.map((project) =>
     typeof project === 'object' && 'test' in project ? project.test?.name : undefined,
   );

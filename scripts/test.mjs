@@ -1,9 +1,9 @@
 /**
- * Runs the tests, after making sure that everything they need is installed and built.
+ * Runs the setup, the build and the tests.
  *
- *   npm test            all unit tests, and one way through every capability on real daemons
+ *   npm test            the unit tests, and a tour of every feature on real daemons
  *   npm run test:all    all tests
- *   npm test -- ARGS    what Vitest makes of the arguments: --project e2e test/cli, for example
+ *   npm test -- ARGS    passes the arguments to Vitest, for example: --project e2e test/cli
  */
 import { spawn } from 'node:child_process';
 import { build } from './build.mjs';
@@ -11,7 +11,7 @@ import { root, setUp } from './setup.mjs';
 import { QUICK, SLOW } from './test-projects.mjs';
 
 const named = (projects) => projects.map((name) => `--project=${name}`);
-/** What an argument of ours stands for. */
+/** The Vitest arguments for each of this script's own flags. */
 const CHOICES = { '--all': [], '--quick': named(QUICK), '--rest': named(SLOW) };
 
 const [first = '--quick', ...others] = process.argv.slice(2);

@@ -1,4 +1,7 @@
-/** Backups and restores of three daemons, beside copying a file of the same size. Operations are megabytes. */
+/**
+ * Measures backups and restores on three daemons, compared with copying a file of the same size. One operation is one
+ * megabyte.
+ */
 import { copyFile, mkdir, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
@@ -10,11 +13,11 @@ const SHAPES = [
   { row: '10 kB', rowBytes: 10_000, megabytes: 200 },
   { row: '100 bytes', rowBytes: 100, megabytes: 50 },
 ];
-/** Written at a time, so that no transaction is large. */
+/** Bytes inserted per statement, to keep transactions small. */
 const FILLED_BYTES = 10 * MB;
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @param {{rounds: number, log: (text: string) => void}} options
  */
 export async function measureBackups(directory, { rounds, log }) {
@@ -63,7 +66,7 @@ async function fill(member, { rowBytes, megabytes }) {
   }
 }
 
-/** Until it is on the disk. */
+/** Copies the file and flushes the copy to disk. */
 async function copied(file) {
   await copyFile(file, `${file}.copy`);
   const handle = await open(`${file}.copy`, 'r+');

@@ -1,10 +1,10 @@
-/** What is measured on a cluster of ours: writes and point reads, through the client and through the data source. */
+/** Write and point-read workloads for our cluster, through the client or through the data source. */
 import { DqliteDataSource, DqliteEngine } from '@microcluster/dqlite';
 import { EntitySchema } from 'typeorm';
 import { CREATE_TABLE, READ, WRITE, randomRow, underLoad } from './load.mjs';
 
 const KEYS_READ = 1000;
-/** Code that has run a few hundred times is compiled, and the connections are open. */
+/** Long enough for V8 to optimize the hot code and for the pool to open its connections. */
 const WARM_UP_MS = 1500;
 
 const Model = new EntitySchema({
@@ -16,7 +16,7 @@ const Model = new EntitySchema({
 });
 
 /**
- * The client alone.
+ * Workloads that use `DqliteClient` directly.
  *
  * @param {{client: (poolSize: number) => import('@microcluster/dqlite').DqliteClient, pids: number[]}} cluster
  * @param {{workers: number, durationMs: number}} load
@@ -32,7 +32,7 @@ export async function clientLoads(cluster, load) {
   });
 }
 
-/** The same through a TypeORM repository. */
+/** The same workloads through a TypeORM repository. */
 export async function dataSourceLoads(cluster, load) {
   const client = cluster.client(load.workers);
   await client.exec(CREATE_TABLE);

@@ -11,7 +11,7 @@ import { clientOf } from './tcp-cluster.mjs';
 const ROLES_LIMIT_MS = 60_000;
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @returns an object with `client(poolSize)`, `pids`, `members` and `close()`
  */
 export async function startDaemonCluster(directory) {
@@ -40,7 +40,7 @@ export async function startDaemonCluster(directory) {
       const token = (await first.control('tokens', 'add', joiner.name)).trim();
       await joiner.join(token);
     }
-    await waitFor('three members vote', ROLES_LIMIT_MS, async () => {
+    await waitFor('all three members are voters', ROLES_LIMIT_MS, async () => {
       const table = await first.overSocket('GET', '/core/1.0/cluster');
       return table.every((row) => row.role === 'voter') ? true : undefined;
     });

@@ -1,4 +1,4 @@
-/** Three members of Debian's etcd on loopback, asked over HTTP as their JSON gateway takes it. */
+/** Runs three members of Debian's etcd on loopback, and calls them through their JSON gateway. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -11,9 +11,10 @@ const QUESTION_LIMIT_MS = 2_000;
 const KEY_BYTES = 32;
 
 /**
- * @param {string} directory an existing one
- * @param {() => string} value of each new key
- * @returns {Promise<{subject: import('./http-subjects.mjs').Subject, close: () => Promise<void>}>} `subject`: the leader
+ * @param {string} directory an existing directory
+ * @param {() => string} value generates the value of each new key
+ * @returns {Promise<{subject: import('./http-subjects.mjs').Subject, close: () => Promise<void>}>}
+ *   `subject` is the leader
  */
 export async function startEtcd(directory, value) {
   const addresses = await freeAddresses(6);
@@ -56,7 +57,7 @@ export async function startEtcd(directory, value) {
   }
 }
 
-/** Undefined while there is none, or a member does not answer yet. */
+/** Returns undefined while there is no leader or a member does not respond yet. */
 async function leaderOf(members) {
   for (const member of members) {
     try {

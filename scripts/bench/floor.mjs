@@ -1,4 +1,4 @@
-/** The floor: what the disk needs to append 1 KiB and make it durable, which a commit can't beat. */
+/** Measures the time to append 1 KiB and flush it to disk, which is the lower bound for a commit. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { summarise } from './statistics.mjs';

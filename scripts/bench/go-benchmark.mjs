@@ -1,8 +1,8 @@
 /**
- * Debian's dqlite-benchmark (Go): three nodes over plain TCP, the load in the leader's process.
+ * Runs Debian's dqlite-benchmark (Go): three nodes over plain TCP, with the load generator in the leader's process.
  *
- * It starts its load before the second and third node vote, when a write needs one disk instead of two. That part is
- * left out here: only what happened while all three voted is counted.
+ * That program starts its load before the second and third nodes are voters, when a write needs one disk instead of
+ * two. Only the operations after all three became voters are counted.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,10 @@ import { summarise } from './statistics.mjs';
 
 const VOTERS_LIMIT_MS = 45_000;
 const QUESTION_LIMIT_MS = 2_000;
-/** The second node is promoted within a round, the third some seconds later; the load goes on meanwhile. */
+/**
+ * Extra run time that covers the promotions: the second node is promoted within one round, the third a few seconds
+ * later.
+ */
 const ROUND_UP_SECONDS = 10;
 
 /** @param {{directory: string, workers: number, durationMs: number}} options */
@@ -25,11 +28,11 @@ export async function goBenchmark({ directory, workers, durationMs }) {
     const figures = await whileAllVote(join(directory, String(extra)), workers, durationMs, extra);
     if (figures !== undefined) return figures;
     if (extra * 1000 > VOTERS_LIMIT_MS)
-      throw new Error('dqlite-benchmark: its nodes never all voted');
+      throw new Error('The nodes of dqlite-benchmark did not all become voters');
   }
 }
 
-/** Undefined when the load ended too early. */
+/** Returns undefined if the load finished before the measurement did. */
 async function whileAllVote(directory, workers, durationMs, extraSeconds) {
   const addresses = await freeAddresses(3);
   const [leader] = addresses;
@@ -48,7 +51,7 @@ async function whileAllVote(directory, workers, durationMs, extraSeconds) {
     const driver = start(leader, ['--driver', '--cluster', addresses.join(','), ...load]);
     const ended = once(driver, 'exit');
     for (const address of addresses.slice(1)) start(address, ['--join', leader]);
-    await waitFor('the nodes of dqlite-benchmark vote', VOTERS_LIMIT_MS, async () =>
+    await waitFor('all nodes of dqlite-benchmark are voters', VOTERS_LIMIT_MS, async () =>
       (await votersOf(leader)) === 3 || driver.exitCode !== null ? true : undefined,
     );
     const processorTime = startCounting(nodes.map(({ pid }) => pid));
@@ -58,7 +61,7 @@ async function whileAllVote(directory, workers, durationMs, extraSeconds) {
     const cpuMicros = processorTime();
     const isWhole = driver.exitCode === null;
     const [code] = await ended;
-    if (code !== 0) throw new Error(`dqlite-benchmark ended with code ${code}`);
+    if (code !== 0) throw new Error(`dqlite-benchmark exited with code ${code}`);
     if (!isWhole) return undefined;
     return await readResults(join(folderOf(leader), leader, 'results'), from, to, cpuMicros);
   } finally {
@@ -84,7 +87,7 @@ async function end(child) {
   await exited;
 }
 
-/** One file for each worker: figures, then a line `timestamp milliseconds` or `timestamp error` for each attempt. */
+/** Each worker writes one file: a summary, then a `timestamp milliseconds` or `timestamp error` line per attempt. */
 async function readResults(folder, from, to, cpuMicros) {
   const latencies = [];
   let failed = 0;

@@ -1,4 +1,4 @@
-/** What a write costs beside much data: on a cluster with a gigabyte, and on one with a hundredth of it. */
+/** Compares the cost of a write on a database of 1 GB with the cost on one of 10 MB. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
@@ -15,9 +15,9 @@ const FILLING_WRITERS = 64;
 const WARM_UP_MS = 1500;
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @param {{rounds: number, durationMs: number, log: (text: string) => void}} options
- * @returns results, those of the large cluster compared with those of the small one
+ * @returns the results, with the small cluster as the baseline of the large one
  */
 export async function measureGrowingData(directory, { rounds, durationMs, log }) {
   const clusters = [];
@@ -29,12 +29,12 @@ export async function measureGrowingData(directory, { rounds, durationMs, log })
       clusters.push(cluster);
       log(`writing ${size}`);
       await fill(cluster, rows);
-      // How often Raft makes a snapshot follows from the size that a member starts with.
+      // A member derives its snapshot interval from the size of the database at startup.
       for (const member of cluster.members) await restart(member);
     }
     const cases = WRITERS.flatMap((workers) =>
       clusters.map((cluster, at) => {
-        const nameOf = ({ size }) => `beside ${size}, ${workers} at once`;
+        const nameOf = ({ size }) => `${size} database, ${workers} writers`;
         const client = cluster.client(workers);
         const operation = () => client.exec(WRITE, randomRow());
         return {

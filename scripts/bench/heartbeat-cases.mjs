@@ -1,4 +1,7 @@
-/** What a round of heartbeats costs its leader, beside the same requests from undici alone on connections that stay open. */
+/**
+ * Measures the leader's cost of a heartbeat round, compared with the same requests from plain undici on keep-alive
+ * connections.
+ */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -43,7 +46,7 @@ export async function measureHeartbeats({ durationMs, rounds, log }) {
       };
       await Promise.all(clients.map(ask));
     };
-    // The first round of each connects.
+    // The first round of each case opens the connections.
     for (const round of [ours, alone]) await round();
     const base = `undici, ${MEMBERS} requests`;
     const cases = [
@@ -61,7 +64,7 @@ export async function measureHeartbeats({ durationMs, rounds, log }) {
   }
 }
 
-/** One round after the other; the processor time is that of this process, which leads. */
+/** Runs rounds sequentially. Counts the CPU time of this process, which acts as the leader. */
 async function underRounds(round, durationMs) {
   const latencies = [];
   const began = performance.now();

@@ -1,4 +1,7 @@
-/** The members that get heartbeats, in one process: each on an address of its own, and accepting all. */
+/**
+ * Stand-in members for the heartbeat benchmark. They share one process, listen on separate ports and accept every
+ * request.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 
@@ -18,7 +21,7 @@ for (let at = 0; at < count; at += 1) {
   const server = createServer({ cert: certificate, key: privateKey }, (request, response) => {
     request.resume().on('end', () => response.end(ACCEPTED));
   });
-  // As a daemon, which keeps a connection from one round to the next.
+  // Like a daemon, keep the connection open between rounds.
   server.keepAliveTimeout = 60_000;
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -1,11 +1,11 @@
-/** Requests to every kind of listener, beside those to Fastify and to Nest alone. */
+/** Measures requests to every kind of listener, compared with plain Fastify and plain Nest. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { underRequests } from './http-load.mjs';
 import { startHttpSubjects } from './http-subjects.mjs';
 import { inTurn } from './rounds.mjs';
 
-/** Until then code is interpreted. On a busy machine a time limit would say nothing about that. */
+/** Warm up by request count: on a busy machine, a fixed time does not guarantee that V8 has optimized the code. */
 const WARM_UP_REQUESTS = 5_000;
 
 /**

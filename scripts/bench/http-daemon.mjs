@@ -1,4 +1,4 @@
-/** A daemon of one member that serves the same answer on every kind of listener. */
+/** A single-member daemon that serves the same response on every kind of listener. */
 import { join } from 'node:path';
 import { Controller, Get, Module } from '@nestjs/common';
 import {
@@ -15,13 +15,16 @@ import { item } from './http-item.mjs';
 
 const { stateDir, core, additional, web } = JSON.parse(process.argv[2]);
 
-/** Decorators of methods, applied without a compiler. */
+/** Applies method decorators without a compiler. */
 function decorate(target, method, ...decorators) {
   const descriptor = Object.getOwnPropertyDescriptor(target.prototype, method);
   for (const decorator of decorators) decorator(target.prototype, method, descriptor);
 }
 
-/** A controller of its own for each place, since a class on the Core API is on no additional server. */
+/**
+ * Creates a separate controller class per listener, because a Core API controller cannot also be on an additional
+ * server.
+ */
 function itemsAt(...places) {
   class ItemController {
     show() {
@@ -38,7 +41,7 @@ function itemsAt(...places) {
   return ItemController;
 }
 
-/** Placed nowhere, and so on the public server. */
+/** Has no placement decorator, so the public server serves it. */
 class PublicController {
   show() {
     return item();

@@ -1,4 +1,4 @@
-/** What every server answers. */
+/** The response body of every server. */
 export function item() {
-  return { id: 17, name: 'A chair of oak', price: 120, tags: ['wood', 'kitchen'] };
+  return { id: 17, name: 'An oak chair', price: 120, tags: ['wood', 'kitchen'] };
 }

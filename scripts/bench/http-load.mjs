@@ -1,18 +1,21 @@
-/** Requests over connections that stay open: each sends its next one when it has been answered. */
+/**
+ * Generates HTTP load on keep-alive connections. Each connection sends its next request when it has the previous
+ * response.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { startCounting } from './processor-time.mjs';
 import { summarise } from './statistics.mjs';
 
-/** Most clients call by a name, which is no address of a member. */
+/** Most clients use a host name, not a member's address. */
 const HOST = 'localhost';
 
 /**
  * @param {import('./http-subjects.mjs').Subject} subject
- * @param {{workers: number, durationMs: number, atLeast?: number}} load `workers`: how many connections; `atLeast`: how
- *   many requests, however long they take
- * @returns figures, see statistics.mjs; the processor time is that of the servers alone
+ * @param {{workers: number, durationMs: number, atLeast?: number}} load `workers` is the number of connections;
+ *   `atLeast` is a minimum number of requests, regardless of the duration
+ * @returns figures, see statistics.mjs; the CPU time includes only the servers
  */
 export async function underRequests(subject, { workers, durationMs, atLeast = 0 }) {
   const { at, pids } = subject;
@@ -46,7 +49,7 @@ export async function underRequests(subject, { workers, durationMs, atLeast = 0 
   return summarise(latencies, performance.now() - began, failed, processorTime());
 }
 
-/** What makes the text of each request: one that is always the same, or with a new body each time. */
+/** Returns a function that builds the raw request: a constant GET, or a POST with a new body each time. */
 function requestsOf({ path, body }) {
   const head = `${path} HTTP/1.1\r\nHost: ${HOST}\r\nAccept: application/json\r\n`;
   if (body === undefined) return () => `GET ${head}\r\n`;
@@ -58,7 +61,7 @@ function requestsOf({ path, body }) {
 }
 
 async function open(at) {
-  // The server is our own and shows a certificate that it has made itself.
+  // The benchmark started this server, and its certificate is self-signed.
   const isPlain = 'socketPath' in at || at.isPlain === true;
   const target = 'socketPath' in at ? { path: at.socketPath } : at;
   const socket = isPlain ? connect(target) : connectTls({ ...target, rejectUnauthorized: false });
@@ -72,6 +75,6 @@ function isComplete(answer) {
   const head = answer.indexOf('\r\n\r\n');
   if (head < 0) return false;
   const length = /^content-length: (\d+)/im.exec(answer)?.[1];
-  if (length === undefined) throw new Error(`An answer without a length: ${answer}`);
+  if (length === undefined) throw new Error(`The response has no Content-Length: ${answer}`);
   return answer.length >= head + 4 + Number(length);
 }

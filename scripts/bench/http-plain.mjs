@@ -1,4 +1,4 @@
-/** Fastify alone, or Nest on Fastify, with nothing of ours: on a unix socket, and over TLS with a daemon's key pair. */
+/** The baseline server: plain Fastify or plain Nest, on a Unix socket and over TLS with a daemon's key pair. */
 import 'reflect-metadata';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The servers whose requests are counted: a daemon of one member, and what it is compared with on Fastify alone. */
+/** Starts the servers under test: a single-member daemon, and the Fastify and Nest baselines. */
 import { fork } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,14 +15,14 @@ const DAEMON = fileURLToPath(new URL('http-daemon.mjs', import.meta.url));
  * @typedef {object} Subject
  * @property {string} name
  * @property {string | undefined} comparedWith
- * @property {string} path of the request
- * @property {() => unknown} [body] of each request, which is then a POST
- * @property {{host: string, port: number, isPlain?: boolean} | {socketPath: string}} at `isPlain`: without TLS
- * @property {readonly number[]} pids of the servers
+ * @property {string} path the request path
+ * @property {() => unknown} [body] generates each request body; makes the request a POST
+ * @property {{host: string, port: number, isPlain?: boolean} | {socketPath: string}} at `isPlain` disables TLS
+ * @property {readonly number[]} pids the server processes
  */
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @returns {Promise<{subjects: Subject[], close: () => Promise<void>}>}
  */
 export async function startHttpSubjects(directory) {
@@ -90,7 +90,7 @@ function startProcess(program, settings) {
       reject(new Error(`${program} did not start within ${START_LIMIT_MS / 1000} s`));
     }, START_LIMIT_MS);
     child.once('message', resolve);
-    void exited.then((code) => reject(new Error(`${program} ended with ${code}`)));
+    void exited.then((code) => reject(new Error(`${program} exited with ${code}`)));
     void exited.then(() => clearTimeout(timer));
     child.once('message', () => clearTimeout(timer));
   });

@@ -1,4 +1,6 @@
-/** Items that clients create over HTTP on three members, beside what as many clients put into three members of etcd. */
+/**
+ * Measures items created over HTTP on three members, compared with puts from as many clients on three members of etcd.
+ */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
@@ -7,13 +9,14 @@ import { underRequests } from './http-load.mjs';
 import { letters } from './load.mjs';
 import { inTurn } from './rounds.mjs';
 
-/** The longest name that an item may have. */
+/** The maximum length of an item's name. */
 const VALUE_BYTES = 255;
 const WARM_UP_REQUESTS = 1_000;
 
 /**
- * @param {string} directory an existing one
- * @param {{workerCounts: number[], rounds: number, durationMs: number, hasEtcd: boolean, log: (text: string) => void}} options
+ * @param {string} directory an existing directory
+ * @param {{workerCounts: number[], rounds: number, durationMs: number, hasEtcd: boolean,
+ *   log: (text: string) => void}} options
  */
 export async function measureItems(directory, { workerCounts, rounds, durationMs, hasEtcd, log }) {
   const folder = join(directory, 'items');

@@ -1,4 +1,6 @@
-/** Many rows at once through TypeORM: ours on three nodes, beside TypeORM's own driver for SQLite on a file. */
+/**
+ * Measures large results and transactions through TypeORM on three nodes, compared with better-sqlite3 on a local file.
+ */
 import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -14,9 +16,9 @@ const INSERTED = 10_000;
 const WORKER = fileURLToPath(new URL('large-work.mjs', import.meta.url));
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @param {{rounds: number, log: (text: string) => void}} options
- * @returns results: per row, but p50 and p99 are the time of all rows; with the largest memory of the process
+ * @returns results per row, with peak memory; p50 and p99 are the time for all rows
  */
 export async function measureLarge(directory, { rounds, log }) {
   const folder = join(directory, 'large');
@@ -26,7 +28,7 @@ export async function measureLarge(directory, { rounds, log }) {
     const ours = { addresses: cluster.addresses, pids: cluster.pids };
     const peer = { file: join(folder, 'peer.db'), pids: [] };
     const hasPeer = isInstalled(PEER);
-    if (!hasPeer) log(`${PEER} is not installed (npm install --no-save ${PEER}): it is left out`);
+    if (!hasPeer) log(`${PEER} is not installed (npm install --no-save ${PEER}): skipping its cases`);
     for (const place of hasPeer ? [ours, peer] : [ours]) await run('fill', FOUND, place);
     const of = (name, work, rows, place, comparedWith) => ({
       name,

@@ -1,8 +1,9 @@
 /**
- * One piece of work on many rows, in a process of its own, so that its memory is its own: started by large-results.mjs.
+ * Runs one workload of large-results.mjs in a separate process, so that its peak memory can be measured. Prints the
+ * figures as JSON.
  *
- * The only argument is JSON: `work`, `rows`, `pids` of database processes, and where the database is: `addresses` of nodes,
- * or a `file` for TypeORM's own driver. Prints figures as JSON.
+ * The only argument is JSON with `work`, `rows`, the `pids` of the database processes, and either the `addresses` of
+ * the nodes or a `file` for better-sqlite3.
  */
 import { createRequire } from 'node:module';
 import { dialTcp, DqliteDataSource, DqliteEngine } from '@microcluster/dqlite';
@@ -29,7 +30,7 @@ await dataSource.initialize();
 const parts = dataSource.getRepository(Part);
 
 const WORKS = {
-  /** Before all others. */
+  /** Must run before the other workloads. */
   async fill() {
     await dataSource.synchronize();
     for (let first = 1; first <= rows; first += CHUNK) {
@@ -56,7 +57,7 @@ const WORKS = {
         for (let at = 0; at < rows; at += 1) {
           await manager.insert(Part, { name: `new ${at}`, amount: at, price: 1.5, note: null });
         }
-        // The next round finds the table as it was.
+        // Roll back, so that every round starts with the same table.
         throw new RolledBack();
       })
       .catch((error) => {
@@ -69,14 +70,14 @@ const WORKS = {
 class RolledBack extends Error {}
 
 try {
-  // What runs for the first time is compiled meanwhile.
+  // Warm-up run.
   if (work !== 'fill') await WORKS[work]();
   const processorTime = startCounting([process.pid, ...pids]);
   const began = performance.now();
   const count = await WORKS[work]();
   const ms = performance.now() - began;
   const cpuMicros = processorTime() / count;
-  if (count !== rows) throw new Error(`${work} met ${count} rows instead of ${rows}`);
+  if (count !== rows) throw new Error(`${work} processed ${count} rows instead of ${rows}`);
   const memoryMiB = process.resourceUsage().maxRSS / 1024;
   const perSecond = (count / ms) * 1000;
   console.log(

@@ -1,9 +1,9 @@
-/** Workers that repeat one operation, each waiting for its answer before the next. */
+/** A closed-loop load generator: each worker waits for one operation to finish before it starts the next. */
 import { randomBytes } from 'node:crypto';
 import { startCounting } from './processor-time.mjs';
 import { summarise } from './statistics.mjs';
 
-/** Sizes of Debian's dqlite-benchmark. */
+/** The sizes that Debian's dqlite-benchmark uses. */
 const KEY_BYTES = 32;
 const VALUE_BYTES = 1024;
 const MAX_ERRORS_SHOWN = 3;
@@ -12,14 +12,14 @@ export const CREATE_TABLE = 'CREATE TABLE IF NOT EXISTS model (key TEXT, value T
 export const WRITE = 'INSERT OR REPLACE INTO model(key, value) VALUES(?, ?)';
 export const READ = 'SELECT value FROM model WHERE key = ?';
 
-/** A key and a value as the other benchmark makes them: random letters. */
+/** A key and a value of random letters, as in dqlite-benchmark. */
 export function randomRow() {
   return [letters(KEY_BYTES), letters(VALUE_BYTES)];
 }
 
 /**
  * @param {{workers: number, durationMs: number, operation: () => Promise<unknown>, pids?: readonly number[]}} options
- *   `pids`: the processes of the nodes, whose processor time is counted with our own
+ *   `pids` are the database processes, whose CPU time is added to this process's
  * @returns figures, see statistics.mjs
  */
 export async function underLoad({ workers, durationMs, operation, pids = [] }) {
@@ -44,7 +44,7 @@ export async function underLoad({ workers, durationMs, operation, pids = [] }) {
   return summarise(latencies, performance.now() - began, failed, processorTime());
 }
 
-/** Random ones. */
+/** A random string of the given length. */
 export function letters(length) {
   return randomBytes(length).toString('base64url').slice(0, length);
 }

@@ -1,10 +1,10 @@
-/** How much memory a daemon takes when it has nothing to do: itself and its database process. */
+/** Measures the memory of an idle daemon and its database process. */
 import { readFileSync } from 'node:fs';
 import { processesOf } from '../demo/process-group.mjs';
 
 /**
- * @param {import('../demo/member.mjs').Member} member a running one
- * @returns {{daemonMiB: number, databaseMiB: number}} resident sets
+ * @param {import('../demo/member.mjs').Member} member a running member
+ * @returns {{daemonMiB: number, databaseMiB: number}} resident set sizes
  */
 export function residentMemory(member) {
   const sizes = processesOf(member.pid).map((pid) => ({ pid, size: residentMiB(pid) }));

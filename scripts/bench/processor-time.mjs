@@ -1,11 +1,11 @@
-/** Processor time of processes: what an operation costs, however busy the machine is otherwise. */
+/** Measures the CPU time of processes, which is largely independent of other load on the machine. */
 import { readFileSync, readdirSync } from 'node:fs';
 
 /**
- * Starts to count.
+ * Starts a measurement.
  *
- * @param {readonly number[]} pids processes that live until the end
- * @returns {() => number} microseconds that they have used since, all threads together
+ * @param {readonly number[]} pids processes that run until the measurement ends
+ * @returns {() => number} returns the microseconds that all their threads have used since this call
  */
 export function startCounting(pids) {
   const before = pids.map(nanoseconds);
@@ -21,7 +21,7 @@ function nanoseconds(pid) {
       )
       .reduce((a, b) => a + b, 0);
   } catch {
-    // A thread or the process has ended meanwhile; or the kernel does not tell.
+    // The thread or process has exited, or the kernel has no scheduler statistics.
     return 0;
   }
 }

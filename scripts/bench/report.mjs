@@ -1,4 +1,4 @@
-/** The figures as a table for people. */
+/** Formats the results as a text table. */
 
 const COLUMNS = [
   'case',

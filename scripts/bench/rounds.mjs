@@ -1,11 +1,13 @@
-/** Measures cases in turn, so that whatever else the machine does hits all of them, and condenses the rounds. */
+/**
+ * Alternates between cases, so that other load on the machine affects all of them equally, and aggregates the rounds.
+ */
 
 /**
  * @typedef {object} Case
  * @property {string} name
- * @property {string | undefined} comparedWith name of the case that the ratios refer to
+ * @property {string | undefined} comparedWith the name of the baseline case
  * @property {string} operation
- * @property {number} [workers] where they differ from case to case
+ * @property {number} [workers] overrides the number of workers for this case
  * @property {() => Promise<object>} run measures once; returns figures, see statistics.mjs
  */
 

@@ -1,4 +1,4 @@
-/** What many writers gain from each other: entities saved by one, by some and by many at the same time, on one cluster. */
+/** Measures group commit: `save()` with increasing numbers of concurrent writers on one cluster. */
 import { DqliteDataSource, DqliteEngine } from '@microcluster/dqlite';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,9 +19,9 @@ const Note = new EntitySchema({
 const CREATE_TABLE = 'CREATE TABLE note (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, text TEXT)';
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @param {{workerCounts: number[], rounds: number, durationMs: number, log: (text: string) => void}} options
- * @returns results, each compared with that of the first number of workers
+ * @returns the results, with the first number of workers as the baseline
  */
 export async function measureSaves(directory, { workerCounts, rounds, durationMs, log }) {
   const folder = join(directory, 'saves');
@@ -35,7 +35,7 @@ export async function measureSaves(directory, { workerCounts, rounds, durationMs
     const notes = dataSource.getRepository(Note);
     const operation = () => notes.save({ text: randomRow()[1] });
     await underLoad({ workers: Math.max(...workerCounts), durationMs: WARM_UP_MS, operation });
-    const nameOf = (workers) => `save(), ${workers} at once`;
+    const nameOf = (workers) => `save(), ${workers} writers`;
     const cases = workerCounts.map((workers, at) => ({
       name: nameOf(workers),
       comparedWith: at === 0 ? undefined : nameOf(workerCounts[0]),

@@ -1,10 +1,10 @@
-/** What a list of latencies says. */
+/** Computes throughput and percentiles from a list of latencies. */
 
 /**
  * @param {number[]} latencies milliseconds
- * @param {number} elapsedMs how long the whole took
- * @param {number} failed attempts that ended in an error
- * @param {number} [cpuMicros] processor time of everybody involved
+ * @param {number} elapsedMs duration of the measurement
+ * @param {number} failed number of failed attempts
+ * @param {number} [cpuMicros] total CPU time of the measured processes
  */
 export function summarise(latencies, elapsedMs, failed, cpuMicros) {
   const sorted = Float64Array.from(latencies).sort();

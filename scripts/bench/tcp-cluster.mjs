@@ -1,4 +1,4 @@
-/** Three of our nodes over plain TCP, each in its own process, and a client of them. */
+/** Three database processes over plain TCP, and a client for them. */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DqliteApp, DqliteClient, DqliteProcess, dialTcp } from '@microcluster/dqlite';
@@ -9,7 +9,7 @@ import { waitFor } from '../demo/wait.mjs';
 const READY_LIMIT_MS = 60_000;
 
 /**
- * @param {string} directory an existing one
+ * @param {string} directory an existing directory
  * @returns an object with the nodes' `addresses`, `client(poolSize)`, the nodes' `pids` and `close()`
  */
 export async function startTcpCluster(directory) {
@@ -33,7 +33,7 @@ export async function startTcpCluster(directory) {
       apps.push(app);
       await app.ready(timeLimit(READY_LIMIT_MS));
     }
-    await waitFor('three nodes vote', READY_LIMIT_MS, async () => {
+    await waitFor('all three nodes are voters', READY_LIMIT_MS, async () => {
       const members = await apps[0].members(timeLimit(5000));
       return members.filter((m) => m.role === 'voter').length === 3 ? true : undefined;
     });
@@ -45,7 +45,7 @@ export async function startTcpCluster(directory) {
   return { addresses, client: (poolSize) => clientOf(addresses, dialTcp, poolSize), pids, close };
 }
 
-/** A client of the nodes at `addresses`, on a database of its own, as a member has one. */
+/** Creates a client with group commit, as a member does, on a separate benchmark database. */
 export function clientOf(addresses, dial, poolSize) {
   const servers = addresses.map((address) => ({ address, role: 'voter' }));
   return new DqliteClient({

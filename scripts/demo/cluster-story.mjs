@@ -1,4 +1,4 @@
-/** The demo with three members: founding, joining, replication, losing the leader, recovery, and the end. */
+/** The three-member demo: bootstrap, joins, replication, failover, restart and shutdown. */
 import { findLeader } from './leader.mjs';
 import { seconds } from './narrator.mjs';
 import { waitFor } from './wait.mjs';
@@ -8,44 +8,44 @@ const ROLES_LIMIT_MS = 60_000;
 
 /**
  * @param {import('./narrator.mjs').Narrator} tell
- * @param {import('./member.mjs').Member[]} members three, not started
- * @param {{keep: boolean}} options `keep` ends the story before anything is shut down
+ * @param {import('./member.mjs').Member[]} members three members that are not started yet
+ * @param {{keep: boolean}} options `keep` skips the steps that shut members down
  */
 export async function clusterStory(tell, members, { keep }) {
   const [first, ...joiners] = members;
 
-  await tell.step('Three daemons start, each with a state directory of its own', async () => {
+  await tell.step('Start three daemons, each with its own state directory', async () => {
     await Promise.all(members.map((member) => member.start()));
     for (const { name, stateDir } of members) {
       tell.command(`microd --state-dir ${stateDir}    # becomes ${name}`);
     }
     const servers = await Promise.all(members.map((m) => m.overSocket('GET', '/core/1.0')));
     tell.verify(
-      'each answers on its control socket, and none is initialised',
+      'each responds on its control socket, and none is initialized',
       servers.every((server) => server.ready === false),
     );
   });
 
-  await tell.step(`${first.name} founds a cluster`, async () => {
+  await tell.step(`Bootstrap a cluster on ${first.name}`, async () => {
     tell.command(`microctl init ${first.name} ${first.address} --bootstrap`);
     await first.control('init', first.name, first.address, '--bootstrap');
     const server = await first.overSocket('GET', '/core/1.0');
     tell.verify('its database is open', server.ready === true && server.name === first.name);
   });
 
-  await tell.step('The others join, each with a token that works once', async () => {
+  await tell.step('Join the other two with single-use tokens', async () => {
     for (const joiner of joiners) {
       tell.command(`microctl tokens add ${joiner.name}    # on ${first.name}`);
       const token = (await first.control('tokens', 'add', joiner.name)).trim();
-      tell.command(`microctl init ${joiner.name} ${joiner.address}    # asks for the token`);
+      tell.command(`microctl init ${joiner.name} ${joiner.address}    # prompts for the token`);
       await joiner.join(token);
       const left = await first.overSocket('GET', '/core/control/tokens');
-      tell.verify(`${joiner.name} has joined, and its token is used up`, (left ?? []).length === 0);
+      tell.verify(`${joiner.name} has joined, and its token is spent`, (left ?? []).length === 0);
     }
   });
 
   const names = [];
-  await tell.step('Items created on one member are there on the others', async () => {
+  await tell.step('Create items on one member, and read them on the others', async () => {
     for (const name of ['anvil', 'bellows', 'crucible']) {
       await create(first, name, names);
     }
@@ -58,20 +58,20 @@ export async function clusterStory(tell, members, { keep }) {
     }
   });
 
-  await tell.step('The operator looks at the cluster', async () => {
+  await tell.step('List the members', async () => {
     await waitForTable(first, members, (m) => m.status === 'ONLINE' && m.role === 'voter');
     tell.command('microctl cluster list');
     tell.output(await first.control('cluster', 'list'));
-    tell.verify('all three are online and vote', true);
+    tell.verify('all three are online voters', true);
   });
 
   const leader = await findLeader(members, ELECTION_LIMIT_MS);
   const survivors = members.filter((member) => member !== leader);
-  await tell.step(`The leader, ${leader.name}, is killed with SIGKILL`, async () => {
+  await tell.step(`Kill the leader, ${leader.name}, with SIGKILL`, async () => {
     tell.command(`kill -KILL ${leader.pid}`);
     const died = performance.now();
     await leader.killHard();
-    tell.verify('nothing of it is left running, its database process included', true);
+    tell.verify('its daemon and its database process have exited', true);
     await waitFor('the survivors accept a write', ELECTION_LIMIT_MS, () =>
       create(survivors[0], 'dies', names),
     );
@@ -83,11 +83,11 @@ export async function clusterStory(tell, members, { keep }) {
     await create(survivors[1], 'embers', names);
     for (const member of survivors) {
       const items = await itemsOf(member.overSocket('GET', '/1.0/items'));
-      tell.verify(`${member.name} has every item ever acknowledged`, holdsAll(items, names), items);
+      tell.verify(`${member.name} has every acknowledged item`, holdsAll(items, names), items);
     }
   });
 
-  await tell.step('The operator sees who is missing', async () => {
+  await tell.step('List the members again', async () => {
     await waitForTable(survivors[0], [leader], (m) => m.status === 'UNREACHABLE');
     tell.command('microctl cluster list --format compact');
     tell.output(
@@ -96,17 +96,17 @@ export async function clusterStory(tell, members, { keep }) {
     tell.verify(`${leader.name} is shown as unreachable`, true);
   });
 
-  await tell.step(`${leader.name} comes back`, async () => {
+  await tell.step(`Restart ${leader.name}`, async () => {
     await leader.start();
     await waitForTable(survivors[0], members, (m) => m.status === 'ONLINE' && m.role === 'voter');
     const items = await itemsOf(leader.overSocket('GET', '/1.0/items'));
-    tell.verify('it lists what was written while it was away', holdsAll(items, names), items);
+    tell.verify('it lists the items that were written while it was offline', holdsAll(items, names), items);
   });
 
   if (keep) return;
 
   await tell.step(
-    `${leader.name} has really caught up: the cluster lives on with it alone`,
+    `Stop another member, so that the quorum depends on ${leader.name}`,
     async () => {
       const [leaving, staying] = survivors;
       await stop(tell, leaving);
@@ -115,38 +115,38 @@ export async function clusterStory(tell, members, { keep }) {
       );
       const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
       tell.verify(
-        `written and read, which needs ${leader.name}: without its log there is no majority`,
+        `a write and a read succeed, so ${leader.name} has caught up with the log`,
         holdsAll(items, names),
         items,
       );
       await leaving.start();
       await waitForTable(leader, members, (m) => m.status === 'ONLINE');
-      tell.verify(`${leaving.name} is back as well`, true);
+      tell.verify(`${leaving.name} is online again`, true);
     },
   );
 
-  await tell.step('Everything is shut down cleanly', async () => {
+  await tell.step('Shut down all members gracefully', async () => {
     for (const member of members) await stop(tell, member);
   });
 }
 
-/** Stops a member as an operator does, and checks that nothing of it is left. */
+/** Shuts a member down with `microctl`, and checks that all its processes exit. */
 export async function stop(tell, member) {
   tell.command(`microctl shutdown    # on ${member.name}`);
   await member.control('shutdown');
   const { code, signal } = await member.exited();
-  tell.verify(`${member.name} ended with exit code 0`, code === 0, signal ?? code);
+  tell.verify(`${member.name} exited with code 0`, code === 0, signal ?? code);
   await member.waitUntilGone();
 }
 
-/** Creates an item and remembers that it was acknowledged. */
+/** Creates an item and records it as acknowledged. */
 export async function create(member, name, acknowledged) {
   const item = await member.overSocket('POST', '/1.0/items', { name });
   acknowledged.push(item.name);
   return item;
 }
 
-/** The names in an answer, in order. */
+/** The item names in a response, in order. */
 export async function itemsOf(answer) {
   return (await answer).map((item) => item.name);
 }
@@ -157,18 +157,18 @@ export function same(a, b) {
 }
 
 /**
- * Whether all of `names` are among `items`. An attempt that failed during an election may have been carried out
- * all the same, so there may be more items than acknowledged ones.
+ * Whether `items` contains all of `names`. A request that failed during an election may still have committed, so there
+ * can be more items than acknowledged ones.
  */
 function holdsAll(items, names) {
   return names.every((name) => items.includes(name));
 }
 
-/** Waits until the member table shows all of `members` as `holds` wants them. */
+/** Waits until the row of each of `members` in the member table satisfies the predicate. */
 async function waitForTable(asked, members, holds) {
   const names = members.map((member) => member.name).join(', ');
   await waitFor(
-    `the member table of ${asked.name} is right for ${names}`,
+    `the member table of ${asked.name} shows the expected state of ${names}`,
     ROLES_LIMIT_MS,
     async () => {
       const table = await asked.overSocket('GET', '/core/1.0/cluster');
@@ -179,7 +179,7 @@ async function waitForTable(asked, members, holds) {
   );
 }
 
-/** The table is wider than most terminals; the demo leaves the fingerprints out. */
+/** Removes the fingerprint column, which makes the table wider than most terminals. */
 function withoutFingerprints(table) {
   return table.replaceAll(/ {2}[0-9a-f]{64}/g, '').replace(/ {2}FINGERPRINT */, '  ');
 }

@@ -1,4 +1,4 @@
-/** Finds the member that leads, by asking the databases themselves through the Core API's tunnel. */
+/** Finds the leader by querying each member's database through the Core API's tunnel. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitFor } from './wait.mjs';
@@ -7,9 +7,9 @@ const QUESTION_LIMIT_MS = 5_000;
 
 /**
  * @template {import('./member.mjs').Member} M
- * @param {readonly M[]} members running ones
+ * @param {readonly M[]} members running members
  * @param {number} limitMs
- * @returns {Promise<M>} the one whose own database says that it leads
+ * @returns {Promise<M>} the member whose database reports itself as the leader
  */
 export async function findLeader(members, limitMs) {
   return waitFor('the cluster has a leader', limitMs, async () => {
@@ -19,7 +19,7 @@ export async function findLeader(members, limitMs) {
 }
 
 async function leadsItself(member) {
-  // Not before the build: the demo may be what makes it.
+  // Imported here because the demo may have to build the package first.
   const { DqliteConnection } = await import('@microcluster/dqlite');
   const connection = await DqliteConnection.connect({
     dial: await tunnelAs(member),
@@ -33,7 +33,7 @@ async function leadsItself(member) {
   }
 }
 
-/** Dials members as `member` does, with its certificate. */
+/** Returns a dial function that presents the certificate of `member`. */
 export async function tunnelAs(member) {
   const { dialTunnel } = await import('@microcluster/dqlite');
   const pem = (file) => readFileSync(join(member.stateDir, file), 'utf8');

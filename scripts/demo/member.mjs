@@ -1,4 +1,4 @@
-/** One daemon of the demo: its process, its command line, and requests to it over the socket and over TLS. */
+/** Controls one daemon of the demo: its process, `microctl`, and requests over the control socket or TLS. */
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
@@ -34,14 +34,14 @@ export class Member {
     return this.#child?.pid;
   }
 
-  /** Starts the daemon and waits until it answers. */
+  /** Starts the daemon and waits until it responds. */
   async start() {
     const log = openSync(this.logFile, 'a');
     const program = join(this.options.root, 'dist/microd/main.js');
     const child = spawn(
       process.execPath,
       [program, '--state-dir', this.stateDir, ...this.options.arguments],
-      // A process group of its own: Ctrl-C reaches the demo alone, which then stops everything.
+      // Use a separate process group, so that Ctrl-C reaches only the demo, which then stops the daemons.
       { detached: true, stdio: ['ignore', log, log], env: this.options.env },
     );
     closeSync(log);
@@ -60,16 +60,16 @@ export class Member {
     if (answered) return;
     const { code, signal } = await this.#exit;
     throw new Error(
-      `microd of ${this.name} ended with ${signal ?? `code ${code}`}:\n${this.log()}`,
+      `microd of ${this.name} exited with ${signal ?? `code ${code}`}:\n${this.log()}`,
     );
   }
 
-  /** Runs microctl on this member; throws with its error text. */
+  /** Runs `microctl` on this member. Rejects with its error message if it fails. */
   control(...args) {
     return this.#microctl(args);
   }
 
-  /** Joins a cluster by a token, which no other user of this machine gets to see. */
+  /** Joins a cluster. The token goes through standard input, which other users of the machine cannot read. */
   async join(token) {
     await this.#microctl(['init', this.name, this.address, '--token', '-'], token);
   }
@@ -85,7 +85,7 @@ export class Member {
     return output;
   }
 
-  /** Sends a request over the control socket and returns the answer's payload. */
+  /** Sends a request over the control socket and returns the response's `metadata`. */
   overSocket(method, path, body) {
     return exchange(
       httpRequest,
@@ -116,21 +116,21 @@ export class Member {
     return exchange(httpsRequest, options, method, path, body);
   }
 
-  /** Kills the daemon as a power cut would, and waits until nothing of it is left. */
+  /** Kills the daemon with SIGKILL, and waits until all its processes have exited. */
   async killHard() {
     this.#child?.kill('SIGKILL');
     await this.#exit;
     await this.waitUntilGone();
   }
 
-  /** How the daemon ended. */
+  /** Waits for the daemon to exit, and returns its exit code and signal. */
   async exited() {
     const timeout = AbortSignal.timeout(EXIT_LIMIT_MS);
     return Promise.race([
       this.#exit,
       new Promise((_, reject) => {
         timeout.addEventListener('abort', () => {
-          reject(new Error(`microd of ${this.name} did not end within ${EXIT_LIMIT_MS / 1000} s`));
+          reject(new Error(`microd of ${this.name} did not exit within ${EXIT_LIMIT_MS / 1000} s`));
         });
       }),
     ]);
@@ -138,22 +138,22 @@ export class Member {
 
   /** Waits until no process that this member started is left. */
   async waitUntilGone() {
-    await waitFor(`all processes of ${this.name} have ended`, EXIT_LIMIT_MS, async () =>
+    await waitFor(`all processes of ${this.name} have exited`, EXIT_LIMIT_MS, async () =>
       [...this.#groups].some(groupIsAlive) ? undefined : true,
     );
   }
 
-  /** Ends everything at once; for cleaning up. */
+  /** Kills all processes of this member, for cleanup. */
   destroy() {
     for (const group of this.#groups) signalGroup(group, 'SIGKILL');
   }
 
-  /** Lets the daemon live on after the demo. */
+  /** Lets the daemon keep running after the demo exits. */
   leaveRunning() {
     this.#child?.unref();
   }
 
-  /** The end of the daemon's log. */
+  /** The last lines of the daemon's log. */
   log(lines = 20) {
     if (!existsSync(this.logFile)) return '';
     return readFileSync(this.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
@@ -165,7 +165,7 @@ function splitAddress(address) {
   return [address.slice(0, at), Number(address.slice(at + 1))];
 }
 
-/** One request and its answer in the standard envelope; an error envelope is thrown as its text. */
+/** Sends one request and unwraps the response envelope. Rejects with the message of an error envelope. */
 function exchange(request, target, method, path, body) {
   return new Promise((resolve, reject) => {
     const payload = body === undefined ? undefined : JSON.stringify(body);
@@ -188,7 +188,7 @@ function exchange(request, target, method, path, body) {
             if (envelope.type === 'error') reject(new Error(envelope.error));
             else resolve(envelope.metadata);
           } catch {
-            reject(new Error(`${method} ${path} was answered with status ${incoming.statusCode}`));
+            reject(new Error(`${method} ${path} returned status ${incoming.statusCode}`));
           }
         });
       },

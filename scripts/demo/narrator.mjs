@@ -1,4 +1,4 @@
-/** Tells a person what the demo does: numbered steps with their time, and what was seen in each. */
+/** Prints the demo's progress: numbered steps, their checks and their duration. */
 
 const colours = process.stdout.isTTY && !process.env['NO_COLOR'];
 const paint = (code) => (text) => (colours ? `\u001b[${code}m${text}\u001b[0m` : text);
@@ -8,13 +8,13 @@ const dim = paint('2');
 const green = paint('32');
 const red = paint('31');
 
-/** Prints steps; the number of verified facts is counted for the last line. */
+/** Prints steps, and counts the checks for the summary line. */
 export class Narrator {
   #step = 0;
   #started = performance.now();
   #verified = 0;
 
-  /** How many facts were verified. */
+  /** The number of checks that passed. */
   get verified() {
     return this.#verified;
   }
@@ -38,7 +38,7 @@ export class Narrator {
     console.log(dim(`   $ ${text}`));
   }
 
-  /** What a program printed. */
+  /** The output of a program. */
   output(text) {
     console.log(text.trimEnd().replaceAll(/^/gm, '   '));
   }
@@ -47,9 +47,9 @@ export class Narrator {
     console.log(`   ${text}`);
   }
 
-  /** A fact that was checked. Everything that the demo claims goes through here. */
+  /** Prints a check, or throws if it does not hold. Every claim of the demo goes through this method. */
   verify(fact, holds, seen) {
-    if (!holds) throw new Error(`not true: ${fact}${seen === undefined ? '' : ` (seen: ${seen})`}`);
+    if (!holds) throw new Error(`check failed: ${fact}${seen === undefined ? '' : ` (actual: ${seen})`}`);
     this.#verified += 1;
     console.log(`   ${green('✓')} ${fact}`);
   }
@@ -63,7 +63,7 @@ export class Narrator {
   }
 }
 
-/** Milliseconds as a person reads them. */
+/** Formats milliseconds as seconds. */
 export function seconds(milliseconds) {
   return `${(milliseconds / 1000).toFixed(1)} s`;
 }

@@ -1,4 +1,4 @@
-/** Finds TCP ports of the loopback interface that nobody uses. */
+/** Finds free TCP ports on the loopback interface. */
 import { createServer } from 'node:net';
 import { once } from 'node:events';
 

@@ -1,20 +1,20 @@
-/** A daemon and what it started: the processes of one process group. */
+/** Inspects and signals a process group: a daemon and its children. */
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 
-/** Whether a process of the group is alive. One that has ended but whose parent does not care is not. */
+/** Whether any process of the group is running. Zombies do not count. */
 export function groupIsAlive(group) {
   if (!existsSync('/proc/self/stat')) return signalGroup(group, 0);
   return processesOf(group).length > 0;
 }
 
-/** The processes of the group that are alive; on Linux only. */
+/** The running processes of the group. Linux only. */
 export function processesOf(group) {
   return readdirSync('/proc')
     .filter((entry) => /^\d+$/.test(entry) && isAliveIn(group, entry))
     .map(Number);
 }
 
-/** Sends a signal to all processes of the group; false when there is none. */
+/** Sends a signal to the group. Returns false if the group has no process. */
 export function signalGroup(group, signal) {
   try {
     process.kill(-group, signal);
@@ -29,9 +29,9 @@ function isAliveIn(group, pid) {
   try {
     stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   } catch {
-    return false; // it ended meanwhile
+    return false; // the process has exited
   }
-  // "pid (name) state ppid pgrp ...", where the name may hold anything.
+  // The format is "pid (name) state ppid pgrp ...", and the name can contain any character.
   const [state, , pgrp] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return Number(pgrp) === group && state !== 'Z' && state !== 'X';
 }

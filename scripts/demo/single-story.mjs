@@ -9,7 +9,7 @@ import { create, itemsOf, same, stop } from './cluster-story.mjs';
 export async function singleStory(tell, member, { keep }) {
   const names = [];
 
-  await tell.step('A daemon starts and founds a cluster of one', async () => {
+  await tell.step('Start a daemon and bootstrap a single-member cluster', async () => {
     await member.start();
     tell.command(`microctl init ${member.name} ${member.address} --bootstrap`);
     await member.control('init', member.name, member.address, '--bootstrap');
@@ -17,7 +17,7 @@ export async function singleStory(tell, member, { keep }) {
     tell.verify('its database is open', server.ready === true && server.name === member.name);
   });
 
-  await tell.step('Items are created and listed', async () => {
+  await tell.step('Create and list items', async () => {
     for (const name of ['anvil', 'bellows', 'crucible']) await create(member, name, names);
     const overSocket = await itemsOf(member.overSocket('GET', '/1.0/items'));
     tell.verify('they are listed over the socket', same(overSocket, names), overSocket);
@@ -27,23 +27,23 @@ export async function singleStory(tell, member, { keep }) {
     tell.output(await member.control('cluster', 'list'));
   });
 
-  await tell.step('The daemon is killed with SIGKILL and started again', async () => {
+  await tell.step('Kill the daemon with SIGKILL and restart it', async () => {
     await member.killHard();
     await member.start();
     const items = await itemsOf(member.overSocket('GET', '/1.0/items'));
-    tell.verify('every item ever acknowledged is there', same(items, names), items);
+    tell.verify('every acknowledged item is present', same(items, names), items);
   });
 
-  await tell.step('A second member would need dqlite', async () => {
+  await tell.step('Try to add a second member, which needs dqlite', async () => {
     tell.command('microctl tokens add c2');
     const refusal = await member.control('tokens', 'add', 'c2').then(
       () => undefined,
       (error) => error.message,
     );
-    tell.verify('a join token is refused, with the way out', refusal?.includes('dqlite'), refusal);
+    tell.verify('the token request is rejected with a hint', refusal?.includes('dqlite'), refusal);
     tell.output(refusal ?? '');
   });
 
   if (keep) return;
-  await tell.step('The daemon is shut down cleanly', () => stop(tell, member));
+  await tell.step('Shut the daemon down gracefully', () => stop(tell, member));
 }

@@ -1,15 +1,15 @@
-/** Waiting for something to become true, with a deadline and the reason when it does not. */
+/** Polls for a condition with a timeout. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 100;
 
 /**
- * Asks until the answer is not undefined.
+ * Calls `question` until it returns a value other than undefined.
  *
  * @template T
- * @param {string} what named in the error
+ * @param {string} what describes the condition in the timeout error
  * @param {number} limitMs
- * @param {() => Promise<T | undefined>} question may throw, which counts as 'not yet'
+ * @param {() => Promise<T | undefined>} question an error counts as "not yet"
  * @returns {Promise<T>}
  */
 export async function waitFor(what, limitMs, question) {
@@ -23,7 +23,7 @@ export async function waitFor(what, limitMs, question) {
       reason = ` (${error.message})`;
     }
     if (performance.now() > deadline) {
-      throw new Error(`waited ${limitMs / 1000} s in vain until ${what}${reason}`);
+      throw new Error(`timed out after ${limitMs / 1000} s waiting until ${what}${reason}`);
     }
     await sleep(POLL_MS);
   }

@@ -1,6 +1,6 @@
 /**
- * `libs/NAME/api/ENTRY.txt`: what each entry of a package exports, with the types that these exports refer to. Programs
- * of users rest on it, so that a line which goes or changes needs a reason.
+ * Generates `libs/NAME/api/ENTRY.txt`: the exports of each public entry point, and the types that they refer to. Users'
+ * programs depend on these, so review every removed or changed line.
  */
 import { readFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
@@ -9,7 +9,7 @@ import ts from 'typescript';
 const PACKAGES = ['cli', 'dqlite', 'microcluster', 'testing'];
 const printer = ts.createPrinter({ removeComments: true });
 
-/** The reports by path. Reads the declarations that the last build has written. */
+/** Returns the reports by path. Reads the declaration files of the last build. */
 export async function apiReports(root) {
   const entries = (await Promise.all(PACKAGES.map((name) => entriesOf(root, name)))).flat();
   const program = ts.createProgram(
@@ -67,7 +67,7 @@ function describe(program, { types }, root) {
     exported.map((symbol) => ({ name: symbol.name, symbol: origin(symbol) })),
   );
   const others = [];
-  // What is referred to refers to others in turn.
+  // Referenced types can refer to further types.
   while (referred.length > 0) others.push(...describeAll(referred.splice(0)));
   const sections = [
     ...own,
@@ -76,14 +76,14 @@ function describe(program, { types }, root) {
   return `${sections.join('\n\n')}\n`;
 }
 
-/** Whether a node stands by itself in one of our files: not the file, no member, no type parameter. */
+/** Whether a node is a top-level statement in one of our files. */
 function isStatementOf(root, { parent }) {
   if (parent === undefined || !ts.isSourceFile(parent)) return false;
   const path = relative(root, parent.fileName);
   return path.startsWith('libs/') && !path.includes('node_modules');
 }
 
-/** Calls `found` with the symbol of each name in a declaration, but for what only constructors take: Nest calls them. */
+/** Calls `found` with the symbol of each identifier in a declaration. Skips constructors, which only Nest calls. */
 function forEachReference(node, checker, found) {
   if (isPrivate(node) || ts.isConstructorDeclaration(node)) return;
   if (ts.isIdentifier(node)) {
@@ -93,7 +93,7 @@ function forEachReference(node, checker, found) {
   ts.forEachChild(node, (child) => forEachReference(child, checker, found));
 }
 
-/** The statement of a declaration: a constant is declared by one that may declare several. */
+/** The statement that contains a declaration. A variable statement can declare several constants. */
 function statementOf(node) {
   return ts.isVariableDeclaration(node) ? node.parent.parent : node;
 }

@@ -9,7 +9,7 @@ const PARTIAL = 'partial-';
 /** A partial folder of this age belongs to a process that was killed. */
 const ABANDONED_MS = 60 * 60_000;
 
-/** The user's cache, which all clones share; the clone's own where that is not writable. */
+/** Returns the user's cache, which all clones share, or the clone's own cache if the user's is not writable. */
 export async function cacheFolder(root) {
   try {
     const shared = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'microcluster');

@@ -1,4 +1,4 @@
-/** Lets one set-up of this folder run at a time, so that two commands started together do not collide. */
+/** A lock file that serializes the setup of one folder, so that two concurrent commands do not conflict. */
 import { createHash } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -9,12 +9,12 @@ const POLL_MS = 300;
 const GIVE_UP_MS = 20 * 60_000;
 
 /**
- * Runs `work` while no other process holds the lock of `folder`.
+ * Runs `work` while holding the lock of `folder`.
  *
  * @template T
  * @param {string} folder
  * @param {() => Promise<T>} work
- * @param {(text: string) => void} log told once when there is somebody to wait for
+ * @param {(text: string) => void} log called once if another process holds the lock
  * @returns {Promise<T>}
  */
 export async function withLock(folder, work, log) {
@@ -25,10 +25,10 @@ export async function withLock(folder, work, log) {
   while (!(await take(file))) {
     if (performance.now() > deadline) {
       throw new Error(
-        `Another set-up holds "${file}" for 20 minutes; remove the file if none runs`,
+        `Another setup has held "${file}" for 20 minutes. If no setup is running, remove the file`,
       );
     }
-    if (!told) log('waiting for another set-up of this folder to finish');
+    if (!told) log('waiting for another setup of this folder to finish');
     told = true;
     await sleep(POLL_MS);
   }
@@ -48,7 +48,7 @@ async function take(file) {
     if (error.code !== 'EEXIST') throw error;
   }
   const owner = await readFile(file, 'utf8').catch(() => '');
-  // An owner that died left the file; one that has not written its number yet is given the time.
+  // Take over the lock of a dead process. An empty file means that the owner has not written its pid yet.
   if (owner === '' || isAlive(Number(owner))) return false;
   await rm(file, { force: true });
   return take(file);

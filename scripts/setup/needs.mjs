@@ -1,9 +1,9 @@
-/** What is taken from the system: which packages have it, and what it means when they cannot be installed. */
+/** The system packages that the setup installs, and the message to print for each if it cannot. */
 
 /**
  * @typedef {object} Need
- * @property {readonly string[]} packages of Debian and its kin
- * @property {(obstacle: string) => string} explain what to do by hand, and what is missing without it
+ * @property {readonly string[]} packages the Debian package names
+ * @property {(obstacle: string) => string} explain says how to install them manually, and what does not work until then
  */
 
 /** @type {Readonly<Record<string, Need>>} */
@@ -25,9 +25,9 @@ export const SYSTEM_NEEDS = {
   namespaces: {
     packages: ['iproute2', 'nftables'],
     explain: (obstacle) =>
-      `ip and nft, which make and break network namespaces, are not installed (${obstacle}).\n` +
-      'The faults of the network are done by proxies on the loopback interface instead. For namespaces:\n' +
-      '  sudo apt-get install iproute2 nftables',
+      `ip and nft, which manage network namespaces, are not installed (${obstacle}).\nNetwork faults are ` +
+        'injected by proxies on the loopback interface instead. To use namespaces:\n  sudo apt-get install ' +
+        'iproute2 nftables',
   },
   engineCompiler: {
     packages: ['gcc', 'libc6-dev', 'make'],
@@ -42,8 +42,7 @@ export const SYSTEM_NEEDS = {
   sqliteLibrary: {
     packages: ['libsqlite3-dev'],
     explain: (obstacle) =>
-      `The headers of SQLite are not installed (${obstacle}).\n` +
-      'sqlite3 is compiled with an SQLite of its own instead, which takes minutes.\n' +
-      'To avoid it: sudo apt-get install libsqlite3-dev',
+      `The SQLite headers are not installed (${obstacle}).\nsqlite3 is compiled with its bundled SQLite ` +
+        'instead, which takes minutes.\nTo avoid that: sudo apt-get install libsqlite3-dev',
   },
 };

@@ -1,13 +1,13 @@
-/** Installs the npm packages that package-lock.json names, when they are not there already. */
+/** Installs the npm packages of package-lock.json if they are missing. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run, tail } from './run.mjs';
 
 /**
- * Whether what is installed is what package-lock.json says; optional packages may be missing.
+ * Whether the installed packages match package-lock.json. Optional packages may be missing.
  *
- * @param {string} root the folder that has node_modules
- * @param {string} [manifests] the folder that has package-lock.json. Default: `root`
+ * @param {string} root the folder that contains node_modules
+ * @param {string} [manifests] the folder that contains package-lock.json. Default: `root`
  */
 export function packagesAreInstalled(root, manifests = root) {
   const installed = read(join(root, 'node_modules', '.package-lock.json'));
@@ -21,11 +21,11 @@ export function packagesAreInstalled(root, manifests = root) {
 }
 
 /**
- * Runs `npm ci`, without the packages' install scripts: none of ours is needed but sqlite3's, which is built
- * separately so that nothing is fetched from anywhere but npm and a failure does not undo the rest.
+ * Runs `npm ci` without install scripts. Only sqlite3 needs one, and it is compiled separately, so that nothing is
+ * downloaded from outside npm and a compiler failure does not undo the installation.
  *
  * @param {string} root
- * @throws {Error} with npm's last lines
+ * @throws {Error} with the last lines of npm's output
  */
 export async function installPackages(root) {
   const npm = process.env['npm_execpath'];

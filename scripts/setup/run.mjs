@@ -1,14 +1,14 @@
-/** Runs other programs: shown, captured, or quietly with the output only when they fail. */
+/** Runs other programs, and either shows or captures their output. */
 import { spawn } from 'node:child_process';
 
 /**
- * Runs a program to its end.
+ * Runs a program and waits for it to exit.
  *
  * @param {string} command
  * @param {readonly string[]} args
  * @param {{cwd?: string, env?: NodeJS.ProcessEnv, show?: boolean, input?: string, timeoutMs?: number}} [options]
- *   `show` passes the output through; `input` is its standard input; after `timeoutMs` it is terminated
- * @returns {Promise<{code: number, output: string}>} exit code (127 when it can't be started) and what was captured
+ *   `show` passes the output through; `input` is the standard input; the program is terminated after `timeoutMs`
+ * @returns {Promise<{code: number, output: string}>} the exit code (127 if it cannot start) and the captured output
  */
 export function run(
   command,
@@ -22,7 +22,7 @@ export function run(
       timeout: timeoutMs,
       stdio: [input === undefined ? 'ignore' : 'pipe', ...Array(2).fill(show ? 'inherit' : 'pipe')],
     });
-    // It may end without reading.
+    // The program may exit without reading its input.
     child.stdin?.on('error', () => undefined).end(input);
     let output = '';
     const keep = (chunk) => {

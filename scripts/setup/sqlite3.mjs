@@ -1,7 +1,9 @@
 /**
- * Installs sqlite3, and builds it against the headers shipped beside Node, and against the system's SQLite where
- * its headers are: that takes seconds, and gives the embedded engine the very SQLite that libdqlite uses. Elsewhere it
- * is compiled with the SQLite in its package, which takes minutes.
+ * Installs and compiles sqlite3 against the headers that ship with Node.
+ *
+ * If the system's SQLite headers are installed, sqlite3 links to that library. The build then takes seconds, and the
+ * embedded engine uses the same SQLite as libdqlite. Otherwise sqlite3 compiles its bundled SQLite, which takes
+ * minutes.
  */
 import { existsSync } from 'node:fs';
 import { cp, realpath, rm, symlink } from 'node:fs/promises';
@@ -12,11 +14,14 @@ import { installPackages, packagesAreInstalled } from './npm-packages.mjs';
 import { run, tail } from './run.mjs';
 import { hasProgram } from './system-packages.mjs';
 
-/** Where Debian and most others have the library and its headers. */
+/** The prefix of the library and its headers on Debian and most other distributions. */
 const SYSTEM = '/usr';
-/** Its own manifest and lockfile: in those of the root, every installation from a git URL would compile it. */
+/**
+ * sqlite3 has a separate manifest and lockfile. If the root listed it, every installation from a git URL would compile
+ * it.
+ */
 const MANIFESTS = 'scripts/setup/sqlite3-package';
-/** Where in node_modules it is installed with what it needs; `node_modules/sqlite3` links there. */
+/** The folder in node_modules that holds sqlite3 and its dependencies. `node_modules/sqlite3` links into it. */
 const PREFIX = '.sqlite3';
 
 /** Whether the sqlite3 of the lockfile is installed and can be loaded. */
@@ -27,7 +32,7 @@ export async function sqlite3Works(root) {
   return code === 0;
 }
 
-/** Whether there is what node-gyp needs. */
+/** Whether the tools that node-gyp needs are installed. */
 export async function hasCompiler() {
   const found = await Promise.all(['c++', 'make', 'python3'].map(hasProgram));
   return found.every(Boolean);
@@ -38,7 +43,7 @@ export async function hasSqliteLibrary() {
   return existsSync(join(SYSTEM, 'include', 'sqlite3.h'));
 }
 
-/** The folder whose `include/node` has Node's headers, or undefined. */
+/** The prefix whose `include/node` contains Node's headers, or undefined. */
 export function nodeHeaders() {
   const candidates = [
     process.env['npm_config_nodedir'],
@@ -52,10 +57,10 @@ export function nodeHeaders() {
 }
 
 /**
- * Installs its source.
+ * Installs the source of sqlite3.
  *
  * @param {string} root
- * @throws {Error} with npm's last lines
+ * @throws {Error} with the last lines of npm's output
  */
 export async function fetchSqlite3(root) {
   const prefix = join(root, 'node_modules', PREFIX);
@@ -69,15 +74,15 @@ export async function fetchSqlite3(root) {
 }
 
 /**
- * Compiles it. Its own install script would try to download a binary first.
+ * Compiles sqlite3 directly, because its install script would first try to download a binary.
  *
  * @param {string} root
- * @returns {Promise<string | undefined>} what stands in the way, undefined when it works now
+ * @returns {Promise<string | undefined>} the reason for a failure, or undefined on success
  */
 export async function buildSqlite3(root) {
   const headers = nodeHeaders();
   if (!headers) {
-    return "Node's headers (include/node) are not installed beside it; set npm_config_nodedir to their folder";
+    return "Node's headers (include/node) were not found; set npm_config_nodedir to the folder that contains them";
   }
   const source = await realpath(join(root, 'node_modules', 'sqlite3'));
   const require = createRequire(join(source, 'package.json'));
@@ -95,7 +100,7 @@ export async function buildSqlite3(root) {
     );
   if (await hasSqliteLibrary()) {
     const { code } = await compile(`--sqlite=${SYSTEM}`);
-    // Another system may have the library elsewhere, or one that is too old.
+    // On other systems the library may be elsewhere, or too old.
     if (code === 0 && (await sqlite3Works(root))) return undefined;
   }
   const { code, output } = await compile();

@@ -1,4 +1,4 @@
-/** Finds out which system packages are missing and installs them through apt where no password is needed. */
+/** Detects missing system packages, and installs them with apt if that needs no password. */
 import { existsSync, readdirSync } from 'node:fs';
 import { run, tail } from './run.mjs';
 
@@ -38,16 +38,16 @@ export async function hasProgram(name) {
 let updated = false;
 
 /**
- * Installs packages, if this user may without being asked for a password.
+ * Installs packages if this user is root or has passwordless sudo.
  *
  * @param {readonly string[]} packages
- * @returns {Promise<string | undefined>} why not, undefined when they are installed
+ * @returns {Promise<string | undefined>} the reason for a failure, or undefined on success
  */
 export async function installSystemPackages(packages) {
   if (!(await hasProgram('apt-get'))) return 'this system has no apt-get';
   const root = process.getuid?.() === 0;
   if (!root && (await run('sudo', ['-n', 'true'])).code !== 0) {
-    return 'that needs root, and sudo would ask for a password';
+    return 'it needs root, and sudo would prompt for a password';
   }
   const apt = (...args) => {
     const command = [

@@ -1,4 +1,4 @@
-/** 'Ship your application as a bundle', done as it says, and started where no package is installed. */
+/** Follows the bundling guide, and starts the bundle in a folder without node_modules. */
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -12,12 +12,12 @@ import { overSocket } from '../support/requests.js';
 const PAGE = 'docs/how-to/bundle.md';
 const START_LIMIT_MS = 60_000;
 
-it('a bundle becomes a member where nothing but Node is installed', async () => {
+it('a bundle bootstraps a cluster on a machine that has only Node', async () => {
   await using project = await Sandbox.create();
   for (const source of await blocksOf('README.md', 'ts')) await project.addSource(source);
   const [config = ''] = await blocksOf(PAGE, 'js');
   await writeFile(join(project.directory, 'rolldown.config.js'), config);
-  // The first command installs what the repository has.
+  // Skip the first command: the repository already has Rolldown.
   const [, make = '', start = ''] = await blocksOf(PAGE, 'sh');
   const built = await project.run(`npx tsc\n${make}`);
   expect(built.code, built.output).toBe(0);

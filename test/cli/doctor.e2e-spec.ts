@@ -22,7 +22,7 @@ async function doctor(daemon: Daemon, ...args: string[]) {
   return { code, err, findings: findings.parse(JSON.parse(out)) };
 }
 
-describe('the doctor and the plan of a removal', () => {
+describe('the doctor and the dry run of a removal', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -36,7 +36,7 @@ describe('the doctor and the plan of a removal', () => {
     expect(await cluster.member(1).control('doctor')).toBe('Nothing is wrong with 3 members.\n');
   });
 
-  it('says what a removal would do, and removes nothing', async () => {
+  it('prints the plan of a removal and removes nothing', async () => {
     const plan = await cluster.member(1).control('cluster', 'remove', 'c3', '--dry-run');
     expect(plan).toContain(
       'c3 (voter) leaves the database, the member table and all trust stores.\n',
@@ -47,7 +47,7 @@ describe('the doctor and the plan of a removal', () => {
     expect(unknown).toEqual({ code: 1, out: '', err: 'Error: No member is called "c9"\n' });
   });
 
-  it('repairs what is safe, but not without being told to', async () => {
+  it('applies safe repairs only after confirmation', async () => {
     const daemon = cluster.member(1);
     const key = join(daemon.stateDir, 'server.key');
     await chmod(key, 0o644);
@@ -70,7 +70,7 @@ describe('the doctor and the plan of a removal', () => {
     expect((await stat(key)).mode & 0o777).toBe(0o600);
   });
 
-  it('remembers a key that was exposed until there is a new one', async () => {
+  it('reports an exposed key until it is rotated', async () => {
     const { stateDir } = cluster.member(2);
     const byNpx = { npm_lifecycle_event: 'npx', npm_lifecycle_script: "'microctl'" };
     const argv = ['--state-dir', stateDir, 'doctor', '-f', 'json'];
@@ -79,11 +79,11 @@ describe('the doctor and the plan of a removal', () => {
       { member: 'c1', repair: 'On c1, run: npx microctl certificates renew' },
     ]);
     await cluster.member(1).control('certificates', 'renew');
-    // Heartbeats tell the others of the new one.
+    // The other members learn the new certificate from heartbeats.
     await expect.poll(() => doctor(cluster.member(2))).toMatchObject({ code: 0, findings: [] });
   });
 
-  it('names who does not answer, also from a machine whose own daemon is down', async () => {
+  it("names an offline member, even when it runs on that member's machine", async () => {
     await cluster.member(3).kill();
     const { code, findings: found } = await doctor(cluster.member(1));
     expect(code).toBe(2);
@@ -105,13 +105,13 @@ describe('the doctor and the plan of a removal', () => {
     await cluster.member(3).start();
   });
 
-  it('removes at once where nobody can be asked', async () => {
+  it('removes a member without a prompt when there is no terminal', async () => {
     expect(await cluster.member(1).control('cluster', 'remove', 'c3')).toBe('');
     expect((await cluster.table()).map(({ name }) => name)).toEqual(['c1', 'c2']);
     expect(await cluster.member(1).tryControl('doctor', '-f', 'csv')).toMatchObject({ err: '' });
   });
 
-  it('reminds of the key that a removed member knew, until the cluster has a new one', async () => {
+  it('reports that a removed member held the cluster key until the key is rotated', async () => {
     const { findings: found } = await doctor(cluster.member(2));
     expect(found).toContainEqual(
       expect.objectContaining({

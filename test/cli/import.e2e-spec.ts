@@ -1,4 +1,4 @@
-/** Large scripts and SQLite files, from the command line to a real daemon. */
+/** Imports large scripts and SQLite files with `microctl` into a real daemon. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';

@@ -7,12 +7,12 @@ import { REPOSITORY, runFile, runProgram } from '../support/programs.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
-it('fails when the disk takes only the beginning of what it prints', async () => {
+it('fails when the disk fills up while it writes its output', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'full-'));
   try {
     const program = join(REPOSITORY, 'dist/microctl/main.js');
     const file = join(directory, 'printed');
-    // Files of more than a block are refused, as by a disk that is full by then.
+    // A file size limit of one block simulates a full disk.
     const line = `ulimit -f 1; "$0" "$1" completion bash > "$2"`;
     await expect(runFile('sh', ['-c', line, process.execPath, program, file])).rejects.toThrow(
       'Error: EFBIG: file too large',
@@ -22,7 +22,7 @@ it('fails when the disk takes only the beginning of what it prints', async () =>
   }
 });
 
-describe('microctl on a daemon that is not initialised', () => {
+describe('microctl on an uninitialized daemon', () => {
   let cluster: TestCluster;
   let daemon: Daemon;
 
@@ -33,7 +33,7 @@ describe('microctl on a daemon that is not initialised', () => {
   });
   afterAll(() => cluster.close());
 
-  it('finds it ready', async () => {
+  it('reports that the daemon is ready', async () => {
     expect(await daemon.tryControl('waitready', '--timeout', '5')).toEqual({
       code: 0,
       out: '',
@@ -51,7 +51,7 @@ describe('microctl on a daemon that is not initialised', () => {
     [['tokens', 'revoke', 'c2'], 'Database is not yet initialized'],
     [['sql', 'select 1'], 'Database is not yet initialized'],
     [['cluster', 'list', '--local'], 'run microctl init first'],
-  ])('refuses %j with a sentence, and changes nothing', async (argv, text) => {
+  ])('rejects %j with a one-line error and changes nothing', async (argv, text) => {
     const { code, out, err } = await daemon.tryControl(...argv);
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(err).toMatch(/^Error: [^\n]+\n$/);
@@ -59,7 +59,7 @@ describe('microctl on a daemon that is not initialised', () => {
     expect((await daemon.request('GET', '/core/1.0')).metadata).toMatchObject({ ready: false });
   });
 
-  it('refuses to join by what is no token', async () => {
+  it('rejects a malformed join token', async () => {
     const { code, err } = await daemon.tryJoin('nonsense');
     expect({ code, err }).toEqual({
       code: 1,
@@ -78,7 +78,7 @@ describe('microctl on a member', () => {
   });
   afterAll(() => cluster.close());
 
-  it('lists it in every format', async () => {
+  it('lists the member in every format', async () => {
     await cluster.settled();
     expect(await daemon.control('cluster', 'list', '-f', 'csv')).toMatch(
       new RegExp(`^c1,${daemon.address},voter,[0-9a-f]{64},ONLINE\n$`),
@@ -93,7 +93,7 @@ describe('microctl on a member', () => {
     expect(await daemon.control('cluster', 'list')).toContain('| NAME |');
   });
 
-  it('asks the member at an address instead of the local one', async () => {
+  it('queries the member at a given address instead of the local one', async () => {
     const { address } = daemon;
     expect(await daemon.control('cluster', 'list', address, '-f', 'csv')).toMatch(/^c1,/);
     expect(await daemon.control('--verbose', 'describe', address)).toContain('failure-domain: 0\n');
@@ -101,7 +101,7 @@ describe('microctl on a member', () => {
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('127.0.0.1:1') });
   });
 
-  it('refuses to initialise it again', async () => {
+  it('rejects a second initialization', async () => {
     const { code, err } = await daemon.tryControl('init', 'c1', daemon.address, '--bootstrap');
     expect({ code, err }).toEqual({
       code: 1,
@@ -143,7 +143,7 @@ describe('microctl on a member', () => {
     expect(schema).not.toContain('INSERT INTO');
   });
 
-  it('says why the embedded engine gives no join token', async () => {
+  it('explains why the embedded engine cannot issue a join token', async () => {
     const { code, err } = await daemon.tryControl('tokens', 'add', 'c2');
     expect(code).toBe(1);
     expect(err).toContain('dqlite');
@@ -157,7 +157,7 @@ describe('microctl on a member', () => {
     expect(result.out).toMatch(/^c1,/);
   });
 
-  it('shuts the daemon down, which then is not running', async () => {
+  it('shuts the daemon down, and then reports that it is not running', async () => {
     expect(await daemon.control('shutdown')).toBe('');
     expect(await daemon.exit()).toEqual({ code: 0, signal: null });
     const { code, err } = await daemon.tryControl('cluster', 'list');
@@ -166,11 +166,11 @@ describe('microctl on a member', () => {
   });
 });
 
-/** Most of it is the library that reads the command line. A daemon's modules would be megabytes. */
+/** Commander accounts for most of this. Loading the daemon's modules would add megabytes. */
 const MOST_BYTES = 200_000;
 
 it.each(['--version', '--help'])(
-  'answers %s at once: it loads nothing that only commands need',
+  'handles %s without loading the command implementations',
   async (flag) => {
     const coverage = await mkdtemp(join(tmpdir(), 'microctl-'));
     try {

@@ -1,4 +1,7 @@
-/** A real daemon on the embedded engine: chosen explicitly, recorded, never changed silently, never with peers. */
+/**
+ * A real daemon on the embedded engine. The engine is selected explicitly, is recorded, never changes silently and
+ * supports no peers.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freeAddresses } from '../support/addresses.js';
 import { TestCluster } from '../support/cluster.js';
@@ -21,7 +24,7 @@ describe('a member with the sqlite engine', () => {
     expect(rows).toEqual([{ name: 'c1', role: 'voter', status: 'ONLINE' }]);
   });
 
-  it('keeps what is written over a restart', async () => {
+  it('keeps its data across a restart', async () => {
     const created = await member.request('POST', '/1.0/items', { name: 'kept' });
     expect(created.status, created.error).toBe(200);
     expect(await member.stop()).toEqual({ code: 0, signal: null });
@@ -30,8 +33,8 @@ describe('a member with the sqlite engine', () => {
     expect(metadata).toEqual([{ id: 1, name: 'kept' }]);
   });
 
-  // The set-up installs sqlite3 behind a link, as pnpm does: it must be found after the old socket was removed.
-  it('keeps what is written over kill -9', async () => {
+  // The setup installs sqlite3 behind a symlink, as pnpm does. It must still resolve after the stale socket is removed.
+  it('keeps its data across SIGKILL', async () => {
     const created = await member.request('POST', '/1.0/items', { name: 'kept too' });
     expect(created.status, created.error).toBe(200);
     await member.kill();
@@ -40,7 +43,7 @@ describe('a member with the sqlite engine', () => {
     expect(text).toContain('kept too');
   });
 
-  it('says clearly that it cannot issue a join token', async () => {
+  it('explains that it cannot issue a join token', async () => {
     const refused = await member.request('POST', '/core/control/tokens', { name: 'c2' });
     expect([refused.status, refused.error]).toEqual([
       400,
@@ -51,7 +54,7 @@ describe('a member with the sqlite engine', () => {
     expect(command.err).toContain('embedded sqlite engine');
   });
 
-  it('refuses an engine that does not exist', async () => {
+  it('rejects an unknown engine', async () => {
     const refused = await runProgram('microd', ['--state-dir', `${member.stateDir}-other`], {
       ...process.env,
       MICROCLUSTER_ENGINE: 'postgres',
@@ -60,12 +63,12 @@ describe('a member with the sqlite engine', () => {
     expect(refused.err).toContain('MICROCLUSTER_ENGINE is "postgres"; set it to dqlite or sqlite');
   });
 
-  it('stops by the API with status 0', async () => {
+  it('exits with 0 after a shutdown request', async () => {
     await member.control('shutdown');
     expect(await member.exit()).toEqual({ code: 0, signal: null });
   });
 
-  it('moves to dqlite with its data when it is started so, and then has peers', async () => {
+  it('migrates its data when restarted on dqlite, and then accepts peers', async () => {
     const { name, address, stateDir, logFile } = member;
     const moved = new Daemon({ name, address, stateDir, logFile, engine: 'dqlite' });
     await using others = await TestCluster.prepare(1);
@@ -84,7 +87,7 @@ describe('a member with the sqlite engine', () => {
     }
   });
 
-  it('does not go back, and says so', async () => {
+  it('rejects a switch back to the embedded engine', async () => {
     const refused = await runProgram('microd', ['--state-dir', member.stateDir], {
       ...process.env,
       MICROCLUSTER_ENGINE: 'sqlite',
@@ -95,8 +98,8 @@ describe('a member with the sqlite engine', () => {
   });
 });
 
-describe('a daemon with the sqlite engine that is asked to join', () => {
-  it('refuses before it asks anybody, keeps the token usable and can still bootstrap', async () => {
+describe('a join request to a daemon with the sqlite engine', () => {
+  it('is rejected before the cluster is contacted, and leaves the token and the daemon usable', async () => {
     await using cluster = await TestCluster.form(1);
     await using embedded = await TestCluster.prepare(1, { engine: 'sqlite' });
     const [issuer, joiner] = [cluster.member(1), embedded.member(1)];

@@ -1,4 +1,4 @@
-/** The life of a cluster as each of its members reports it, to providers and to clients. */
+/** The cluster events that each member reports to providers and to streaming clients. */
 import { ClusterEvents, MicroclusterModule, type ClusterEvent } from '@microcluster/nest';
 import type { StreamedEvent } from '@microcluster/nest/client';
 import { TestCluster, type TestMember } from '@microcluster/testing';
@@ -7,10 +7,10 @@ import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/
 
 const LIMIT_MS = 120_000;
 
-/** What one member has reported since it was started. */
+/** The events that one member has reported since it started. */
 class Reports {
   readonly events: ClusterEvent[] = [];
-  /** What a client of the member has heard. */
+  /** The events that a streaming client of the member has received. */
   readonly streamed: StreamedEvent[] = [];
 
   constructor(readonly member: TestMember) {
@@ -18,12 +18,12 @@ class Reports {
     void this.follow().catch(() => undefined);
   }
 
-  /** `type member` of all of them. */
+  /** Each event as `type member`. */
   get briefly(): string[] {
     return this.events.map(({ type, member }) => `${type} ${member}`);
   }
 
-  /** Who came and who went. A busy machine really takes a member offline now and then, but nothing else. */
+  /** Only joins and departures. On a busy machine, extra offline and online events are legitimate. */
   get membership(): string[] {
     return this.briefly.filter((text) => /^member-(joined|left)/.test(text));
   }
@@ -33,7 +33,7 @@ class Reports {
   }
 }
 
-/** Waits until `member` has taken part in some rounds of heartbeats, with each of which it looks at the cluster. */
+/** Waits until `member` has taken part in a few heartbeat rounds, each of which refreshes its view of the cluster. */
 async function settled(cluster: TestCluster, member: TestMember): Promise<void> {
   const times = new Set<number>();
   await cluster.until(async () => {
@@ -44,7 +44,7 @@ async function settled(cluster: TestCluster, member: TestMember): Promise<void> 
   }, LIMIT_MS);
 }
 
-it('every member reports what happens to the cluster, and nothing else', async () => {
+it('every member reports each cluster event, and no spurious ones', async () => {
   await TestCluster.use(
     MicroclusterModule.forRoot({ version: '1.0.0' }),
     { members: 3, form: false, daemon: { heartbeatIntervalMs: 1_000 } },
@@ -93,7 +93,7 @@ it('every member reports what happens to the cluster, and nothing else', async (
       await leader.client.removeMember(leaving.member.name);
       await report(`member-left ${leaving.member.name}`, ...staying);
 
-      // Each once, and to the client the same as to the provider.
+      // Each event is reported once, and the client receives the same events as the provider.
       for (const { membership } of rest) expect(membership).toEqual([...new Set(membership)]);
       const [witness] = staying;
       await cluster.until(() => witness?.streamed.length === witness?.events.length, LIMIT_MS);

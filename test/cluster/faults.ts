@@ -1,4 +1,4 @@
-/** What real daemons do when processes die, intruders call and trust is withdrawn. */
+/** Tests real daemons under killed processes, untrusted callers and revoked trust. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -15,12 +15,12 @@ import { databaseProcess, isAlive } from './processes.js';
 import { askWhoLeads, dialAsGo, dialAsOurs, GRANTED, readExactly } from './tunnel.js';
 
 const LIMIT_MS = 120_000;
-/** A peer that has lost trust is cut off within this time. */
+/** A peer that loses trust is disconnected within this time. */
 const CUT_OFF_MS = 1_000;
-/** Type of the answer that names the leader. */
+/** The type of the dqlite response that names the leader. */
 const LEADER = 1;
 
-/** Describes it for three online members, of which the last is stopped in the end. */
+/** Defines the tests for a cluster of three online members. They leave the third member stopped. */
 export function describeFaults(given: () => TestCluster): void {
   let cluster: TestCluster;
   let first: Daemon;
@@ -47,8 +47,8 @@ export function describeFaults(given: () => TestCluster): void {
     it.for([
       ['a Go member', dialAsGo],
       ['a member of ours', dialAsOurs],
-    ] as const)('of %s is cut within a second when the member loses trust', async ([, dial]) => {
-      // Only the fastest tells of the daemon; everything slower tells of what else the machine did.
+    ] as const)('of %s is closed within a second when the member loses trust', async ([, dial]) => {
+      // Only the fastest attempt measures the daemon. Slower ones measure other load on the machine.
       await eventually('a tunnel to be cut in time', LIMIT_MS, async () => {
         const stream = await dial(third, first);
         try {
@@ -67,7 +67,7 @@ export function describeFaults(given: () => TestCluster): void {
     });
   });
 
-  describe('a heartbeat that nobody should believe', () => {
+  describe('a forged heartbeat', () => {
     const forged = (leader: Daemon) => ({
       begin_round: false,
       max_schema_internal: 6,
@@ -77,14 +77,14 @@ export function describeFaults(given: () => TestCluster): void {
       dqlite_roles: null,
     });
 
-    it('is refused from a stranger and changes nothing', async () => {
+    it('is rejected from an untrusted client and changes nothing', async () => {
       const before = await trustFiles(first);
       const answer = await first.requestTls(undefined, 'POST', '/core/internal/heartbeat', {});
       expect([answer.status, answer.error]).toEqual([403, 'not authorized']);
       expect(await trustFiles(first)).toEqual(before);
     });
 
-    it('is refused from a member that does not lead and changes nothing', async () => {
+    it('is rejected from a follower and changes nothing', async () => {
       const leader = await cluster.leader();
       const [follower, other] = cluster.members.filter((member) => member !== leader);
       if (!follower || !other) throw new Error('there are no followers');
@@ -95,7 +95,7 @@ export function describeFaults(given: () => TestCluster): void {
       expect(await trustFiles(other)).toEqual(before);
     });
 
-    it('is refused when it would leave members out, even from the leader', async () => {
+    it('is rejected if it omits members, even from the leader', async () => {
       const leader = await cluster.leader();
       const other = cluster.members.find((member) => member !== leader);
       if (!other) throw new Error('there is no follower');
@@ -112,7 +112,7 @@ export function describeFaults(given: () => TestCluster): void {
   });
 
   describe('processes', () => {
-    it('a killed database process costs short 503s, not the daemon', async () => {
+    it('a killed database process causes only brief 503s, and the daemon survives', async () => {
       const { pid } = second;
       const database = databaseProcess(pid);
       process.kill(database, 'SIGKILL');
@@ -121,7 +121,7 @@ export function describeFaults(given: () => TestCluster): void {
         const answer = await second.request('POST', '/1.0/items', { name: 'after the crash' });
         seen.add(answer.status);
         if (answer.status !== 200) throw new Error(`${answer.status} ${answer.error}`);
-        if (databaseProcess(pid) === database) throw new Error('the old process is still there');
+        if (databaseProcess(pid) === database) throw new Error('the old process is still running');
       });
       expect([...seen].filter((status) => status !== 200 && status !== 503)).toEqual([]);
       expect(second.pid).toBe(pid);
@@ -129,7 +129,7 @@ export function describeFaults(given: () => TestCluster): void {
       await cluster.settled();
     });
 
-    it('a second daemon is refused the state directory, and the first goes on', async () => {
+    it('a second daemon cannot use the state directory, and the first keeps running', async () => {
       const refused = await runProgram('microd', ['--state-dir', first.stateDir]);
       expect(refused.code).toBe(1);
       expect(refused.err).toMatch(/^Error: .*(already running|in use|locked)/im);
@@ -138,7 +138,7 @@ export function describeFaults(given: () => TestCluster): void {
       expect(answer.status).toBe(200);
     });
 
-    it('a killed daemon leaves no orphan, and its stale socket does not hinder the next', async () => {
+    it('a killed daemon leaves no orphan, and its stale socket does not block a restart', async () => {
       const database = databaseProcess(third.pid);
       await third.kill();
       expect(isAlive(database)).toBe(false);
@@ -147,7 +147,7 @@ export function describeFaults(given: () => TestCluster): void {
       await cluster.settled();
     });
 
-    it('SIGTERM ends a daemon with 0, its socket and its database gone', async () => {
+    it('SIGTERM stops the daemon and its database process, removes the socket and exits with 0', async () => {
       const database = databaseProcess(third.pid);
       expect(await third.stop()).toEqual({ code: 0, signal: null });
       expect(isAlive(database)).toBe(false);
@@ -156,7 +156,7 @@ export function describeFaults(given: () => TestCluster): void {
   });
 }
 
-/** Waits for the next heartbeat of the leader: whoever is in the table is trusted by it. */
+/** Waits for the leader's next heartbeat, which restores trust in every member of the table. */
 async function trustedAgain(member: Daemon, by: Daemon): Promise<void> {
   await eventually('the member to be trusted again', LIMIT_MS, async () => {
     const answer = await by.requestTls(member, 'GET', '/core/1.0/ready');
@@ -164,7 +164,7 @@ async function trustedAgain(member: Daemon, by: Daemon): Promise<void> {
   });
 }
 
-/** Settles when the peer has closed its side, or cut the connection. */
+/** Resolves when the peer has closed or reset the connection. */
 function ended(stream: Duplex): Promise<void> {
   return new Promise((resolve, reject) => {
     const limit = setTimeout(() => reject(new Error('the tunnel is still open')), LIMIT_MS);
@@ -178,7 +178,7 @@ function ended(stream: Duplex): Promise<void> {
   });
 }
 
-/** Removes a member from one trust store, without telling the others. */
+/** Removes a member from one trust store without notifying the other members. */
 async function withdrawTrust(from: Daemon, name: string): Promise<number | undefined> {
   const sent = request({
     socketPath: from.socketPath,

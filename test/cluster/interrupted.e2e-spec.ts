@@ -1,7 +1,9 @@
 /**
- * A daemon killed with SIGKILL in the middle of its bootstrap or join: started again, it can simply be repeated. All
- * points of both, in one process, are in `test/failpoints`. And one that is killed while it starts, or while its start
- * makes it forget a cluster that has removed it: the next start completes that. `ALL_FAILPOINTS=1` takes all points of it.
+ * Kills a daemon with SIGKILL during a bootstrap or a join, and checks that the operation can be retried after a
+ * restart. `test/failpoints` covers all failpoints of both in one process.
+ *
+ * Also kills a daemon during startup, and while it wipes the state of a cluster that removed it. The next start must
+ * complete the operation. `ALL_FAILPOINTS=1` tests every failpoint of these two.
  */
 import { readdir, writeFile } from 'node:fs/promises';
 import { FAILPOINTS_BY_OPERATION, type Failpoint } from '@microcluster/nest/testing-seam';
@@ -13,7 +15,7 @@ import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
 import { overSocket } from '../support/requests.js';
 
-/** A `microd` that can be told where to kill itself. */
+/** A `microd` that kills itself at a given failpoint. */
 const program = testProgram('test/failpoints/microd');
 
 const { reset, restart } = FAILPOINTS_BY_OPERATION;
@@ -25,7 +27,7 @@ const IN_BOOTSTRAP: readonly Failpoint[] = [
 const IN_JOIN: readonly Failpoint[] = ['join:admitted', 'join:announced', 'join:note-removed'];
 
 describe('a bootstrap that is killed', () => {
-  it.concurrent.each(IN_BOOTSTRAP)('at %s can be repeated', async (point) => {
+  it.concurrent.each(IN_BOOTSTRAP)('at %s can be retried', async (point) => {
     await using cluster = await TestCluster.prepare(1, { program });
     const member = cluster.member(1);
     await member.start();
@@ -58,7 +60,7 @@ describe('with a running member', () => {
 
   describe('a join that is killed', () => {
     it.each(IN_JOIN.map((point, at) => [point, at + 2] as const))(
-      'at %s can be repeated with the same token',
+      'at %s can be retried with the same token',
       async (point, number) => {
         const joiner = cluster.member(number);
         const token = (await cluster.member(1).control('tokens', 'add', joiner.name)).trim();
@@ -73,7 +75,7 @@ describe('with a running member', () => {
       },
     );
 
-    it('leaves no ghost behind', async () => {
+    it('leaves no stale member record', async () => {
       await cluster.until('every member to be online with a role', (rows) =>
         rows.every(({ role, status }) => status === 'ONLINE' && role !== 'PENDING' && role !== ''),
       );
@@ -85,11 +87,11 @@ describe('with a running member', () => {
     });
   });
 
-  describe('a start that is killed', () => {
+  describe('a startup that is killed', () => {
     beforeAll(everybodyJoins);
 
     it.each(pointsOf(restart, 'restart:database-opened'))(
-      'at %s is completed by the next',
+      'at %s is completed by the next startup',
       async (point) => {
         const member = cluster.member(cluster.members.length);
         await member.kill();
@@ -102,11 +104,11 @@ describe('with a running member', () => {
     );
   });
 
-  describe('a member that was removed while it was away', () => {
+  describe('a member that was removed while it was offline', () => {
     beforeAll(everybodyJoins);
 
     it.each(pointsOf(reset, 'reset:wiped'))(
-      'and is killed at %s of its start is no member after the next, and can join again',
+      'and is killed at %s during startup is uninitialized after a restart, and can rejoin',
       async (point) => {
         const [first, removed] = [cluster.member(1), cluster.member(IN_JOIN.length + 1)];
         await removed.kill();
@@ -114,7 +116,7 @@ describe('with a running member', () => {
         await startAndKill(removed, point);
         await removed.start();
         await isUninitialised(removed);
-        // Where it was killed before its first heartbeat, its token has come back.
+        // If the member was killed before its first heartbeat, its token has been restored.
         await first.tryControl('tokens', 'revoke', removed.name);
         await cluster.join(removed);
         const rows = await cluster.table(removed);
@@ -124,7 +126,7 @@ describe('with a running member', () => {
   });
 });
 
-/** Sends the request, which kills the daemon at the point. */
+/** Sends the request that makes the daemon kill itself at the failpoint. */
 async function initialiseAndKill(
   member: Daemon,
   request: { bootstrap: true } | { join_token: string },
@@ -133,12 +135,12 @@ async function initialiseAndKill(
   const { name, address, socketPath, stateDir } = member;
   await writeFile(`${stateDir}.failpoint`, point);
   const answered = overSocket(socketPath, 'POST', '/core/control', { name, address, ...request });
-  answered.catch(() => undefined); // the daemon dies before it answers
+  answered.catch(() => undefined); // the daemon dies before it responds
   await killed(member);
   await answered.catch(() => undefined);
 }
 
-/** Starts the daemon, which kills itself at the point. */
+/** Starts the daemon, which kills itself at the failpoint. */
 async function startAndKill(member: Daemon, point: Failpoint): Promise<void> {
   await writeFile(`${member.stateDir}.failpoint`, point);
   member.spawn();
@@ -150,7 +152,7 @@ async function killed(member: Daemon): Promise<void> {
   await member.gone();
 }
 
-/** Where the operation had been completed before the kill, the daemon is a member already. */
+/** Retries the initialization, unless it completed before the kill. */
 async function completeOnce(member: Daemon, initialise: () => Promise<void>): Promise<void> {
   const answer = await member.request('GET', '/core/1.0/cluster');
   if (answer.status === 200) return;

@@ -1,4 +1,6 @@
-/** The life of a cluster of real processes: restarts of one and of all, and of the leader. How it is formed: `test/tour`. */
+/**
+ * Restarts of one member, of all members and of the leader, on real processes. `test/tour` covers cluster formation.
+ */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import type { TestCluster } from '../support/cluster.js';
@@ -9,7 +11,7 @@ import { Load } from '../support/load.js';
 const LIMIT_MS = 120_000;
 const items = z.array(z.object({ name: z.string() }));
 
-/** Describes it for three online members that drain their connections when they stop; they are online in the end. */
+/** Defines the tests for three online members with a drain timeout. They leave all members online. */
 export function describeLife(given: () => TestCluster): void {
   describe('a cluster of three', () => {
     let cluster: TestCluster;
@@ -39,7 +41,7 @@ export function describeLife(given: () => TestCluster): void {
       });
     });
 
-    it('has every member answer when one is asked to ask them all, here or elsewhere', async () => {
+    it('fans a request out to all other members, from the local or a remote member', async () => {
       const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
       const answer = (member: Daemon, from: Daemon) =>
         `cluster member at address "${member.address}" received message "Testing 1 2 3..." from cluster member at address "${from.address}"`;
@@ -52,7 +54,7 @@ export function describeLife(given: () => TestCluster): void {
     });
 
     it.each(['simple', 'websocket'])(
-      'has the member that is named ask, the %s way',
+      'fans out from the targeted member, over the %s endpoint',
       async (way) => {
         const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
         const askers = async (...args: string[]) => {
@@ -76,7 +78,7 @@ export function describeLife(given: () => TestCluster): void {
       },
     );
 
-    it('goes on while one member restarts', async () => {
+    it('stays available while one member restarts', async () => {
       const [first, second] = [cluster.member(1), cluster.member(2)];
       expect(await second.stop()).toEqual({ code: 0, signal: null });
       await create(first, 'while c2 was away');
@@ -85,7 +87,7 @@ export function describeLife(given: () => TestCluster): void {
       await cluster.settled();
     });
 
-    it('comes back when all were killed at once', async () => {
+    it('recovers after all members are killed at once', async () => {
       await Promise.all(cluster.members.map((member) => member.kill()));
       await Promise.all(cluster.members.map((member) => member.start()));
       await cluster.settled();
@@ -93,19 +95,19 @@ export function describeLife(given: () => TestCluster): void {
       expect(await listed(cluster.member(3))).toContain('after all were killed');
     });
 
-    it('comes back when all were stopped, in another order than they stopped in', async () => {
+    it('recovers when all members are stopped and restarted in another order', async () => {
       const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
       for (const member of [first, second, third]) {
         expect(await member.stop()).toEqual({ code: 0, signal: null });
       }
-      // The first to come finds no majority; it must wait for the others instead of giving up.
+      // The first member to start finds no quorum, and must wait for the others.
       await Promise.all([first, third, second].map((member) => member.start()));
       await cluster.settled();
       await create(third, 'after all were stopped');
       expect(await listed(first)).toContain('after all were stopped');
     });
 
-    it('hands leadership over when the leader stops by the API', async () => {
+    it('transfers leadership when the leader gets a shutdown request', async () => {
       const leader = await cluster.leader();
       const others = cluster.members.filter((member) => member !== leader);
       const answer = await leader.request('POST', '/core/control/shutdown');
@@ -113,20 +115,20 @@ export function describeLife(given: () => TestCluster): void {
         '{"type":"sync","status":"Success","status_code":200,"operation":"","error_code":0,"error":"","metadata":{}}\n',
       );
       const [other] = others;
-      if (!other) throw new Error('nobody is left');
+      if (!other) throw new Error('no other member is left');
       await create(other, 'after the hand-over');
       expect(await leader.exit()).toEqual({ code: 0, signal: null });
-      // No election had to time out.
+      // The new leader came from a transfer, not from an election timeout.
       expect(await leader.log()).toContain('database-leadership-transferred');
       await leader.gone();
       await leader.start();
       await cluster.settled();
     });
 
-    it('answers whoever was let in when it stops under load', async () => {
+    it('responds to every accepted request during a graceful shutdown under load', async () => {
       const leader = await cluster.leader();
       const [other] = cluster.members.filter((member) => member !== leader);
-      if (!other) throw new Error('nobody is left');
+      if (!other) throw new Error('no other member is left');
       const load = await Load.on(leader, other, 8);
       await eventually('the load to be on', LIMIT_MS, () => {
         if (load.successes < 20) throw new Error(`${load.successes} requests succeeded`);

@@ -1,21 +1,21 @@
-/** What a daemon has started, as the operating system sees it. */
+/** Inspects a daemon's child processes through /proc. */
 import { readFileSync, readdirSync } from 'node:fs';
 
-/** The process that holds the daemon's database. @throws Error when there is none */
+/** The pid of the daemon's database process. Throws if there is none. */
 export function databaseProcess(daemon: number): number {
   const found = children(daemon).find((pid) => commandLine(pid).includes('microcluster-database'));
   if (found === undefined) throw new Error(`process ${daemon} has no database process`);
   return found;
 }
 
-/** The process that holds the daemon's database or, a moment earlier, is going to. @throws Error when there is none */
+/** Like `databaseProcess`, but also finds a child that has not set its process title yet. */
 export function startingDatabaseProcess(daemon: number): number {
   const [found] = children(daemon);
   if (found === undefined) throw new Error(`process ${daemon} has started no process`);
   return found;
 }
 
-/** Whether the process runs; one that has ended but was not waited for does not. */
+/** Whether the process is running. A zombie is not. */
 export function isAlive(pid: number): boolean {
   return /^State:\s+[^ZX]/m.test(read(`/proc/${pid}/status`));
 }
@@ -41,6 +41,6 @@ function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {
-    return ''; // the process ended meanwhile
+    return ''; // the process has exited
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A disk on which the database stands still while a cluster is founded: the limits of the daemon and of its client are
- * kept where they are short, and where they are raised.
+ * Stalls the database during a bootstrap, and checks the daemon's and the client's timeouts with short and long
+ * settings.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it } from 'vitest';
@@ -12,13 +12,13 @@ import { startingDatabaseProcess } from './processes.js';
 
 const LIMIT_MS = 60_000;
 const SHORT = '1s';
-/** A client that gives up while the database stands still, but not before it was started. */
+/** A client timeout that expires during the stall, but after the database process has started. */
 const IMPATIENT = '5s';
 const LONG = '100s';
-/** Longer than the short limit, and much shorter than the long one, milliseconds. */
+/** Longer than the short timeout, and much shorter than the long one. */
 const STALL_MS = 2_000;
 
-it('founding a cluster outlives a stall within the limits, and is undone beyond either of them', async () => {
+it('a bootstrap survives a stall within both timeouts, and is rolled back when either expires', async () => {
   await using cluster = await TestCluster.prepare(1);
   const daemon = cluster.member(1);
   const found = (...limit: string[]) =>
@@ -46,8 +46,8 @@ it('founding a cluster outlives a stall within the limits, and is undone beyond 
 });
 
 /**
- * Stops the database process as soon as there is one, as a disk does that does not answer, and lets it go on at `end`,
- * or after a moment.
+ * Stops the database process as soon as it exists, like an unresponsive disk. Resumes it when `end` settles, or after
+ * `STALL_MS`.
  */
 async function stall({ pid }: Daemon, end?: Promise<unknown>): Promise<void> {
   const child = await eventually('a database process', LIMIT_MS, () =>

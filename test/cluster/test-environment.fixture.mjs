@@ -1,4 +1,4 @@
-/** A member started by `runDaemon`, which tries what only tests may do and prints the results as JSON. */
+/** A member started by `runDaemon` that attempts test-only operations and prints the results as JSON. */
 import { once } from 'node:events';
 import { Module } from '@nestjs/common';
 import { DataSource } from 'typeorm';

@@ -1,4 +1,4 @@
-/** What three real daemons do, all on one cluster; how it is formed is in `test/tour`. */
+/** Tests on one shared cluster of three real daemons. `test/tour` covers cluster formation. */
 import { afterAll, beforeAll } from 'vitest';
 import { describeTargets } from '../membership/target.js';
 import { TestCluster } from '../support/cluster.js';

@@ -1,4 +1,4 @@
-/** A tunnel to a member's database in bytes, as a Go member opens it or as ours do. */
+/** Opens a raw tunnel to a member's database, as a Go member does or as our members do. */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
@@ -7,10 +7,10 @@ import type { Daemon } from '../support/daemon.js';
 
 const LIMIT_MS = 60_000;
 
-/** What the acceptor writes when it grants a tunnel; nothing else may come before the database's own bytes. */
+/** The exact response that grants a tunnel. Nothing else may precede the database's own bytes. */
 export const GRANTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
-/** The request of a Go dialler: no ALPN, no `Connection: Upgrade`. */
+/** Sends a Go member's tunnel request: no ALPN and no `Connection: Upgrade`. */
 export async function dialAsGo(caller: Daemon, to: Daemon): Promise<Duplex> {
   const [host = '', port] = to.address.split(':');
   const socket = connect({
@@ -28,7 +28,7 @@ export async function dialAsGo(caller: Daemon, to: Daemon): Promise<Duplex> {
   return socket;
 }
 
-/** The way of our own members: the database is recognised by its ALPN name. */
+/** Dials as our members do: an ALPN name selects the database. */
 export async function dialAsOurs(caller: Daemon, to: Daemon): Promise<Duplex> {
   return dialTunnel({
     address: to.address,
@@ -47,17 +47,17 @@ export async function readExactly(stream: Duplex, length: number): Promise<Buffe
   for (;;) {
     const chunk: unknown = stream.read(length);
     if (Buffer.isBuffer(chunk) && chunk.length === length) return chunk;
-    if (stream.readableEnded || stream.destroyed) throw new Error('the peer ended the tunnel');
+    if (stream.readableEnded || stream.destroyed) throw new Error('the peer closed the tunnel');
     await once(stream, 'readable', { signal });
   }
 }
 
-/** Greets the database and asks who leads (dqlite-protocol.md, "Requests"); returns the type of its answer. */
+/** Sends the handshake and a leader request (dqlite-protocol.md, "Requests"). Returns the type of the response. */
 export async function askWhoLeads(stream: Duplex): Promise<number> {
   const greeting = Buffer.alloc(8);
   greeting.writeBigUInt64LE(1n);
   const head = Buffer.alloc(8);
-  head.writeUInt32LE(1, 0); // one word of body; type 0 asks for the leader
+  head.writeUInt32LE(1, 0); // a body of one word; type 0 is the leader request
   stream.write(Buffer.concat([greeting, head, Buffer.alloc(8)]));
   const answer = await readExactly(stream, 8);
   await readExactly(stream, answer.readUInt32LE(0) * 8);

@@ -1,4 +1,4 @@
-/** What a cluster of five is worth while members of it are behind a firewall that drops packets. */
+/** Tests a cluster of five while a firewall drops the packets of some members. */
 import { Module } from '@nestjs/common';
 import { MicroclusterModule } from '@microcluster/nest';
 import type { ClusterMember } from '@microcluster/nest/client';
@@ -8,9 +8,9 @@ import { BlackHole } from '../support/black-hole.js';
 import { eventually } from '../support/eventually.js';
 
 const LIMIT_MS = 120_000;
-/** Five applications in one process take their time where the machine is busy. */
+/** Five applications in one process start slowly on a busy machine. */
 const FORM_LIMIT_MS = 360_000;
-/** What a person waits for the list of members at most (`GET /core/1.0/cluster`), milliseconds. */
+/** The longest acceptable response time of `GET /core/1.0/cluster`. */
 const PATIENCE_MS = 3_000;
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
@@ -29,7 +29,7 @@ afterAll(async () => {
   await cluster.close();
 });
 
-/** Takes members away in a way that nobody tells the others of. */
+/** Kills members and drops all packets to their addresses, so that the others get no notice. */
 async function lose(names: readonly string[]): Promise<void> {
   for (const name of names) {
     const number = NAMES.indexOf(name) + 1;
@@ -39,7 +39,10 @@ async function lose(names: readonly string[]): Promise<void> {
   }
 }
 
-/** The members as the first one lists them in time, once it has a leader to ask, or knows that it has none. */
+/**
+ * Waits until the first member lists the members in time, from the leader's table or, without a leader, from its cached
+ * copy.
+ */
 async function listed(table: 'current' | 'earlier'): Promise<ClusterMember[]> {
   return eventually(`a list by the ${table} table`, LIMIT_MS, async () => {
     let age: unknown;
@@ -59,14 +62,14 @@ async function listed(table: 'current' | 'earlier'): Promise<ClusterMember[]> {
   });
 }
 
-it('lists its members within three seconds, and says who cannot be reached and since when', async () => {
+it('lists its members within three seconds, and reports which are unreachable and since when', async () => {
   const roles = await eventually('three voters and two stand-bys', LIMIT_MS, async () => {
     const members = await listed('current');
     const having = (role: string) => members.filter((member) => member.role === role);
     expect([having('voter').length, having('stand-by').length]).toEqual([3, 2]);
     return { voters: having('voter'), standBys: having('stand-by') };
   });
-  // Two voters are left, and it is the successor of the third that is lost with it.
+  // Lose one voter, and the stand-by that would replace it. Two voters remain.
   const voter = roles.voters.find(({ name }) => name !== 'n1');
   const [standBy] = roles.standBys;
   await lose([voter, standBy].flatMap((member) => member?.name ?? []));
@@ -80,13 +83,13 @@ it('lists its members within three seconds, and says who cannot be reached and s
   }
 });
 
-it('can be written by its majority, and makes tokens', async () => {
+it('accepts writes and issues tokens while it has a quorum', async () => {
   const { client } = cluster.member(1);
   const token = await client.issueToken({ name: 'n6', expire_after: 0n });
   expect(token).not.toBe('');
 });
 
-it('lists its members as fast without a majority, and says how old its knowledge is', async () => {
+it('lists its members as fast without a quorum, and reports the age of the list', async () => {
   await lose(NAMES.filter((name) => name !== 'n1' && !lost.includes(name)));
 
   const members = await listed('earlier');

@@ -1,19 +1,19 @@
 /**
- * The endpoints of the Core API as a table, to be compared line by line with protocol.md, "Endpoints".
+ * The endpoints of the Core API, one row for each row of protocol.md, "Endpoints".
  *
- * `U` unix socket, `N` core network listener, `P` pre-init network listener, `A` listener of an additional server,
- * which serves none of them; `beforeInit` answers also while the
- * database is closed; `untrusted` answers strangers too. Where the original is known to be wrong, the
- * row says what is right.
+ * Listeners: `U` is the Unix socket, `N` the core network listener, `P` the pre-init listener, and `A` an additional
+ * server, which serves none of these endpoints. A `beforeInit` endpoint is also served while the database is closed,
+ * and an `untrusted` endpoint also to untrusted clients. Where Go Microcluster has a known bug, the row has the correct
+ * behavior.
  */
 
 /** Where an endpoint is served. */
 export type ListenerLetter = 'U' | 'N' | 'P' | 'A';
 
-/** What the handler answers to the row's request: a request that reaches it and changes nothing. */
+/** The handler's response to the row's request, which is chosen to reach the handler and change nothing. */
 export interface Reached {
   readonly status: number;
-  /** The text of the error; absent for a success. */
+  /** The error message. Absent for a success. */
   readonly error?: string | RegExp;
 }
 
@@ -25,22 +25,22 @@ export interface Row {
   readonly listeners: readonly ListenerLetter[];
   readonly beforeInit: boolean;
   readonly untrusted: boolean;
-  /** Answers also while the daemon is stopping. */
+  /** Also served during shutdown. */
   readonly duringShutdown?: boolean;
-  /** `path` as it is sent. */
+  /** `path` with its variable parts filled in. */
   readonly sent: string;
   readonly body?: string;
-  /** The answer of the handler in each state in which it is reached; absent where calling it would change something. */
+  /** The handler's response in each state. Absent if a call would change something. */
   readonly reached?: {
-    /** Not initialised, where it is another answer than while starting. */
+    /** Before initialization, if it differs from the response during startup. */
     readonly fresh?: Reached;
     readonly closed?: Reached;
-    /** On the pre-init listener, where it is another answer than on the socket. */
+    /** On the pre-init listener, if it differs from the response on the socket. */
     readonly preInit?: Reached;
     readonly open?: Reached;
-    /** Of an endpoint that answers while the daemon is stopping. */
+    /** During shutdown. */
     readonly stopping?: Reached;
-    /** On the network, where it is another answer than on the socket. */
+    /** On the network, if it differs from the response on the socket. */
     readonly openForMember?: Reached;
   };
 }
@@ -49,7 +49,6 @@ const all: readonly ListenerLetter[] = ['U', 'N', 'P'];
 const internal: readonly ListenerLetter[] = ['U', 'N'];
 const local: readonly ListenerLetter[] = ['U'];
 const ok: Reached = { status: 200 };
-/** No database in this state; the text depends on how far the start is. */
 const badCertificate: Reached = {
   status: 400,
   error: 'Certificate must be base64 encoded PEM certificate',
@@ -59,7 +58,7 @@ const closedDatabase: Reached = {
   error: /^Database is (not yet initialized|still starting)$/,
 };
 
-/** Why `readyz` fails. */
+/** The response of a failing `readyz`. */
 const notReady = (reason: RegExp): Reached => ({
   status: 503,
   error: new RegExp(`^The daemon is not ready: .*${reason.source}`),
@@ -95,11 +94,11 @@ export const catalogue: readonly Row[] = [
   row('GET',    '/core/1.0',                              all,      true,  true,  { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/ready',                        all,      true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/cluster',                      all,      true,  false, { reached: { closed: closedDatabase, open: ok } }),
-  // Ours, and without an end: `libs/microcluster/src/core-api/events.spec.ts` reads what it says.
+  // Our addition. The stream never ends, so `libs/microcluster/src/core-api/events.spec.ts` tests its content.
   row('GET',    '/core/1.0/events',                       internal, true,  false),
   row('DELETE', '/core/1.0/cluster/{name}',               all,      false, false, {
     sent: '/core/1.0/cluster/nobody',
-    // The text of 3.0, where a node may be named by its address.
+    // The message of Microcluster 3.0, which can identify a node by its address.
     reached: { open: { status: 404, error: 'Cluster member "nobody" not found in truststore; please provide a node address' } },
   }),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
@@ -107,7 +106,7 @@ export const catalogue: readonly Row[] = [
     body: '{"cert":"x","key":"x","ca":""}',
     reached: {
       closed: badCertificate,
-      // Everybody is trusted there, which is too much trust for this unless the application says otherwise.
+      // That listener trusts every client, so the application must opt in to certificate changes on it.
       preInit: { status: 403, error: 'not authorized' },
       open: badCertificate,
     },
@@ -140,7 +139,7 @@ export const catalogue: readonly Row[] = [
     body: '{}',
     reached: { closed: closedDatabase, open: { status: 400, error: /certificate|name/i } },
   }),
-  // Makes the daemon forget its state, whatever the name: it is shown where it is refused.
+  // Wipes the daemon's state for any name, so only its rejections are tested.
   row('PUT',    '/core/internal/cluster/{name}',          internal, false, false, { sent: '/core/internal/cluster/c1' }),
   row('POST',   '/core/internal/database',                internal, true,  false, {
     reached: {
@@ -149,7 +148,7 @@ export const catalogue: readonly Row[] = [
     },
   }),
   row('PATCH',  '/core/internal/database',                internal, true,  false, { reached: { closed: ok, open: ok } }),
-  // Members in Go before 3.0 have SQL on the network, too; since then it is on the socket alone, at two paths.
+  // Go members before 3.0 also serve SQL on the network. Later ones serve it only on the socket, at two paths.
   row('GET',    '/core/internal/sql',                     local,    false, false, { reached: { open: ok } }),
   row('POST',   '/core/internal/sql',                     local,    false, false, {
     body: '{"query":""}',
@@ -160,7 +159,7 @@ export const catalogue: readonly Row[] = [
     body: '{"query":""}',
     reached: { open: { status: 400, error: 'No query provided' } },
   }),
-  // Ours: the original has neither backups nor restores.
+  // Our additions: Go Microcluster has no backup or restore.
   row('POST',   '/core/control/certificate',              local,    false, false, {
     body: '{"cert":"x","key":"x","ca":""}',
     reached: { open: badCertificate },
@@ -179,7 +178,7 @@ export const catalogue: readonly Row[] = [
     body: '{}',
     reached: { open: { status: 400, error: /^The file is not a SQLite database/ } },
   }),
-  // Members in Go take heartbeats from strangers, which is a fault of theirs.
+  // Go members accept heartbeats from untrusted clients. That is a bug, and we reject them.
   row('POST',   '/core/internal/heartbeat',               internal, false, false, {
     body: '{"begin_round":true,"leader_address":"127.0.0.1:1"}',
     reached: {
@@ -191,7 +190,7 @@ export const catalogue: readonly Row[] = [
     body: '{}',
     reached: { closed: { status: 400 }, open: { status: 400 } },
   }),
-  // Ours alone: a member says which certificate it is about to use. Nobody else may, whoever it is.
+  // Our addition: a member announces its next certificate. Only that member may do so.
   row('PUT',    '/core/internal/truststore/{name}',       internal, true,  false, {
     sent: '/core/internal/truststore/nobody',
     body: '{}',
@@ -229,7 +228,7 @@ export const catalogue: readonly Row[] = [
     duringShutdown: true,
     reached: { closed: ok, open: ok, stopping: ok },
   }),
-  // Ours alone: the first phase of a change of certificates, and what the doctor asks.
+  // Our additions: the first phase of a certificate rotation, and the doctor's report.
   row('PUT',    '/core/internal/certificates/{name}',     internal, true,  false, {
     sent: '/core/internal/certificates/cluster',
     body: '{"cert":"x","key":"x","ca":""}',

@@ -1,6 +1,6 @@
 /**
- * The Core API on real sockets against the protocol: every endpoint x listener x state x caller, and recorded
- * requests and answers byte for byte; in a calm application and in one whose settings are hostile.
+ * Tests the Core API against the protocol on real sockets: every combination of endpoint, listener, state and caller,
+ * and recorded exchanges byte for byte. Runs on a default application and on one with interfering global settings.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -19,15 +19,15 @@ import { REPOSITORY } from '../support/programs.js';
 
 const KNOWN_METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH'];
 const METHODS = [...KNOWN_METHODS, 'HEAD', 'OPTIONS', 'TRACE', 'PROPFIND'];
-/** Who sends other methods than those of the endpoint; trust makes a difference for known ones alone. */
+/** The callers that also send methods which the endpoint does not have. Trust matters only for known methods. */
 const OTHER_METHODS_BY = new Map<Caller, readonly string[]>([
   ['socket', METHODS],
   ['member', METHODS],
   ['anonymous', [...KNOWN_METHODS, 'HEAD']],
 ]);
-/** Requests that are sent at the same time. */
+/** The number of concurrent requests. */
 const AT_ONCE = 16;
-/** Each of some hundred requests is a TLS handshake, which a busy machine takes its time for; milliseconds. */
+/** The several hundred TLS handshakes are slow on a busy machine. */
 const CATALOGUE_LIMIT_MS = 400_000;
 
 const applications = [
@@ -38,7 +38,7 @@ const applications = [
   },
 ];
 
-it('the catalogue has every endpoint of the protocol', async () => {
+it('the catalog lists every endpoint of the protocol', async () => {
   const page = await readFile(join(REPOSITORY, 'docs/reference/protocol.md'), 'utf8');
   const endpoints = [...page.matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map((match) => match[1]);
   const rows = catalogue.map(({ method, path }) => `${method} ${path}`);
@@ -56,14 +56,14 @@ describe.each(applications)('in $kind', ({ options }) => {
     await subject.close();
   });
 
-  // The states follow one another, as in a daemon's life.
+  // The tests take one daemon through these states in order.
   describe.each<State>(['not initialised', 'starting', 'ready', 'shutting down'])('%s', (state) => {
     beforeAll(async () => {
       await subject.reach(state);
     });
 
     it(
-      'every endpoint answers every caller on every listener as the catalogue says',
+      'every endpoint responds to every caller on every listener as the catalog specifies',
       { timeout: CATALOGUE_LIMIT_MS },
       async () => {
         const wrong: string[] = [];
@@ -104,8 +104,8 @@ interface Case {
 }
 
 /**
- * Every endpoint in every situation of the state, and every other method on its path by one who is trusted and one
- * who is not.
+ * Yields every endpoint in every situation of the state, and the other methods on its path from a trusted and an
+ * untrusted caller.
  */
 function* cases(state: State): Generator<Case> {
   const paths = new Map(catalogue.map((row) => [row.sent, row]));
@@ -124,7 +124,7 @@ function rowsOf(row: Row): readonly Row[] {
   return catalogue.filter((other) => other.path === row.path);
 }
 
-/** What must come back; undefined for a request that would change something. */
+/** The expected response, or undefined for a request that would change something. */
 function expectation(
   row: Row,
   method: string,
@@ -154,7 +154,7 @@ async function ask(
   return parseAnswer(await subject.sendAgain(listener, caller, bytes, { isHead }), { isHead });
 }
 
-/** In one sentence what is wrong with the answer; undefined when nothing is. */
+/** Describes how the response differs from the expected one. Undefined if it matches. */
 function difference(answer: RawAnswer, expected: Reached, method: string): string | undefined {
   const error = errorOf(answer.body);
   const right =
@@ -167,7 +167,7 @@ function difference(answer: RawAnswer, expected: Reached, method: string): strin
   return `${answer.status} ${error ?? answer.body} instead of ${expected.status} ${expected.error ?? ''}`;
 }
 
-/** Runs `work` for every item, some at the same time. */
+/** Runs `work` for every item, with limited concurrency. */
 async function each<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {
   const iterator = items[Symbol.iterator]();
   const workers = Array.from({ length: AT_ONCE }, async () => {

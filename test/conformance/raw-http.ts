@@ -1,17 +1,17 @@
-/** HTTP/1.1 in bytes on real sockets, as a Go client sends it: without ALPN. */
+/** Raw HTTP/1.1 on real sockets, as a Go client sends it: without ALPN. */
 import { once } from 'node:events';
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
 const LIMIT_MS = 60_000;
 
-/** A key pair that a caller shows. */
+/** A key pair that a caller presents. */
 export interface Identity {
   readonly certificate: string;
   readonly privateKey: string;
 }
 
-/** One answer, in the parts that a reader compares. */
+/** A response, split into the parts that tests compare. */
 export interface RawAnswer {
   readonly statusLine: string;
   readonly status: number;
@@ -62,7 +62,7 @@ export async function exchange(socket: Socket, bytes: string): Promise<string> {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** A connection for one request after the other: a handshake takes ten times as long as a request. */
+/** A keep-alive connection. A handshake takes ten times as long as a request. */
 export class KeptConnection {
   private received = Buffer.alloc(0);
   private isOver = false;
@@ -89,11 +89,11 @@ export class KeptConnection {
   /**
    * Sends the bytes of one request.
    *
-   * @returns the bytes of its answer; undefined when the peer has closed the connection instead
+   * @returns the bytes of the response, or undefined if the peer closed the connection instead
    */
   async exchange(bytes: string, { isHead = false } = {}): Promise<string | undefined> {
     const limit = setTimeout(() => {
-      this.socket.destroy(new Error(`no answer in ${LIMIT_MS} ms`));
+      this.socket.destroy(new Error(`no response in ${LIMIT_MS} ms`));
     }, LIMIT_MS);
     this.socket.write(bytes);
     try {
@@ -124,17 +124,17 @@ export class KeptConnection {
   }
 }
 
-/** How long the answer at the beginning of `bytes` is, once its head is there. */
+/** The length of the response at the start of `bytes`, or undefined until its headers are complete. */
 function answerLength(bytes: Buffer, isHead: boolean): number | undefined {
   const end = bytes.indexOf('\r\n\r\n');
   if (end < 0) return undefined;
   const head = bytes.toString('latin1', 0, end);
   const length = /^content-length: (\d+)$/im.exec(head)?.[1];
-  if (length === undefined) throw new Error(`an answer of unknown length: ${head}`);
+  if (length === undefined) throw new Error(`the response has no Content-Length: ${head}`);
   return end + 4 + (isHead ? 0 : Number(length));
 }
 
-/** What Go's client sends for a request, with keep-alives disabled unless `keepAlive` is set. */
+/** Builds a request as Go's client does. Keep-alive is disabled unless `keepAlive` is set. */
 export function goRequest(
   method: string,
   path: string,
@@ -160,10 +160,10 @@ export function goRequest(
   ].join('\r\n');
 }
 
-/** Splits the bytes of an answer with a Content-Length, and checks that the length is right. */
+/** Parses a response and verifies its Content-Length. */
 export function parseAnswer(text: string, { isHead = false } = {}): RawAnswer {
   const end = text.indexOf('\r\n\r\n');
-  if (end < 0) throw new Error(`not an HTTP answer: ${JSON.stringify(text)}`);
+  if (end < 0) throw new Error(`not an HTTP response: ${JSON.stringify(text)}`);
   const [statusLine = '', ...lines] = text.slice(0, end).split('\r\n');
   const body = text.slice(end + 4);
   const announced = lines.find((line) => /^content-length:/i.test(line));
@@ -178,7 +178,7 @@ export function parseAnswer(text: string, { isHead = false } = {}): RawAnswer {
   };
 }
 
-/** The text of an error envelope, else undefined. */
+/** The message of an error envelope, or undefined for any other body. */
 export function errorOf(body: string): string | undefined {
   if (!body.startsWith('{"type":"error"')) return undefined;
   const envelope: unknown = JSON.parse(body);

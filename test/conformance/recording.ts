@@ -1,24 +1,24 @@
-/** What a recorded exchange is, and how the changing parts of an answer are compared. */
+/** The format of a recorded exchange, and the placeholders for the parts that change between runs. */
 import { X509Certificate } from 'node:crypto';
 import type { ListenerLetter } from './catalogue.js';
 import type { Caller, State, Subject } from './subject.js';
 
-/** One request in bytes and its answer. */
+/** One raw request and its expected response. */
 export interface Recording {
   readonly title: string;
   readonly state: State;
   readonly listener: ListenerLetter;
   readonly caller: Caller;
-  /** The bytes, with the daemon's Host value, its address and the certificates of its callers. */
+  /** Builds the request from the Host header, the daemon's address and the callers' certificates. */
   readonly request: (host: string, subject: Pick<Subject, 'address' | 'callers'>) => string;
   readonly statusLine: string;
-  /** Without `Date` and `Content-Length`, which are checked by themselves. */
+  /** Without `Date` and `Content-Length`, which are checked separately. */
   readonly headers: readonly string[];
-  /** Exactly, with `<name>` for what differs from run to run; see {@link placeholders}. */
+  /** The exact body, with `<name>` for values that change between runs; see {@link placeholders}. */
   readonly body: string;
 }
 
-/** Every success and every failure has these. */
+/** The headers of every successful response. Errors add one more. */
 export const SUCCESS_HEADERS = ['Connection: close', 'Content-Type: application/json'];
 export const ERROR_HEADERS = [...SUCCESS_HEADERS, 'X-Content-Type-Options: nosniff'];
 
@@ -41,14 +41,14 @@ function escaped(text: string): string {
     .join('');
 }
 
-/** A pattern of exactly the recorded body, with this run's values for the placeholders. */
+/** A pattern that matches exactly the recorded body, with this run's values for the placeholders. */
 export async function expectedBody(body: string, subject: Subject): Promise<RegExp> {
   const known = await placeholders(subject);
   const parts = body.split(PLACEHOLDER).map((part) => known.get(part) ?? escapePattern(part));
   return new RegExp(`^${parts.join('')}$`);
 }
 
-/** What each placeholder stands for, as a pattern. */
+/** The pattern for each placeholder. */
 async function placeholders(subject: Subject): Promise<ReadonlyMap<string, string>> {
   const certificate = await subject.file('server.crt').catch(() => '');
   const cluster = await subject.file('cluster.crt').catch(() => '');

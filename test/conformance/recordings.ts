@@ -1,4 +1,4 @@
-/** Requests as other programs send them and the answers that the protocol demands, byte for byte. */
+/** Requests as other programs send them, and the exact responses that the protocol requires. */
 import type { ListenerLetter } from './catalogue.js';
 import { goRequest } from './raw-http.js';
 import { ERROR_HEADERS, failure, success, SUCCESS_HEADERS, type Recording } from './recording.js';
@@ -14,7 +14,7 @@ const readyStranger: Where = ['ready', 'N', 'anonymous'];
 const readyAdditional: Where = ['ready', 'A', 'member'];
 const stopping: Where = ['shutting down', 'U', 'socket'];
 
-/** Methods without a body are sent as Go does; a body is given as text. */
+/** Builds a request as Go's client sends it. */
 function go(method: string, path: string, body?: string, headers: readonly string[] = []) {
   return (host: string) =>
     goRequest(method, path, host, { ...(body !== undefined && { body }), headers });
@@ -70,7 +70,7 @@ const NOT_FOUND = ['404 Not Found', 'NOT_FOUND', 'not found'] as const;
 const NOT_AUTHORIZED = ['403 Forbidden', 'NOT_AUTHORIZED', 'not authorized'] as const;
 
 export const recordings: readonly Recording[] = [
-  // Our own: who is no member learns nothing but the status.
+  // Our addition: an untrusted client gets only the status code.
   ...['livez', 'readyz'].map((probe): Recording => ({
     title: `${probe} has no body for strangers`,
     state: 'ready',
@@ -81,7 +81,7 @@ export const recordings: readonly Recording[] = [
     headers: ['Connection: close'],
     body: '',
   })),
-  // 5.1: every listener answers / by any method; nothing is cleaned or redirected.
+  // Routing: every listener serves / for any method, and paths are never normalized or redirected.
   answers('GET / names the API', fresh, go('GET', '/'), '["/1.0"]'),
   answers('DELETE / too', readyMember, go('DELETE', '/'), '["/1.0"]'),
   answers('/ is on additional servers too', readyAdditional, go('GET', '/'), '["/1.0"]'),
@@ -148,7 +148,7 @@ export const recordings: readonly Recording[] = [
     ['500 Internal Server Error', 'FAILED', 'No truststore entry found for node with name "<a&b>"'],
   ),
 
-  // 9.1, 9.2
+  // Server information and readiness
   answers(
     'the server before initialisation',
     fresh,
@@ -185,7 +185,7 @@ export const recordings: readonly Recording[] = [
     'Daemon is shutting down',
   ]),
 
-  // 9.3
+  // Bootstrap
   refuses(
     'bootstrap with a token',
     fresh,
@@ -230,7 +230,7 @@ export const recordings: readonly Recording[] = [
     ],
   ),
 
-  // 9.4, 6
+  // Member list
   refuses('the members before initialisation', fresh, go('GET', '/core/1.0/cluster'), [
     '503 Service Unavailable',
     'UNAVAILABLE',
@@ -244,7 +244,7 @@ export const recordings: readonly Recording[] = [
     `[{"name":"c1","address":"<address>","certificate":"<certificate>","role":"voter","schema_internal_version":6,"schema_external_version":0,"last_heartbeat":"<time>","status":"ONLINE","extensions":${extensions},"secret":""}]`,
   ),
 
-  // 9.5
+  // Removal
   refuses('removing whom nobody knows', readyMember, go('DELETE', '/core/1.0/cluster/c9'), [
     '404 Not Found',
     'FAILED',
@@ -257,7 +257,7 @@ export const recordings: readonly Recording[] = [
     'Cannot leave a cluster with 1 members',
   ]),
 
-  // 21
+  // Certificates
   refuses(
     'a certificate that is none',
     readyMember,
@@ -271,7 +271,7 @@ export const recordings: readonly Recording[] = [
     ['400 Bad Request', 'BAD_REQUEST', 'Certificate name cannot be a path'],
   ),
 
-  // 22.5
+  // Daemon configuration
   answers('no listeners are configured', readyMember, go('GET', '/core/1.0/daemon/servers'), '{}'),
   answers(
     'the configuration, since 3.1',
@@ -300,7 +300,7 @@ export const recordings: readonly Recording[] = [
     'Invalid ServerConfig: it must be an object.',
   ]),
 
-  // 10
+  // Join tokens
   answers(
     'a token for ever',
     ready,
@@ -367,7 +367,7 @@ export const recordings: readonly Recording[] = [
   ),
   answers('a percent-encoded name', ready, go('DELETE', '/core/1.0/tokens/%634'), '{}'),
 
-  // 11.2, 11.3
+  // Database tunnel
   refuses(
     'a tunnel without Upgrade',
     readyMember,
@@ -413,7 +413,7 @@ export const recordings: readonly Recording[] = [
     ['400 Bad Request', 'INVALID_DQLITE_VERSION', 'Invalid dqlite version: "x" is not an integer'],
   ),
 
-  // 14.3
+  // Joining
   refuses('joining with an unknown token', readyStranger, joinRequest(extensions), [
     '404 Not Found',
     'RECORD_NOT_FOUND',
@@ -444,7 +444,7 @@ export const recordings: readonly Recording[] = [
     'NOT_IN_CLUSTER',
   ]),
 
-  // 17
+  // Heartbeats
   refuses(
     'a heartbeat of a stranger',
     readyStranger,
@@ -475,7 +475,7 @@ export const recordings: readonly Recording[] = [
     '{}',
   ),
 
-  // 18.3
+  // Hooks
   answers(
     'a hook that nobody has',
     readyMember,
@@ -493,7 +493,7 @@ export const recordings: readonly Recording[] = [
     ],
   ),
 
-  // 23.1
+  // SQL
   answers(
     'SQL: a row of every type',
     ready,
@@ -557,7 +557,7 @@ export const recordings: readonly Recording[] = [
   ),
 ];
 
-/** What a joiner sends, with a secret that nobody issued. */
+/** A join request with a secret that was never issued. */
 function joinRequest(extensionsJson: string): Recording['request'] {
   return (host, { callers }) => {
     const body = `{"name":"c2","address":"127.0.0.1:8","certificate":${JSON.stringify(callers.stranger.certificate)},"role":"","schema_internal_version":6,"schema_external_version":0,"last_heartbeat":"0001-01-01T00:00:00Z","status":"","extensions":${extensionsJson},"secret":"${'0'.repeat(64)}"}`;

@@ -1,14 +1,14 @@
-/** Which situations a request can be in, and what is refused in each of them. */
+/** The situations in which a request can arrive, and the rejections in each. */
 import type { ListenerLetter, Row } from './catalogue.js';
 import type { Caller, State } from './subject.js';
 
-/** A listener and who calls there. */
+/** A listener and a caller. */
 export interface Situation {
   readonly listener: ListenerLetter;
   readonly caller: Caller;
 }
 
-/** The listeners that are open in each state, with everybody who may call there. */
+/** The open listeners in each state, with every kind of caller. */
 export const situations: Readonly<Record<State, readonly Situation[]>> = {
   'not initialised': [...socket(), ...network('P'), ...additional()],
   starting: [...socket(), ...network('P'), ...additional()],
@@ -16,17 +16,17 @@ export const situations: Readonly<Record<State, readonly Situation[]>> = {
   'shutting down': socket(),
 };
 
-/** An answer that is decided before any handler. */
+/** An error response that is sent before any handler runs. */
 export interface Refusal {
   readonly status: number;
   readonly error: string;
 }
 
 /**
- * The checks in their order (protocol.md, "Order of checks").
+ * Applies the checks in the protocol's order (protocol.md, "Order of checks").
  *
  * @param rowsOfPath the endpoints with the same path
- * @returns undefined when the request reaches the handler
+ * @returns undefined if the request reaches the handler
  */
 export function refusal(
   rowsOfPath: readonly Row[],
@@ -57,7 +57,10 @@ export function refusal(
   return undefined;
 }
 
-/** The socket always, everybody before initialisation, then members who call us by our address. */
+/**
+ * The control socket and the pre-init listener trust every caller. Other listeners trust members that send the right
+ * Host header.
+ */
 export function isTrusted({ listener, caller }: Situation): boolean {
   return listener === 'U' || listener === 'P' || caller === 'member';
 }
@@ -66,7 +69,7 @@ function socket(): Situation[] {
   return [{ listener: 'U', caller: 'socket' }];
 }
 
-/** Where nothing of the Core API is served, so that it does not matter much who calls. */
+/** An additional server serves no Core API endpoint, so two kinds of caller are enough. */
 function additional(): Situation[] {
   return [
     { listener: 'A', caller: 'member' },

@@ -1,4 +1,7 @@
-/** The daemon under test: a whole Nest application in this process, on real sockets, with or without hostile settings. */
+/**
+ * The daemon under test: a Nest application in this process, on real sockets, optionally with interfering global
+ * settings.
+ */
 import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
@@ -18,11 +21,11 @@ import { dialSocket, dialTls, exchange, KeptConnection, type Identity } from './
 const LIMIT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 
-/** Who sends a request. */
+/** The sender of a request. */
 export type Caller = 'socket' | 'member' | 'stranger' | 'anonymous' | 'expired' | 'wrong host';
-/** How far the daemon is in its life. */
+/** The lifecycle state of the daemon. */
 export type State = 'not initialised' | 'starting' | 'ready' | 'shutting down';
-/** Settings that an application may have. */
+/** Applies global settings to the application. */
 export type Configure = (app: INestApplication) => void;
 
 /** Certificates of the callers; `member` and `expired` are in the trust store once the daemon is ready. */
@@ -32,7 +35,7 @@ export interface Callers {
   readonly expired: Identity;
 }
 
-/** Served by an additional server at all times. */
+/** Served by an additional server in every state. */
 @Controller('1.0/extra')
 class ExtraController {
   @Get()
@@ -47,7 +50,7 @@ export class Subject {
   private openGate: () => void = () => undefined;
   private closed = true;
   private bootstrapped: Promise<void> = Promise.resolve();
-  /** Connections that no request needs at the moment, by listener and caller. */
+  /** Idle connections, by listener and caller. */
   private readonly idle = new Map<string, KeptConnection[]>();
 
   private constructor(
@@ -80,7 +83,7 @@ export class Subject {
     return join(this.directory, 'control.socket');
   }
 
-  /** Leads the daemon to the next state of its life. */
+  /** Advances the daemon to the next lifecycle state. */
   async reach(state: State): Promise<void> {
     switch (state) {
       case 'not initialised':
@@ -98,12 +101,12 @@ export class Subject {
     }
   }
 
-  /** Sends bytes as `caller` to a listener and returns the bytes that come back. */
+  /** Sends a raw request as `caller` to a listener, and returns the raw response. */
   async send(listener: ListenerLetter, caller: Caller, bytes: string): Promise<string> {
     return exchange(await this.dial(listener, caller), bytes);
   }
 
-  /** As {@link send}, over a connection that may have been used before; the request must not ask to close it. */
+  /** Like {@link send}, but reuses connections. The request must not have `Connection: close`. */
   async sendAgain(
     listener: ListenerLetter,
     caller: Caller,
@@ -120,7 +123,7 @@ export class Subject {
       if (connection.isOpen) idle.push(connection);
       else connection.close();
       if (answer !== undefined) return answer;
-      // One that was used before may have been closed before the request came.
+      // The server may have closed a reused connection before the request arrived. Retry on another one.
       if (used === undefined) throw new Error(`the peer closed the connection after ${bytes}`);
     }
   }
@@ -212,21 +215,21 @@ export class Subject {
 
   private async beginBootstrap(): Promise<void> {
     const client = new MicroclusterClient({ socketPath: this.socketPath });
-    // Without a limit of its own: it goes on while the daemon is examined.
+    // No timeout: the request stays open while the tests examine the starting daemon.
     this.bootstrapped = client.control(
       { bootstrap: true, name: this.name, address: this.address, join_token: '', config: {} },
       { timeoutMs: 0 },
     );
     this.bootstrapped.catch(() => undefined);
     await eventually('the hook preInit to run', LIMIT_MS, () => {
-      if (this.closed) throw new Error('it has not begun');
+      if (this.closed) throw new Error('it has not started');
     });
   }
 
   private async completeBootstrap(): Promise<void> {
     this.openGate();
     await this.bootstrapped;
-    // A round of heartbeats replaces the trust store by the table, so that members can be added only after it.
+    // A heartbeat round overwrites the trust store with the member table, so add the callers after it.
     const round = await overSocket(this.socketPath, 'POST', '/core/internal/heartbeat', {
       begin_round: true,
       leader_address: this.address,
@@ -237,8 +240,8 @@ export class Subject {
   }
 
   /**
-   * Trusts the callers that are members, as long as they are not yet, or not any more: whatever compares the
-   * trust store with the member table, such as the issue of a token, drops them.
+   * Adds the member callers to the trust store if they are missing. Any operation that reconciles the trust store with
+   * the member table, such as issuing a token, removes them.
    */
   async trustCallers(): Promise<void> {
     if (await this.areCallersTrusted()) return;
@@ -256,7 +259,7 @@ export class Subject {
     return files.includes('c2.yaml') && files.includes('c3.yaml');
   }
 
-  /** Adds a member to the trust store by hand, which the daemon watches. */
+  /** Writes a trust store file directly. The daemon watches the folder. */
   private async trust(name: string, address: string, certificate: string): Promise<void> {
     const file = join(this.directory, 'truststore', `${name}.yaml`);
     await writeFile(file, stringify({ name, address, certificate }));

@@ -1,10 +1,10 @@
-/** Takes the code blocks out of a Markdown document. */
+/** Extracts the code blocks of a Markdown document. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { REPOSITORY } from '../support/programs.js';
 
 export interface CodeBlock {
-  /** The word behind the opening fence. */
+  /** The word after the opening fence. */
   readonly language: string;
   readonly text: string;
 }
@@ -14,7 +14,11 @@ export async function codeBlocks(path: string): Promise<CodeBlock[]> {
   return blocksIn(await readFile(join(REPOSITORY, path), 'utf8'));
 }
 
-/** Those below a heading, up to the next one that is as high. @param heading as it begins: `## Install` */
+/**
+ * The code blocks under a heading, up to the next heading of the same level.
+ *
+ * @param heading the start of the heading, such as `## Install`
+ */
 export async function blocksBelow(path: string, heading: string): Promise<CodeBlock[]> {
   const text = await readFile(join(REPOSITORY, path), 'utf8');
   const [, below] = text.split(`\n${heading}`);
@@ -37,7 +41,10 @@ export async function blocksOf(path: string, language: string): Promise<string[]
     .map((block) => block.text);
 }
 
-/** What a reader does with a block: runs commands, and writes code into the file that its first line names. */
+/**
+ * The shell commands that follow a block as a reader would: run a `sh` block, or write source code to the file that its
+ * first line names.
+ */
 export function commandsOf({ language, text }: CodeBlock): string {
   if (language === 'sh') return text;
   const [, path] = /^\/\/ (src\/\S+)\n/.exec(text) ?? [];

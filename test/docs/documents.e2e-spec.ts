@@ -1,4 +1,4 @@
-/** What the documents show is there, compiles and works. */
+/** Checks that the manual's links resolve, its code compiles and its commands work. */
 import { readFile, readdir } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -40,14 +40,14 @@ const COMPILED_ELSEWHERE = new Set([
 ]);
 
 describe('every document', () => {
-  it.each(DOCUMENTS)('%s links only to what is there', async (path) => {
+  it.each(DOCUMENTS)('%s links only to existing files', async (path) => {
     const text = await readFile(join(REPOSITORY, path), 'utf8');
     const links = [...text.matchAll(/\]\((?!https?:)([^)#]+)[^)]*\)/g)].map((m) => m[1] ?? '');
     const broken = links.filter((link) => !existsSync(resolve(REPOSITORY, dirname(path), link)));
     expect(broken).toEqual([]);
   });
 
-  it.each(DOCUMENTS)('%s has only code of a kind that is tested here', async (path) => {
+  it.each(DOCUMENTS)('%s has code blocks only in languages that are tested', async (path) => {
     const languages = new Set((await codeBlocks(path)).map((block) => block.language));
     expect(['sh', 'ts', 'js', 'console', 'ini', 'yaml', 'text']).toEqual(
       expect.arrayContaining([...languages]),
@@ -70,7 +70,7 @@ describe('every document', () => {
     expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
   });
 
-  it.each(DOCUMENTS)('%s asks no registry for our packages, which are in none', async (path) => {
+  it.each(DOCUMENTS)('%s does not install our unpublished packages from a registry', async (path) => {
     const commands = (await blocksOf(path, 'sh')).join('\n');
     expect(commands).not.toMatch(/npm install .*@microcluster\//);
   });
@@ -85,9 +85,9 @@ describe('every document', () => {
   });
 });
 
-// Those who read them wait as well: for votes, and for machines that are gone.
+// Like a reader of these guides, the tests wait for promotions and for lost members, so they run concurrently.
 it.concurrent(
-  'the commands of Members form a cluster, and those of the guides work on it one after the other',
+  'the commands of the members guide form a cluster, and the other guides work on it in sequence',
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
@@ -95,7 +95,7 @@ it.concurrent(
     for (const guide of ['rotate-certificates', 'back-up-and-restore']) {
       commands.push(...(await blocksOf(`docs/how-to/${guide}.md`, 'sh')));
     }
-    // The third machine is lost by then, the fourth was removed, and a fifth has taken its place.
+    // By now the third member is lost, the fourth was removed, and a fifth has replaced it.
     for (const member of [5, 4, 2, 1]) {
       commands.push(`npx microctl --state-dir /tmp/items/${member} shutdown`);
     }
@@ -111,7 +111,7 @@ it.concurrent(
 );
 
 it.concurrent(
-  'the commands of Recover a cluster do so, after the loss of two members of three',
+  'the commands of the recovery guide recover a cluster that lost two of three members',
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
@@ -130,7 +130,7 @@ it.concurrent(
 );
 
 it.concurrent(
-  'the commands that move a member to dqlite do so',
+  'the commands of the deployment guide move a member to dqlite',
   { timeout: LONG_TEST_MS },
   async () => {
     await using sandbox = await Sandbox.create();
@@ -168,7 +168,7 @@ it.each([
   expect([...paths, ...files].filter((path) => !existsSync(join(REPOSITORY, path)))).toEqual([]);
 });
 
-it('the command line prints the help that its reference shows', async () => {
+it('the CLI reference matches the real help output', async () => {
   const blocks = await blocksOf('docs/microctl.md', 'console');
   expect(blocks.length).toBeGreaterThan(10);
   for (const block of blocks) {

@@ -1,4 +1,4 @@
-/** Lets TypeORM write a migration, as the guide to migrations says. */
+/** Generates a migration with TypeORM, as the migration guide describes. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

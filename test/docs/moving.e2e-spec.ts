@@ -1,4 +1,4 @@
-/** Moves the application of the guide into a cluster, step by step, with the rows of its old database. */
+/** Follows the guide that moves an existing application and its data into a cluster. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { codeBlocks, commandsOf } from './document.js';
 import { Sandbox } from './sandbox.js';
 
-/** As TypeORM's own driver makes and fills them. */
+/** The schema and rows as TypeORM's SQLite driver writes them. */
 const OLD_DATABASE = `
   CREATE TABLE authors (id integer PRIMARY KEY AUTOINCREMENT NOT NULL, name varchar NOT NULL UNIQUE);
   CREATE TABLE books (id integer PRIMARY KEY AUTOINCREMENT NOT NULL, title varchar NOT NULL,
@@ -21,7 +21,7 @@ const hasShell = await promisify(execFile)('sqlite3', ['--version']).then(
 );
 
 it.runIf(hasShell)(
-  'the steps of Move an existing application do so',
+  'the guide moves an existing application and its data',
   async () => {
     await using sandbox = await Sandbox.create();
     const blocks = (await codeBlocks('docs/how-to/move-an-application.md')).filter(

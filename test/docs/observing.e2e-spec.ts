@@ -1,4 +1,4 @@
-/** The how-tos of monitoring and of systemd: their units, their commands, their code and their alerts. */
+/** Checks the monitoring and deployment guides: their systemd units, commands, code and alerts. */
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,8 +17,8 @@ import { Sandbox } from './sandbox.js';
 const SYSTEMD = 'docs/how-to/deploy.md';
 const MONITOR = 'docs/how-to/monitor.md';
 
-describe('the units', () => {
-  it('have sections and settings alone, and name each other', async () => {
+describe('the systemd units', () => {
+  it('contain only sections and settings, and refer to each other', async () => {
     const units = await unitFiles();
     expect(units.map(({ name }) => name)).toEqual([
       'microd.service',
@@ -43,7 +43,7 @@ describe('the units', () => {
     try {
       const units = await unitFiles();
       for (const { name, text } of units) {
-        // The program and the user exist where it is installed.
+        // The program and the user exist only on a real installation.
         const here = text.replace('/usr/bin/microd', process.execPath).replace(/^User=.*$/m, '');
         await writeFile(join(directory, name), here.replace(/^Socket(User|Group)=.*$/gm, ''));
       }
@@ -60,7 +60,7 @@ describe('the units', () => {
   });
 });
 
-it('their code compiles, in one application', async () => {
+it('the code of both guides compiles as one application', async () => {
   await using sandbox = await Sandbox.create();
   for (const path of [SYSTEMD, MONITOR]) {
     for (const source of await blocksOf(path, 'ts')) await sandbox.addSource(source);

@@ -1,4 +1,4 @@
-/** Makes the typed client of the guide to OpenAPI, and compiles what it is used for. */
+/** Generates the typed client of the OpenAPI guide, and compiles the code that uses it. */
 import { expect, it } from 'vitest';
 import { blocksOf } from './document.js';
 import { Sandbox } from './sandbox.js';

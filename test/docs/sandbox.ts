@@ -14,7 +14,7 @@ const COMPILER_OPTIONS = {
   module: 'NodeNext',
   types: ['node'],
   strict: true,
-  // As `nest new` sets it: entities are filled by TypeORM.
+  // As in a project from `nest new`, because TypeORM fills the entities.
   strictPropertyInitialization: false,
   experimentalDecorators: true,
   emitDecoratorMetadata: true,
@@ -24,8 +24,8 @@ const COMPILER_OPTIONS = {
 };
 
 /**
- * A reader's packages lie in node_modules, from where Vitest lets Node load them. Here they are links to the repository,
- * whose files it would take for the reader's own and transform, for each file with tests anew.
+ * In a real project the packages are in node_modules, and Vitest lets Node load them. Here they are symlinks into the
+ * repository, which Vitest would treat as project files and transform again for every test file.
  */
 const VITEST_CONFIG = `export default {
   test: { server: { deps: { external: [/\\/node_modules\\//, /\\/libs\\/[^/]+\\/dist\\//] } } },
@@ -37,13 +37,13 @@ export interface ScriptResult {
   readonly output: string;
 }
 
-/** A temporary folder with the repository's packages and programs at hand. */
+/** A temporary project that can use the repository's packages and programs. */
 export class Sandbox implements AsyncDisposable {
   private readonly groups = new ProcessGroups('the commands');
 
   private constructor(readonly directory: string) {}
 
-  /** A temporary folder with nothing in it. */
+  /** An empty temporary folder. */
   static async empty(): Promise<Sandbox> {
     return new Sandbox(await mkdtemp(join(tmpdir(), 'microcluster-docs-')));
   }
@@ -58,7 +58,7 @@ export class Sandbox implements AsyncDisposable {
       JSON.stringify({ compilerOptions: COMPILER_OPTIONS, include: ['src'] }),
     );
     await writeFile(join(directory, 'vitest.config.mjs'), VITEST_CONFIG);
-    // In the repository, npx finds the programs by package.json's `bin`; here by PATH.
+    // In the repository, npx finds the programs through `bin` in package.json. Here a script on the PATH finds them.
     const npx = join(directory, 'bin', 'npx');
     await mkdir(dirname(npx));
     await writeFile(
@@ -76,9 +76,9 @@ esac
   }
 
   /**
-   * Writes code whose first line is a comment with its path.
+   * Writes a source file whose first line is a comment with its path.
    *
-   * @param folder of `src`, which keeps the files of one document apart from those of another. Default: `src` itself.
+   * @param folder a subfolder of `src` that separates the files of different documents. Default: none
    */
   async addSource(text: string, folder = ''): Promise<void> {
     const named = /^\/\/ src\/(\S+\.ts)\n/.exec(text)?.[1];
@@ -88,7 +88,7 @@ esac
     await writeFile(join(this.directory, path), text);
   }
 
-  /** Replaces the documents' folder and ports in commands by ones that nobody else uses. */
+  /** Replaces the folder and the ports in a document's commands with a private folder and free ports. */
   async relocate(script: string): Promise<string> {
     const addresses = await freeAddresses(6);
     return addresses
@@ -99,7 +99,7 @@ esac
       .replaceAll('/tmp/', `${this.directory}/`);
   }
 
-  /** Runs shell commands in the folder, up to the first that fails; background processes live on. */
+  /** Runs shell commands in the folder, and stops at the first failure. Background processes keep running. */
   async run(script: string, env: Readonly<Record<string, string>> = {}): Promise<ScriptResult> {
     const child = spawn('bash', ['-euo', 'pipefail', '-c', script], {
       cwd: this.directory,
@@ -108,7 +108,7 @@ esac
         ...process.env,
         PATH: `${join(this.directory, 'bin')}:${process.env['PATH'] ?? ''}`,
         NO_COLOR: '1',
-        // Reports that no test reads, and that every installation would wait for.
+        // Skip the reports that every installation would wait for.
         npm_config_audit: 'false',
         npm_config_fund: 'false',
         ...env,
@@ -126,7 +126,7 @@ esac
     return { code: child.exitCode, output };
   }
 
-  /** Waits until every background process has ended by itself. */
+  /** Waits until every background process has exited. */
   async idle(): Promise<void> {
     await this.groups.gone();
   }

@@ -1,4 +1,4 @@
-/** The key pair that an operator has put there for a new cluster, where its bootstrap fails and the daemon dies while it undoes that. */
+/** An operator supplies the cluster key pair, the bootstrap fails, and the daemon crashes during the rollback. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ beforeAll(() => {
 });
 
 it.each(pointsOf(FAILPOINTS_BY_OPERATION.reset, 'reset:closed', 'reset:wiped', 'reset:completed'))(
-  'is the one of the cluster when the bootstrap is repeated after a death at %s',
+  "the retried bootstrap uses the operator's key pair after a crash at %s",
   async (point) => {
     await using one = await StoppableCluster.prepare(1, 0);
     const { certificate, privateKey } = await generateKeyPair({

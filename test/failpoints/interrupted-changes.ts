@@ -1,6 +1,6 @@
 /**
- * What changes a member of a running cluster, its certificates, its configuration, and its being one: cut short by the
- * member's death between any two steps, and completed by being repeated or by the member's next start.
+ * Crashes a member between any two steps of a certificate rotation, a configuration change or a reset. A retry, or the
+ * member's next start, must complete the operation.
  */
 import { access, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -31,11 +31,11 @@ const changes = CHANGES.flatMap(([way, change]) =>
   ).map((point) => [way, point, change] as const),
 );
 
-/** Describes them for members 1 to 3 of a cluster, and member 4, which is none. They leave it as they found it. */
+/** Defines the tests for a cluster of members 1 to 3 and an uninitialized daemon 4. They restore that state. */
 export function describeInterruptedChanges(given: () => StoppableCluster): void {
   describe('a rotation of the cluster certificate', () => {
     it.each(pointsOf(rotation, 'rotation:previous-stored'))(
-      'whose member dies at %s completes when it is repeated',
+      'completes on retry after a crash at %s',
       async (point) => {
         const cluster = given();
         const members = [1, 2, 3].map((number) => cluster.cluster.member(number));
@@ -59,7 +59,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
 
   describe("a rotation of a member's own certificate", () => {
     it.each(pointsOf(identity, 'identity:row-written'))(
-      'whose member dies at %s completes when it is repeated',
+      'completes on retry after a crash at %s',
       async (point) => {
         const cluster = given();
         const member = cluster.cluster.member(2);
@@ -81,9 +81,9 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
     );
   });
 
-  describe('a change of the configuration', () => {
+  describe('a configuration change', () => {
     it.each(changes)(
-      'by %s whose member dies at %s completes when it is repeated',
+      'by %s completes on retry after a crash at %s',
       async (_, point, change) => {
         const cluster = given();
         const member = cluster.cluster.member(3);
@@ -110,7 +110,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
 
   describe('the reset', () => {
     it.each(pointsOf(reset, 'reset:wiped'))(
-      'of a removed member that dies at %s completes at its next start',
+      'of a removed member completes at the next start after a crash at %s',
       async (point) => {
         const cluster = given();
         await cluster.initialise(4, await cluster.token(1, 'n4'));
@@ -123,7 +123,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
     );
 
     it.each(pointsOf(reset))(
-      'of a joiner that failed and dies at %s completes at its next start',
+      'after a failed join completes at the next start after a crash at %s',
       async (point) => {
         const cluster = given();
         const token = await cluster.token(1, 'n4');
@@ -137,7 +137,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
   });
 }
 
-/** Nothing of the former life of member 4 is in its way. */
+/** Checks that no leftover state prevents member 4 from joining again. */
 async function expectToJoin(cluster: StoppableCluster, token: string): Promise<void> {
   await cluster.initialise(4, token);
   await expectAgreement(cluster, 1, 2, 3, 4);

@@ -1,7 +1,8 @@
 /**
- * Operations that are cut short between any two of their steps, by a failure or the death of the member that
- * performs them: repeated, they complete, and the three records of who is a member agree. A few points of each
- * operation; `ALL_FAILPOINTS=1` takes all of them.
+ * Interrupts operations between any two steps, with an error or a crash. A retry must complete the operation, and the
+ * member table, the Raft configuration and the trust stores must then agree.
+ *
+ * Tests a few failpoints per operation. `ALL_FAILPOINTS=1` tests all of them.
  */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -19,14 +20,14 @@ const LIMIT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 const { bootstrap, join, admission, removal } = FAILPOINTS_BY_OPERATION;
 
-// Every failure here is meant, and its stack would hide one that is not.
+// The failures here are deliberate, and their stack traces would hide an unexpected one.
 beforeAll(() => {
   Logger.overrideLogger(false);
 });
 
 describe('a bootstrap', () => {
   it.each(pointsOf(bootstrap, 'bootstrap:row-written'))(
-    'that fails at %s is undone, and succeeds when it is repeated',
+    'that fails at %s is rolled back, and succeeds on retry',
     async (point) => {
       await using one = await StoppableCluster.prepare(1, 0);
       one.stops(1).failAt(point);
@@ -38,7 +39,7 @@ describe('a bootstrap', () => {
   );
 
   it.each(pointsOf(bootstrap, 'bootstrap:database-opened', 'bootstrap:note-removed'))(
-    'whose member dies at %s succeeds when it is repeated',
+    'that crashes at %s succeeds on retry',
     async (point) => {
       await using one = await StoppableCluster.prepare(1, 0);
       await one.killAt(1, point, () => one.initialise(1));
@@ -49,7 +50,7 @@ describe('a bootstrap', () => {
   );
 });
 
-it('a join whose leader stops when it has let the joiner in goes on without a heartbeat', async () => {
+it('a join completes without a heartbeat when the leader shuts down after the admission', async () => {
   await using three = await StoppableCluster.prepare(3, 2, { heartbeatIntervalMs: HOUR_MS });
   const leader = await leaderOf(three);
   const other = leader === 1 ? 2 : 1;
@@ -70,18 +71,19 @@ describe('with three members', () => {
   afterAll(() => four[Symbol.asyncDispose]());
 
   describe('a join', () => {
-    // Nothing is left to fail after the last: the token is spent.
+    // Nothing can fail after the last failpoint, and the token is spent by then.
     const failing = join.filter((point) => point !== 'join:completed');
 
     it.each(pointsOf(failing, 'join:admitted', 'join:database-opened', 'join:note-removed'))(
-      'that fails at %s is undone everywhere, and its token can be used again',
+      'that fails at %s is rolled back on all members, and its token stays valid',
       async (point) => {
         const token = await four.token(1, 'n4');
         const before = withdrawalsRefused(four);
         four.stops(4).failAt(point);
         await expect(four.initialise(4, token)).rejects.toThrow(`stopped at ${point}`);
         expect(await four.isMember(4)).toBe(false);
-        // A member that has passed the request on to another leader may not know the joiner yet; one of the three does.
+        // A member that forwarded the request to a new leader may not know the joiner yet, but at least one of the
+        // three does.
         expect(withdrawalsRefused(four) - before).toBeLessThan(3);
         await expectAgreement(four, 1, 2, 3);
         await four.initialise(4, token);
@@ -98,7 +100,7 @@ describe('with three members', () => {
         'join:hook-run',
         'join:note-removed',
       ),
-    )('whose joiner dies at %s succeeds when it is repeated with the same token', async (point) => {
+    )('whose joiner crashes at %s succeeds on retry with the same token', async (point) => {
       const token = await four.token(1, 'n4');
       await four.killAt(4, point, () => four.initialise(4, token));
       if (!(await four.isMember(4))) await four.initialise(4, token);
@@ -108,7 +110,7 @@ describe('with three members', () => {
     });
 
     it.each(pointsOf(admission, 'admission:row-written'))(
-      'whose leader dies at %s succeeds, at the latest when it is repeated',
+      'whose leader crashes at %s succeeds, at the latest on retry',
       async (point) => {
         const leader = await leaderOf(four);
         const other = [1, 2, 3].find((number) => number !== leader) ?? 1;
@@ -132,7 +134,7 @@ describe('with three members', () => {
 
   describe('a removal', () => {
     it.each(pointsOf(removal, 'removal:row', 'removal:post-remove-hook'))(
-      'whose leader dies at %s completes when it is repeated',
+      'whose leader crashes at %s completes on retry',
       async (point) => {
         await four.initialise(4, await four.token(1, 'n4'));
         await expectAgreement(four, 1, 2, 3, 4);
@@ -153,7 +155,7 @@ describe('with three members', () => {
       },
     );
 
-    it('that a member asks for itself leaves nothing out, also where heartbeats end the trust in it first', async () => {
+    it('that the member itself requests skips no step, even if a heartbeat revokes its trust first', async () => {
       await four.initialise(4, await four.token(1, 'n4'));
       await expectAgreement(four, 1, 2, 3, 4);
       const leaving = four.cluster.member(4);
@@ -173,7 +175,7 @@ describe('with three members', () => {
 
   describeInterruptedChanges(() => four);
 
-  it('every failpoint of the catalogue is reached', async () => {
+  it('every failpoint in the catalog is reached', async () => {
     const leader = await leaderOf(four);
     const member = four.cluster.member(leader);
     const token = await four.token(leader, 'n4');
@@ -200,7 +202,7 @@ async function leaderOf({ cluster }: StoppableCluster): Promise<number> {
   return (await cluster.leader()).number;
 }
 
-/** How often the joiner has asked a member in vain to forget it. */
+/** The number of the joiner's withdrawal requests that have failed. */
 function withdrawalsRefused({ cluster }: StoppableCluster): number {
   return cluster.member(4).logs().split('withdrawal-failed').length - 1;
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * `microd` that kills itself at the failpoint named by the file `<state directory>.failpoint`, once. Only this
- * program knows the file; the daemon that users run has no way to set a failpoint.
+ * A `microd` that kills itself once, at the failpoint named in `<state directory>.failpoint`. Only this program reads
+ * that file. A production daemon has no way to set a failpoint.
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { Global, Module } from '@nestjs/common';

@@ -1,9 +1,9 @@
-/** Which failpoints are tried: by default a few of each operation, since each costs a member's life. */
+/** Selects the failpoints to test. The default is a few per operation, because each needs a restart of a member. */
 import type { Failpoint } from '@microcluster/nest/testing-seam';
 
 const isComplete = process.env['ALL_FAILPOINTS'] === '1';
 
-/** With `ALL_FAILPOINTS=1` all of an operation, otherwise the representative ones. */
+/** Returns all failpoints of an operation with `ALL_FAILPOINTS=1`, and otherwise the representative ones. */
 export function pointsOf<Point extends Failpoint>(
   all: readonly Point[],
   ...representative: readonly Point[]

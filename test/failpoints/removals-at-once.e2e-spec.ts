@@ -1,26 +1,26 @@
-/** Two operators who remove members at the same time, and do not know of each other. */
+/** Two operators remove members at the same time. */
 import { beforeAll, expect, it } from 'vitest';
 import { Logger } from '@nestjs/common';
 import { eventually } from '../support/eventually.js';
 import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
 
-/** So long one removal waits for the other, milliseconds, if that comes at all. */
+/** How long one removal waits for the other to reach the same step. */
 const MEETING_MS = 5_000;
 
 beforeAll(() => {
-  // That one of the two fails is meant.
+  // One of the two removals is expected to fail.
   Logger.overrideLogger(false);
 });
 
-it('leave one of two members, which knows itself', async () => {
+it('concurrent removals of both members leave exactly one consistent member', async () => {
   await using two = await StoppableCluster.prepare(2, 2);
   const leader = (await two.cluster.leader()).number;
   const other = leader === 1 ? 2 : 1;
-  // Both at the same step, where they are under way at the same time.
+  // If the removals can run concurrently, hold both at the same step.
   const meet = (one: number, another: number) =>
     two.stops(one).waitAt('removal:row', () =>
       eventually('the other removal', MEETING_MS, async () => {
-        if (!two.stops(another).reached.has('removal:row')) throw new Error('it is not there');
+        if (!two.stops(another).reached.has('removal:row')) throw new Error('it has not reached the step');
       }).catch(() => undefined),
     );
   meet(leader, other);

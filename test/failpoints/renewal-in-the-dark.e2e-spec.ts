@@ -1,4 +1,4 @@
-/** A renewal of a member's own certificate that a crash cuts short, where the member starts before all others. */
+/** A member crashes while it rotates its own certificate, and restarts before all other members. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ beforeAll(() => {
   Logger.overrideLogger(false);
 });
 
-it('does not make the member a stranger', async () => {
+it('the member is still trusted after the interrupted rotation', async () => {
   await using three = await StoppableCluster.prepare(3, 3);
   const { cluster } = three;
   const certificate = () => readFile(join(cluster.member(2).stateDir, 'server.crt'), 'utf8');

@@ -1,4 +1,4 @@
-/** A member that was away while another one renewed its certificate, and needs it before anybody else is there. */
+/** A member is offline while another rotates its certificate, and later has only that member to form a quorum with. */
 import { beforeAll, expect, it } from 'vitest';
 import { Logger } from '@nestjs/common';
 import { StoppableCluster } from './stoppable-cluster.js';
@@ -7,7 +7,7 @@ beforeAll(() => {
   Logger.overrideLogger(false);
 });
 
-it('forms a majority with the one that has renewed it', async () => {
+it('forms a quorum with the member that rotated its certificate', async () => {
   await using three = await StoppableCluster.prepare(3, 3);
   const { cluster } = three;
   await three.cluster.leader();

@@ -1,4 +1,6 @@
-/** A rotation of the cluster certificate that meets another one: one that runs, is late, or has ended with its member. */
+/**
+ * A rotation of the cluster certificate conflicts with another one that is running, delayed, or interrupted by a crash.
+ */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -29,7 +31,7 @@ async function rotate(number: number, options = {}): Promise<string> {
 const fileOf = (number: number, name: string) =>
   readFile(join(three.cluster.member(number).stateDir, name), 'utf8');
 
-it('is not undone by a certificate that was sent in place of an earlier one', async () => {
+it('is not reverted by a delayed update that replaces an earlier certificate', async () => {
   const replaces = fingerprintOf(await fileOf(2, 'cluster.crt'));
   const certificate = await rotate(1);
 
@@ -38,7 +40,7 @@ it('is not undone by a certificate that was sent in place of an earlier one', as
   expect(await fileOf(2, 'cluster.crt')).toBe(certificate);
 });
 
-it('stays announced on a member that refuses to begin another one', async () => {
+it('stays announced on a member that rejects a second rotation', async () => {
   let announced = '';
   three.stops(1).waitAt('rotation:announced', async () => {
     await expect(rotate(2)).rejects.toMatchObject({ status: 409 });
@@ -50,14 +52,14 @@ it('stays announced on a member that refuses to begin another one', async () => 
   expect(announced).toBe(certificate);
 });
 
-it('reaches the member that has begun it, when that is back', async () => {
+it('reaches a member that crashed during its own rotation, after that member restarts', async () => {
   const { cluster } = three;
   const halted = three.stops(1).haltAt('rotation:pair-stored');
   const interrupted = rotate(1).catch(() => undefined);
   await halted;
   await cluster.kill(1);
   await interrupted;
-  // Else they would say that a rotation is in progress, until they have forgotten it after two minutes.
+  // Without a restart, they would report a rotation in progress for another two minutes.
   await Promise.all([cluster.kill(2), cluster.kill(3)]);
   await Promise.all([cluster.start(2), cluster.start(3)]);
   const certificate = await rotate(2);
@@ -66,7 +68,7 @@ it('reaches the member that has begun it, when that is back', async () => {
   starting.catch(() => undefined);
   await eventually('the first to show the new certificate', LIMIT_MS, async () => {
     const shown = await fileOf(1, 'cluster.crt');
-    if (shown !== certificate) throw new Error('it shows another one');
+    if (shown !== certificate) throw new Error('it presents another certificate');
   });
   await starting;
   expect(await three.isMember(1)).toBe(true);

@@ -1,4 +1,4 @@
-/** A cluster of members in this process, each of which can be stopped at any of its failpoints. */
+/** A cluster of in-process members, each of which can be stopped at any failpoint. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Controller, Get, Module, type DynamicModule } from '@nestjs/common';
 import { MicroclusterClient } from '@microcluster/nest/client';
@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.js';
 import { overSocket } from '../support/requests.js';
 import { Stops } from './stops.js';
 
-/** An operation that stands still for ever is never answered. */
+/** A halted operation never responds, so calls need a timeout. */
 const CALL_LIMIT_MS = 120_000;
 const LIMIT_MS = 120_000;
 
@@ -45,9 +45,9 @@ export class StoppableCluster implements AsyncDisposable {
   ) {}
 
   /**
-   * Started members, of which the first `formed` are a cluster.
+   * Starts `count` members, and forms a cluster of the first `formed`.
    *
-   * @param settings how often they send heartbeats
+   * @param settings the heartbeat interval
    */
   static async prepare(
     count: number,
@@ -79,12 +79,12 @@ export class StoppableCluster implements AsyncDisposable {
     return stops;
   }
 
-  /** Lets every operation pass, also where a test has failed before it reached its point. */
+  /** Clears all failpoint actions, including those left by a failed test. */
   clearStops(): void {
     for (const stops of this.stopsOf.values()) stops.clear();
   }
 
-  /** A client of the member's control socket that ends with its use. */
+  /** Runs `work` with a client of the member's control socket, and closes the client afterwards. */
   async call<T>(
     { stateDir }: TestMember,
     work: (client: MicroclusterClient) => Promise<T>,
@@ -100,7 +100,7 @@ export class StoppableCluster implements AsyncDisposable {
     }
   }
 
-  /** A new token, in place of one that an earlier test has left. */
+  /** Issues a token, after revoking any that an earlier test left for the name. */
   token(through: number, name: string): Promise<string> {
     return this.call(this.cluster.member(through), async (client) => {
       await client.revokeToken(name).catch(() => undefined);
@@ -116,7 +116,7 @@ export class StoppableCluster implements AsyncDisposable {
     return this.call(member, (client) => client.control(control));
   }
 
-  /** Waits until the member is one, or none again, and says which: neither while it starts or forgets. */
+  /** Returns whether the daemon is a member. Waits while it is starting or wiping its state. */
   isMember(number: number): Promise<boolean> {
     const member = this.cluster.member(number);
     return eventually(`${member.name} to have settled`, LIMIT_MS, async () => {
@@ -131,10 +131,10 @@ export class StoppableCluster implements AsyncDisposable {
     });
   }
 
-  /** Waits until the member has forgotten its cluster. */
+  /** Waits until the daemon has wiped its cluster state. */
   async forgotten(number: number): Promise<void> {
     await eventually(`member ${number} to be none`, LIMIT_MS, async () => {
-      if (await this.isMember(number)) throw new Error('it is one');
+      if (await this.isMember(number)) throw new Error('it is still a member');
     });
   }
 
@@ -143,13 +143,13 @@ export class StoppableCluster implements AsyncDisposable {
     await this.call(member, (client) => client.removeMember(name, { force }));
   }
 
-  /** Removes the member and waits until it has forgotten its cluster. */
+  /** Removes the member and waits until it has wiped its cluster state. */
   async leave(number: number): Promise<void> {
     await this.remove(1, `n${number}`);
     await this.forgotten(number);
   }
 
-  /** Kills a member when it stands at `point` of `operation`, which it never finishes, and starts it again. */
+  /** Runs `operation`, kills the member when it reaches `point`, and restarts it. */
   async killAt(number: number, point: Failpoint, operation: () => Promise<unknown>): Promise<void> {
     const halted = this.stops(number).haltAt(point);
     const running = operation().then(
@@ -163,7 +163,7 @@ export class StoppableCluster implements AsyncDisposable {
     await this.cluster.start(number);
   }
 
-  /** As {@link killAt}, at a point that the member passes once `operation` has been answered. */
+  /** Like {@link killAt}, for a failpoint that the member reaches after it has responded to `operation`. */
   async killAfter(number: number, point: Failpoint, operation: () => Promise<void>): Promise<void> {
     const halted = this.stops(number).haltAt(point);
     await operation();
@@ -177,22 +177,25 @@ export class StoppableCluster implements AsyncDisposable {
   }
 }
 
-/** Waits for `reached`, but not for ever. */
+/** Waits for `reached`, with a timeout. */
 async function reachedInTime(reached: Promise<void>, what: string): Promise<void> {
   const over = new AbortController();
   const late = pause(LIMIT_MS, undefined, { signal: over.signal }).then(() => {
-    throw new Error(`waited ${LIMIT_MS / 1000} s in vain for ${what}`);
+    throw new Error(`timed out after ${LIMIT_MS / 1000} s waiting for ${what}`);
   });
   try {
     await Promise.race([reached, late]);
   } finally {
     over.abort();
-    // What is aborted rejects, and nobody waits for it any more.
+    // The aborted timer rejects, and nothing awaits it anymore.
     late.catch(() => undefined);
   }
 }
 
-/** Waits until the three records of all these members name exactly them. */
+/**
+ * Waits until the member table, the Raft configuration and the trust store of each given member list exactly these
+ * members.
+ */
 export async function expectAgreement(
   { cluster }: StoppableCluster,
   ...numbers: readonly number[]

@@ -1,4 +1,4 @@
-/** Stops members that share this process at their failpoints, each member for itself. */
+/** Failpoint actions for in-process members, set separately for each member. */
 import { Global, Module, type DynamicModule } from '@nestjs/common';
 import {
   FAILPOINT_ACTION,
@@ -8,9 +8,9 @@ import {
 
 /** The failpoints of one member. */
 export class Stops {
-  /** Every point that the member has passed. */
+  /** Every failpoint that the member has reached. */
   readonly reached = new Set<Failpoint>();
-  /** What happens at a point, once. */
+  /** The action for each failpoint. It runs once. */
   private readonly stops = new Map<Failpoint, () => Promise<void> | void>();
 
   private readonly action: FailpointAction = async (point) => {
@@ -29,26 +29,27 @@ export class Stops {
     };
   }
 
-  /** Nothing happens at any point any more. */
+  /** Removes all actions. */
   clear(): void {
     this.stops.clear();
   }
 
-  /** The next time at `point`, the operation fails. */
+  /** Makes the operation fail the next time that it reaches `point`. */
   failAt(point: Failpoint): void {
     this.stops.set(point, () => {
       throw new Error(`stopped at ${point}`);
     });
   }
 
-  /** The next time at `point`, the operation waits for `event`. */
+  /** Makes the operation wait for `event` the next time that it reaches `point`. */
   waitAt(point: Failpoint, event: () => Promise<void>): void {
     this.stops.set(point, event);
   }
 
   /**
-   * The next time at `point`, the operation stands still for ever, as the member that is killed there.
-   * @returns what resolves when it does
+   * Makes the operation hang forever the next time that it reaches `point`, so that the test can kill the member there.
+   *
+   * @returns a promise that resolves when the operation has reached the point
    */
   haltAt(point: Failpoint): Promise<void> {
     return new Promise((resolve) => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseOptions, USAGE } from './arguments.js';
 
 describe('the command line', () => {
-  it('takes what it is given', () => {
+  it('parses all options', () => {
     const args = ['--seed', '7', '--minutes', '0.5', '--members', '5', '--workload', 'set,bank'];
     const others = ['--clients', '8', '--faults', 'kill,delay', '--kills', '0', '--cuts', '3'];
     expect(parseOptions([...args, ...others])).toMatchObject({
@@ -25,7 +25,7 @@ describe('the command line', () => {
     expect(parseOptions(['--throughout', 'flood'])).toMatch(/--throughout: there is no fault/);
   });
 
-  it('chooses another seed each time, which is a number that it would take', () => {
+  it('picks a random seed that --seed accepts', () => {
     const options = parseOptions([]);
     if (typeof options === 'string') throw new Error(options);
     expect(parseOptions(['--seed', String(options.seed)])).toMatchObject({ seed: options.seed });
@@ -39,11 +39,11 @@ describe('the command line', () => {
     [['--network', 'tokenring'], /namespaces/],
     [['--clients', '0'], /number from 1 to 100/],
     [['--colour'], /colour/],
-  ])('refuses %j', (args, reason) => {
+  ])('rejects %j', (args, reason) => {
     expect(parseOptions(args)).toMatch(reason);
   });
 
-  it('takes the upgrade for a fault, and a program of it by its whole path', () => {
+  it('accepts the upgrade as a fault, and resolves the path of its program', () => {
     const args = ['--faults', 'rolling-upgrade', '--upgrade-to', 'next.mjs'];
     expect(parseOptions(args)).toMatchObject({
       faults: ['rolling-upgrade'],
@@ -51,7 +51,7 @@ describe('the command line', () => {
     });
   });
 
-  it('explains itself', () => {
+  it('prints its usage', () => {
     expect(parseOptions(['--help'])).toBe(USAGE);
   });
 });

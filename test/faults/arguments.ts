@@ -1,4 +1,4 @@
-/** The command line of the long run. */
+/** Parses the command line of `npm run test:faults`. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { FAULTS, ROLLING_UPGRADE } from './nemesis/faults/index.js';
@@ -7,7 +7,7 @@ import { isWorkloadName, WORKLOAD_NAMES } from './workloads/index.js';
 
 const NETWORKS = ['auto', 'namespaces', 'loopback'] as const;
 const MAX_SEED = 2 ** 31;
-/** Enough for Raft's segments and snapshots, and for the tenth that is kept free to have room for some of them. */
+/** Large enough for Raft's segments and snapshots, and for the reserved tenth to hold a few of them. */
 const DISK_MIB = 512;
 
 export const USAGE = `usage: npm run test:faults -- [options]
@@ -25,7 +25,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
   --upgrade-to FILE another release of the application, to which the members are upgraded by the
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;
 
-/** The options of a run, or the text to print instead. */
+/** Returns the options of a run, or the help or error text to print. */
 export function parseOptions(args: readonly string[]): Omit<RunOptions, 'say'> | string {
   try {
     return parse(args);
@@ -56,10 +56,10 @@ function parse(args: readonly string[]): Omit<RunOptions, 'say'> | string {
   const network = NETWORKS.find((kind) => kind === values.network);
   if (network === undefined) throw new Error(`--network must be one of ${NETWORKS.join(', ')}`);
   const members = number('--members', values.members, 3, 5);
-  if (members === 4) throw new Error('--members must be odd: a fourth one adds no tolerance');
+  if (members === 4) throw new Error('--members must be odd: a fourth member adds no fault tolerance');
   const workloads = values.workload.split(',').filter(isWorkloadName);
   if (workloads.length !== values.workload.split(',').length) {
-    throw new Error(`--workload must be of ${WORKLOAD_NAMES.join(', ')}`);
+    throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);
   }
   const seed =
     values.seed === undefined

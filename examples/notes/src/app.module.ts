@@ -1,4 +1,4 @@
-/** The application: what it stores, and which controllers are served where. */
+/** The root module: the entities, the migrations, and the listener that serves each controller. */
 import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { MicroclusterModule } from '@microcluster/nest';
@@ -18,7 +18,7 @@ import { SetupController } from './setup/setup.controller.js';
       extensionsSchema: [CreateNotes1700000000000],
       apiExtensions: ['notes'],
       servers: {
-        // The other way to place a controller. NotesController and SetupController do it by decorators.
+        // `resources` assigns a controller to a server. The other two controllers use decorators instead.
         reports: {
           serverConfig: { address: process.env['REPORTS_ADDRESS'] ?? '127.0.0.1:8000' },
           dedicatedCertificate: true,

@@ -1,4 +1,4 @@
-/** The application without a cluster, on an embedded database. */
+/** Tests the application on the embedded engine, without a cluster. */
 import { Test, inject } from '@microcluster/testing';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -16,8 +16,8 @@ afterEach(async () => {
   await app.close();
 });
 
-describe('before there is a cluster', () => {
-  it('only the setup answers, and only on the control socket', async () => {
+describe('before the bootstrap', () => {
+  it('serves only the setup endpoint, and only on the control socket', async () => {
     await start(false);
     const setup = await app.inject('/1.0/setup');
     expect(setup.json().metadata).toEqual({ version: '1.0.0', isMember: false });
@@ -26,8 +26,8 @@ describe('before there is a cluster', () => {
   });
 });
 
-describe('a member', () => {
-  it('begins with a note, and keeps those that are added', async () => {
+describe('after the bootstrap', () => {
+  it('starts with a welcome note and stores new notes', async () => {
     await start(true);
     await app.inject({ method: 'POST', url: '/1.0/notes', payload: { text: 'milk' } });
     const notes = await app.inject('/1.0/notes');
@@ -37,7 +37,7 @@ describe('a member', () => {
     ]);
   });
 
-  it('refuses a note without a text, and strangers', async () => {
+  it('rejects an empty note and an untrusted client', async () => {
     await start(true);
     const empty = await app.inject({ method: 'POST', url: '/1.0/notes', payload: { text: '' } });
     expect(empty.statusCode).toBe(400);
@@ -45,7 +45,7 @@ describe('a member', () => {
     expect((await inject(app, stranger)).statusCode).toBe(403);
   });
 
-  it('tells everybody how many there are, on a server for it', async () => {
+  it('serves the note count to any client on the reports server', async () => {
     await start(true);
     const count = await inject(app, { listener: 'reports', url: '/reports/count' });
     expect(count.json().metadata).toEqual({ notes: 1 });

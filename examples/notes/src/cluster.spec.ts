@@ -1,10 +1,10 @@
-/** The application with a cluster of three real members. Needs the pinned engine. */
+/** Tests the application on a cluster of three real members. Needs the pinned engine. */
 import { TestCluster } from '@microcluster/testing';
 import { expect, it } from 'vitest';
 import { AppModule } from './app.module.js';
 import { Diary } from './setup/diary.js';
 
-it('keeps its notes when it loses the leader', async () => {
+it('keeps its notes after the leader is killed', async () => {
   const options = { members: 3, config: { welcome: 'Hello' } };
   await TestCluster.use(AppModule, options, async (cluster) => {
     expect(cluster.member(1).get(Diary).entries).toEqual(['n2 joined', 'n3 joined']);

@@ -1,4 +1,4 @@
-/** The daemon. */
+/** The entry point of the daemon. */
 import { runDaemon } from '@microcluster/nest';
 import { AppModule } from './app.module.js';
 

@@ -29,7 +29,7 @@ describe('a bank', () => {
     ['holds 35', [15, 10, 10]],
     ['overdrawn', [-5, 25, 10]],
     ['2 accounts', [20, 10]],
-  ])('is refused when it: %s', (what, balances) => {
+  ])('reports a violation: %s', (what, balances) => {
     expect(checkBank([transfer, read(balances)], RULES).violations[0]?.what).toContain(what);
   });
 });

@@ -1,4 +1,7 @@
-/** A bank: transfers move money between accounts, so that every look at all of them shows the same total. */
+/**
+ * Checks the bank workload. Transfers move money between accounts, so every read of all accounts must show the same
+ * total.
+ */
 import type { Operation } from '../history/operation.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
 
@@ -11,7 +14,7 @@ export type BankCall =
     }
   | { readonly kind: 'read' };
 
-/** Balances by account for a read; whether there was money enough for a transfer. */
+/** A read returns the balances by account. A transfer returns whether the funds were sufficient. */
 export type BankAnswer = readonly number[] | boolean;
 export type BankOperation = Operation<BankCall, BankAnswer>;
 

@@ -1,4 +1,4 @@
-/** The first version of the schema. Append a class for every change, and never edit one that was released. */
+/** The first migration. Append a class for every schema change, and never edit a released one. */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 export class CreateNotes1700000000000 implements MigrationInterface {

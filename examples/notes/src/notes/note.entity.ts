@@ -1,4 +1,4 @@
-/** What the notebook keeps. */
+/** A note in the replicated database. */
 import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 
 @Entity('notes')

@@ -1,4 +1,4 @@
-/** Notes, for members of the cluster on the Core API, and for local users on the control socket. */
+/** Serves notes to cluster members on the Core API and to local users on the control socket. */
 import { Body, Controller, Get, Post, StandardSchemaValidationPipe } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { CoreApi, ServeUnix } from '@microcluster/nest';

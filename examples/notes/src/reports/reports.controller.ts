@@ -1,4 +1,4 @@
-/** A public page. It says nothing of where it is served: the module does. */
+/** An endpoint for untrusted clients. `AppModule` assigns it to the `reports` server. */
 import { Controller, Get } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { AllowUntrusted } from '@microcluster/nest';

@@ -1,4 +1,4 @@
-/** What has happened to the cluster, as this member saw it. Hooks are methods of ordinary providers. */
+/** Records the cluster events that this member sees. Hooks are methods of ordinary providers. */
 import { Injectable } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import {
@@ -16,7 +16,7 @@ export class Diary {
 
   constructor(@InjectRepository(Note) private readonly notes: Repository<Note>) {}
 
-  /** The database is open: a new cluster begins with a note. */
+  /** Runs once, when the cluster is bootstrapped and the database is open. */
   @OnPostBootstrap()
   async welcome(_context: HookContext, config: InitConfig): Promise<void> {
     await this.notes.save({ text: config['welcome'] ?? 'Welcome' });

@@ -1,4 +1,4 @@
-/** For whoever sets the machine up: answers on the control socket, also before there is a cluster. */
+/** Reports the setup state to the operator on the control socket, even before the bootstrap. */
 import { Controller, Get } from '@nestjs/common';
 import { AllowedBeforeInit, ClusterState, ServeUnix } from '@microcluster/nest';
 
