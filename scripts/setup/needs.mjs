@@ -25,9 +25,9 @@ export const SYSTEM_NEEDS = {
   namespaces: {
     packages: ['iproute2', 'nftables'],
     explain: (obstacle) =>
-      `ip and nft, which manage network namespaces, are not installed (${obstacle}).\nNetwork faults are ` +
-        'injected by proxies on the loopback interface instead. To use namespaces:\n  sudo apt-get install ' +
-        'iproute2 nftables',
+      `ip and nft, which manage network namespaces, are not installed (${obstacle}).\n` +
+      'Network faults are injected by proxies on the loopback interface instead. To use namespaces:\n' +
+      '  sudo apt-get install iproute2 nftables',
   },
   engineCompiler: {
     packages: ['gcc', 'libc6-dev', 'make'],
@@ -42,7 +42,8 @@ export const SYSTEM_NEEDS = {
   sqliteLibrary: {
     packages: ['libsqlite3-dev'],
     explain: (obstacle) =>
-      `The SQLite headers are not installed (${obstacle}).\nsqlite3 is compiled with its bundled SQLite ` +
-        'instead, which takes minutes.\nTo avoid that: sudo apt-get install libsqlite3-dev',
+      `The SQLite headers are not installed (${obstacle}).\n` +
+      'sqlite3 is compiled with its bundled SQLite instead, which takes minutes.\n' +
+      'To avoid that: sudo apt-get install libsqlite3-dev',
   },
 };

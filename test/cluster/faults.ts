@@ -46,7 +46,7 @@ export function describeFaults(given: () => TestCluster): void {
 
     it.for([
       ['a Go member', dialAsGo],
-      ['a member of ours', dialAsOurs],
+      ['one of our members', dialAsOurs],
     ] as const)('of %s is closed within a second when the member loses trust', async ([, dial]) => {
       // Only the fastest attempt measures the daemon. Slower ones measure other load on the machine.
       await eventually('a tunnel to be cut in time', LIMIT_MS, async () => {

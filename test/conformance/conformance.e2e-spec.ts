@@ -31,9 +31,9 @@ const AT_ONCE = 16;
 const CATALOGUE_LIMIT_MS = 400_000;
 
 const applications = [
-  { kind: 'a calm application', options: {} },
+  { kind: 'a default application', options: {} },
   {
-    kind: 'a hostile application',
+    kind: 'an application with interfering settings',
     options: { configure: makeHostile, imports: [HostileModule] },
   },
 ];

@@ -6,8 +6,8 @@ import type { Caller, State } from './subject.js';
 
 type Where = readonly [state: State, listener: ListenerLetter, caller: Caller];
 
-const fresh: Where = ['not initialised', 'U', 'socket'];
-const freshNetwork: Where = ['not initialised', 'P', 'anonymous'];
+const fresh: Where = ['not initialized', 'U', 'socket'];
+const freshNetwork: Where = ['not initialized', 'P', 'anonymous'];
 const ready: Where = ['ready', 'U', 'socket'];
 const readyMember: Where = ['ready', 'N', 'member'];
 const readyStranger: Where = ['ready', 'N', 'anonymous'];
@@ -72,7 +72,7 @@ const NOT_AUTHORIZED = ['403 Forbidden', 'NOT_AUTHORIZED', 'not authorized'] as 
 export const recordings: readonly Recording[] = [
   // Our addition: an untrusted client gets only the status code.
   ...['livez', 'readyz'].map((probe): Recording => ({
-    title: `${probe} has no body for strangers`,
+    title: `${probe} has no body for untrusted clients`,
     state: 'ready',
     listener: 'N',
     caller: 'stranger',
@@ -83,22 +83,22 @@ export const recordings: readonly Recording[] = [
   })),
   // Routing: every listener serves / for any method, and paths are never normalized or redirected.
   answers('GET / names the API', fresh, go('GET', '/'), '["/1.0"]'),
-  answers('DELETE / too', readyMember, go('DELETE', '/'), '["/1.0"]'),
-  answers('/ is on additional servers too', readyAdditional, go('GET', '/'), '["/1.0"]'),
+  answers('DELETE / names the API', readyMember, go('DELETE', '/'), '["/1.0"]'),
+  answers('additional servers serve /', readyAdditional, go('GET', '/'), '["/1.0"]'),
   refuses(
-    'no Core API is on an additional server',
+    'additional servers do not serve the Core API',
     readyAdditional,
     go('GET', '/core/1.0'),
     NOT_FOUND,
   ),
-  answers('/ is for strangers too', readyStranger, go('GET', '/'), '["/1.0"]'),
+  answers('/ is served to untrusted clients', readyStranger, go('GET', '/'), '["/1.0"]'),
   refuses('a trailing slash is another path', fresh, go('GET', '/core/1.0/'), NOT_FOUND),
   refuses('a double slash is another path', ready, go('GET', '/core//1.0'), NOT_FOUND),
   refuses('dots are not resolved', ready, go('GET', '/core/x/../1.0'), NOT_FOUND),
   refuses('an encoded path is another path', ready, go('GET', '/core/1%2E0'), NOT_FOUND),
   refuses('an unknown path', readyMember, go('GET', '/core/2.0'), NOT_FOUND),
   refuses(
-    'control is never on the network',
+    'control endpoints are not on the network',
     readyMember,
     go('POST', '/core/control', '{}'),
     NOT_FOUND,
@@ -110,13 +110,13 @@ export const recordings: readonly Recording[] = [
     NOT_FOUND,
   ),
   refuses(
-    'internal is not on the pre-init listener',
+    'internal endpoints are not on the pre-init listener',
     freshNetwork,
     go('DELETE', '/core/internal/truststore/x'),
     NOT_FOUND,
   ),
   refuses(
-    'OPTIONS of a browser',
+    'a CORS preflight request',
     readyMember,
     go('OPTIONS', '/core/1.0', undefined, [
       'Origin: https://example.com',
@@ -130,19 +130,19 @@ export const recordings: readonly Recording[] = [
     'not implemented',
   ]),
   refuses(
-    'a method without handler comes before trust',
+    'a missing handler is reported before trust is checked',
     readyStranger,
     go('PUT', '/core/1.0/ready', ''),
     ['501 Not Implemented', 'NOT_IMPLEMENTED', 'not implemented'],
   ),
   refuses(
-    'but not on the database path',
+    'trust is checked first on the database path',
     readyStranger,
     go('PUT', '/core/internal/database', ''),
     NOT_AUTHORIZED,
   ),
   refuses(
-    'characters of HTML are escaped in errors',
+    'HTML characters are escaped in errors',
     ready,
     go('DELETE', '/core/internal/truststore/%3Ca%26b%3E'),
     ['500 Internal Server Error', 'FAILED', 'No truststore entry found for node with name "<a&b>"'],
@@ -150,7 +150,7 @@ export const recordings: readonly Recording[] = [
 
   // Server information and readiness
   answers(
-    'the server before initialisation',
+    'the server before initialization',
     fresh,
     go('GET', '/core/1.0'),
     `{"name":"<hostname>","address":"<pre-init address>","version":"1.2.3","ready":false,"extensions":${extensions}}`,
@@ -168,13 +168,13 @@ export const recordings: readonly Recording[] = [
     `{"name":"c1","address":"<address>","version":"1.2.3","ready":true,"extensions":${extensions}}`,
   ),
   answers(
-    'the server for a stranger',
+    'the server for an untrusted client',
     readyStranger,
     go('GET', '/core/1.0'),
     `{"name":"c1","address":"<address>","version":"1.2.3","ready":true,"extensions":${extensions}}`,
   ),
-  answers('an uninitialised daemon is ready', fresh, go('GET', '/core/1.0/ready'), '{}'),
-  refuses('nobody is answered while it stops', stopping, go('GET', '/core/1.0/ready'), [
+  answers('an uninitialized daemon is ready', fresh, go('GET', '/core/1.0/ready'), '{}'),
+  refuses('requests are rejected during shutdown', stopping, go('GET', '/core/1.0/ready'), [
     '503 Service Unavailable',
     'SHUTTING_DOWN',
     'Daemon is shutting down',
@@ -201,7 +201,7 @@ export const recordings: readonly Recording[] = [
     ],
   ),
   refuses(
-    'initialising twice',
+    'initializing twice',
     ready,
     go(
       'POST',
@@ -216,7 +216,7 @@ export const recordings: readonly Recording[] = [
     ],
   ),
   refuses(
-    'a name that is no name',
+    'an invalid name',
     fresh,
     go(
       'POST',
@@ -231,7 +231,7 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Member list
-  refuses('the members before initialisation', fresh, go('GET', '/core/1.0/cluster'), [
+  refuses('the members before initialization', fresh, go('GET', '/core/1.0/cluster'), [
     '503 Service Unavailable',
     'UNAVAILABLE',
     'Database is not yet initialized',
@@ -245,7 +245,7 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Removal
-  refuses('removing whom nobody knows', readyMember, go('DELETE', '/core/1.0/cluster/c9'), [
+  refuses('removing an unknown member', readyMember, go('DELETE', '/core/1.0/cluster/c9'), [
     '404 Not Found',
     'FAILED',
     'Cluster member "c9" not found in truststore; please provide a node address',
@@ -259,7 +259,7 @@ export const recordings: readonly Recording[] = [
 
   // Certificates
   refuses(
-    'a certificate that is none',
+    'an invalid certificate',
     readyMember,
     go('PUT', '/core/1.0/cluster/certificates/cluster', '{"cert":"","key":"","ca":""}'),
     ['400 Bad Request', 'BAD_REQUEST', 'Certificate must be base64 encoded PEM certificate'],
@@ -294,7 +294,7 @@ export const recordings: readonly Recording[] = [
       }),
     ['400 Bad Request', 'BAD_REQUEST', 'Address "<address>" is already in use'],
   ),
-  refuses('a map of servers that is none', ready, go('PUT', '/core/1.0/daemon/servers', '[]'), [
+  refuses('an invalid map of servers', ready, go('PUT', '/core/1.0/daemon/servers', '[]'), [
     '400 Bad Request',
     'BAD_REQUEST',
     'Invalid ServerConfig: it must be an object.',
@@ -302,7 +302,7 @@ export const recordings: readonly Recording[] = [
 
   // Join tokens
   answers(
-    'a token for ever',
+    'a token that never expires',
     ready,
     go('POST', '/core/control/tokens', '{"name":"c2","expire_after":0}'),
     '"<base>"',
@@ -318,7 +318,7 @@ export const recordings: readonly Recording[] = [
     ],
   ),
   answers(
-    'the zero time means for ever',
+    'the zero time means no expiry',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c2","token":"<base>","expires_at":"0001-01-01T00:00:00Z"}]',
@@ -342,7 +342,7 @@ export const recordings: readonly Recording[] = [
     '"<base>"',
   ),
   answers(
-    'the token with the time of its end',
+    'the token with its expiry time',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c4","token":"<base>","expires_at":"<time>"}]',
@@ -354,13 +354,13 @@ export const recordings: readonly Recording[] = [
     '"<base>"',
   ),
   answers(
-    'is not listed',
+    'an expired token is not listed',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c4","token":"<base>","expires_at":"<time>"}]',
   ),
   refuses(
-    'strangers make no tokens',
+    'untrusted clients cannot revoke tokens',
     readyStranger,
     go('DELETE', '/core/1.0/tokens/c4'),
     NOT_AUTHORIZED,
@@ -391,13 +391,13 @@ export const recordings: readonly Recording[] = [
     ],
   ),
   refuses(
-    'a tunnel for a stranger',
+    'a tunnel for an untrusted client',
     readyStranger,
     go('POST', '/core/internal/database', '', ['Upgrade: dqlite', 'X-Dqlite-Version: 1']),
     NOT_AUTHORIZED,
   ),
   {
-    title: 'the upgrade notice has an empty answer',
+    title: 'the upgrade notice has an empty response',
     state: 'ready',
     listener: 'N',
     caller: 'member',
@@ -420,7 +420,7 @@ export const recordings: readonly Recording[] = [
     'CoreTokenRecord not found',
     'TOKEN_NOT_FOUND',
   ]),
-  refuses('joining with one extension, a bare text', readyStranger, joinRequest('"items"'), [
+  refuses('joining with one extension, a bare string', readyStranger, joinRequest('"items"'), [
     '500 Internal Server Error',
     'FAILED',
     'The source ([items]) and target ([internal:runtime_extension_v1 internal:rename_core_endpoints items]) registries have different number of extensions',
@@ -446,7 +446,7 @@ export const recordings: readonly Recording[] = [
 
   // Heartbeats
   refuses(
-    'a heartbeat of a stranger',
+    'a heartbeat from an untrusted client',
     readyStranger,
     go(
       'POST',
@@ -456,7 +456,7 @@ export const recordings: readonly Recording[] = [
     NOT_AUTHORIZED,
   ),
   refuses(
-    'a round begun by another',
+    'a round started by a non-leader',
     ready,
     go(
       'POST',
@@ -477,7 +477,7 @@ export const recordings: readonly Recording[] = [
 
   // Hooks
   answers(
-    'a hook that nobody has',
+    'a hook without a handler',
     readyMember,
     go('POST', '/core/internal/hooks/pre-remove', '{"force":true}'),
     '{}',
@@ -538,7 +538,7 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Bodies
-  refuses('a body that is no JSON', ready, go('POST', '/core/control/tokens', '{"name":'), [
+  refuses('a body that is not JSON', ready, go('POST', '/core/control/tokens', '{"name":'), [
     '400 Bad Request',
     'MALFORMED_BODY',
     '<any>',

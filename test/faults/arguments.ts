@@ -12,15 +12,15 @@ const DISK_MIB = 512;
 
 export const USAGE = `usage: npm run test:faults -- [options]
 
-  --seed N          repeat the run with this seed (default: another one each time)
+  --seed N          repeat the run with this seed (default: random)
   --minutes N       minutes of load and faults (default 10)
   --members N       3 or 5 (default 3)
-  --workload NAMES  of ${WORKLOAD_NAMES.join(', ')}, with commas (default: all)
+  --workload NAMES  comma-separated, from ${WORKLOAD_NAMES.join(', ')} (default: all)
   --clients N       clients of each workload at each member, 1 to 100 (default 1)
-  --faults NAMES    of ${FAULTS.map(({ name }) => name).join(', ')} (default: all)
-  --throughout NAME this fault from the beginning to the end, instead of a schedule
+  --faults NAMES    comma-separated, from ${FAULTS.map(({ name }) => name).join(', ')} (default: all)
+  --throughout NAME keep this fault in effect for the whole run, instead of a schedule
   --kills N         leaders killed at the end to measure unavailability (default 30)
-  --cuts N          leaders cut off from the network after that, to measure the same (default 0)
+  --cuts N          leaders partitioned after that, to measure the same (default 0)
   --network KIND    ${NETWORKS.join(', ')} (default auto)
   --upgrade-to FILE another release of the application, to which the members are upgraded by the
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;

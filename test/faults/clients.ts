@@ -1,19 +1,19 @@
-/** Clients that never rest: each talks to one member and does one thing after the other. */
+/** The load generator. Each client calls one member, one operation at a time. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from './cluster/member.js';
 import type { Random } from './random.js';
 import { Session, type Workload } from './workloads/index.js';
 
-/** Between two operations of a client, milliseconds: machines of tests are slow and shared. */
+/** The pause between a client's operations, because test machines are slow and shared. */
 const PAUSE_MS = { least: 5, most: 60 };
-/** After an operation that failed, so that a cluster without a leader is not flooded. */
+/** The pause after a failed operation, so that clients do not flood a cluster that has no leader. */
 const PAUSE_AFTER_FAILURE_MS = 100;
 
 export class Clients {
   private isOver = false;
   private readonly running: readonly Promise<void>[];
 
-  /** @param perMember clients of each workload at each member */
+  /** @param perMember the number of clients per workload and member */
   constructor(
     members: readonly Member[],
     workloads: readonly Workload[],
@@ -28,7 +28,7 @@ export class Clients {
     );
   }
 
-  /** Lets everybody finish what is under way. */
+  /** Stops the clients after their current operations. */
   async stop(): Promise<void> {
     this.isOver = true;
     await Promise.all(this.running);

@@ -1,4 +1,4 @@
-/** How long nobody can write after the leader was lost. */
+/** Measures how long writes are unavailable after the leader is lost. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../support/eventually.js';
 import type { FaultCluster } from './cluster/fault-cluster.js';
@@ -7,18 +7,18 @@ import { Session } from './workloads/index.js';
 
 const LIMIT_MS = 60_000;
 /**
- * A member that has just started applies its log, which takes seconds for the longest, and neither votes nor confirms
- * anything meanwhile: to lose the leader then would be a second failure before the first is over.
+ * A member that has just started replays its log for up to a few seconds, and neither votes nor acknowledges entries
+ * until then. Losing the leader during that time would be a second, overlapping failure.
  */
 const REPLAY_MS = 5_000;
 
-/** Values that no workload uses; each write stores another one. */
+/** Values that no workload uses. Each write stores a new one. */
 let nextValue = 1_000_000_000;
 
-/** Loses a leader; resolves to what brings it back. */
+/** Makes the leader fail, and returns a function that restores it. */
 export type Loss = (leader: Member, cluster: FaultCluster) => Promise<() => Promise<void>>;
 
-/** Kills it with its database: its connections end. */
+/** Kills the leader and its database process, which closes its connections. */
 export const killed: Loss = async (leader) => {
   leader.signalAll('SIGKILL');
   return async () => {
@@ -27,7 +27,7 @@ export const killed: Loss = async (leader) => {
   };
 };
 
-/** Cuts it off from all others, as when a host loses its power or its cable: it only falls silent. */
+/** Partitions the leader from all other members, like a power failure: its connections stay open but silent. */
 export const cutOff: Loss = async (leader, cluster) => {
   const others = cluster.members.filter((member) => member !== leader);
   return cluster.breakLinks(
@@ -39,16 +39,16 @@ export const cutOff: Loss = async (leader, cluster) => {
 };
 
 /**
- * Loses the leader, and has it back when a survivor has accepted a write.
+ * Makes the leader fail, and restores it after a survivor has acknowledged a write.
  *
- * @returns milliseconds from the loss until then
+ * @returns the milliseconds from the failure to that write
  */
 export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<number> {
   await cluster.settled();
   await pause(REPLAY_MS);
   const leader = await cluster.leader();
   const survivors = cluster.members.filter((member) => member !== leader);
-  // Connections and statements are ready, as they would be under load.
+  // Open the connections and prepare the statements first, as they would be under load.
   await Promise.all(survivors.map((member) => write(new Session(-1, member))));
   const bringBack = await lose(leader, cluster);
   const lostAt = performance.now();

@@ -1,10 +1,10 @@
-/** The long run: `npm run test:faults -- --help`. */
+/** The entry point of `npm run test:faults`. */
 import { parseOptions, USAGE } from './arguments.js';
 import { reportText } from './report/print.js';
 import { isClean } from './report/report.js';
 import { runUnderFaults } from './run.js';
 
-/** @returns the exit status: 0 when every promise was kept, 1 when not, 2 for a wrong command line */
+/** @returns the exit code: 0 without violations, 1 with violations, 2 for an invalid command line */
 export async function main(args: readonly string[]): Promise<number> {
   const options = parseOptions(args);
   if (typeof options === 'string') {
@@ -13,11 +13,11 @@ export async function main(args: readonly string[]): Promise<number> {
   }
   const interruption = new AbortController();
   const interrupt = (): void => {
-    process.stdout.write('interrupted: ending what is under way\n');
+    process.stdout.write('interrupted: finishing the current operations\n');
     interruption.abort();
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupt);
-  // Ctrl-C also ends a `tee` that reads this, and namespaces and mounts are still to be removed.
+  // Ctrl-C also stops a `tee` that reads this output, and the namespaces and mounts must still be removed.
   process.stdout.on('error', () => interruption.abort());
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   say(`seed ${options.seed}: repeat this run with --seed ${options.seed}`);

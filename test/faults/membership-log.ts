@@ -1,4 +1,4 @@
-/** Joins during a run, and what the checker of membership needs to know about them. */
+/** Performs the joins of a run, and records them for the membership checker. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -27,35 +27,35 @@ export class MembershipLog {
     return this.names.get(member) ?? member.name;
   }
 
-  /** @param name the token's, where it is not the member's own */
+  /** @param name the name in the token, if it differs from the member's */
   async join(member: Member, token: string, name = member.name): Promise<void> {
     this.names.set(member, name);
     const { daemon } = member;
     const result = await daemon.tryJoin(token, { name, address: member.address });
     const isIn = result.code === 0;
-    // A command that was cut off may have been obeyed all the same.
+    // A command that was killed may still have taken effect.
     const outcome = isIn ? 'ok' : result.code === null ? 'unknown' : 'failed';
     this.tokenUses.push({ token, member: member.name, outcome });
     if (!isIn) throw new Error(`${member.name} did not join: ${result.err.trim()}`);
     this.cluster.joined.add(member);
   }
 
-  /** A join while all members are up: each of them has to be told, within a minute. */
+  /** Joins a member while all others are up. Each of them must be notified within a minute. */
   async joinWitnessed(member: Member): Promise<void> {
     const witnesses = this.cluster.members.map(({ name }) => name);
     await member.daemon.start();
     await this.join(member, await this.cluster.token(member.name));
     this.joins.push({ member: member.name, witnesses });
-    // The checker, not this wait, judges whether all were told.
-    await eventually('all members to be told', TOLD_LIMIT_MS, async () => {
+    // A timeout here is not an error: the checker decides whether all members were notified.
+    await eventually('all members to be notified', TOLD_LIMIT_MS, async () => {
       const told = (await this.cluster.hookRuns()).filter(
         ({ hook, about }) => hook === 'newMember' && about === member.name,
       );
-      if (told.length < witnesses.length) throw new Error(`${told.length} were told`);
+      if (told.length < witnesses.length) throw new Error(`${told.length} were notified`);
     }).catch(() => undefined);
   }
 
-  /** Ends a member that has been removed, and lets it start as new. */
+  /** Kills a removed member and deletes its state, so that it can start from scratch. */
   async forget(member: Member): Promise<void> {
     await member.daemon.destroy();
     const { stateDir } = member.daemon;
@@ -65,7 +65,7 @@ export class MembershipLog {
     );
   }
 
-  /** What there is to check, once the cluster is quiet. */
+  /** Collects the history to check. Call it when the cluster is idle. */
   async history(): Promise<MembershipHistory> {
     const records = await Promise.all(this.cluster.members.map((member) => recordsOf(member)));
     const { tokenUses, joins } = this;

@@ -1,4 +1,4 @@
-/** A host that vanishes in the middle of a transaction. */
+/** A host loses power in the middle of a write transaction. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -17,11 +17,11 @@ const whyNot = await NamespaceNetwork.create(1).then(
 );
 
 it.for([
-  ['a member of ours that waits for an answer', 'ours', 'waits'],
-  ['one in Go that waits for an answer', 'go', 'waits'],
-  ['one in Go between two statements', 'go', 'rests'],
+  ['one of our members, waiting for a response', 'ours', 'waits'],
+  ['a Go member, waiting for a response', 'go', 'waits'],
+  ['a Go member, between two statements', 'go', 'rests'],
 ])(
-  'keeps others from writing no longer than a statement may take: %s',
+  'other writers are blocked for less than the statement timeout: %s',
   { timeout: LIMIT_MS },
   async ([, ...how], { skip }) => {
     if (whyNot !== undefined) skip(whyNot);

@@ -1,4 +1,4 @@
-/** Random choices that are the same for the same seed. */
+/** A seeded random number generator. */
 
 export class Random {
   private state: number;
@@ -7,7 +7,7 @@ export class Random {
     this.state = seed >>> 0;
   }
 
-  /** A stream of choices of its own, which does not depend on how many this one has made. */
+  /** Creates an independent generator that does not depend on how many numbers this one has produced. */
   fork(name: string): Random {
     let hash = this.seed ^ 0x9e3779b9;
     for (const char of name) hash = Math.imul(hash ^ (char.codePointAt(0) ?? 0), 0x01000193);

@@ -1,4 +1,4 @@
-/** A run: a cluster under load, faults by schedule, and at the end the judgement of the checkers. */
+/** One run: puts a cluster under load, injects the scheduled faults, and checks the histories. */
 import { eventually } from '../support/eventually.js';
 import { checkElections } from './checkers/elections.js';
 import { checkMembership } from './checkers/membership.js';
@@ -18,7 +18,7 @@ import type { RunReport, WorkloadReport, WriteGap } from './report/report.js';
 import { SchemaWatch } from './schema-watch.js';
 import { createWorkload, Session, type Workload, type WorkloadName } from './workloads/index.js';
 
-/** A cluster that has no reason not to work does so within this time, milliseconds. */
+/** A cluster without faults must recover within this time. */
 const RECOVERY_LIMIT_MS = 120_000;
 
 export interface RunOptions extends FaultClusterOptions {
@@ -26,23 +26,23 @@ export interface RunOptions extends FaultClusterOptions {
   /** Milliseconds of load and faults. */
   readonly durationMs: number;
   readonly workloads: readonly WorkloadName[];
-  /** Clients of each workload at each member: several of them write together. Default 1. */
+  /** The number of clients per workload and member. Concurrent clients exercise group commit. Default: 1. */
   readonly clients?: number;
   /** Names of the faults to choose from. Default: all. */
   readonly faults?: readonly string[];
-  /** Instead of a schedule by seed: these moments, and no others. */
+  /** Fixed steps to use instead of a seeded schedule. */
   readonly moments?: readonly Moment[];
-  /** Leaders killed at the end, one after the other, for the measurement of unavailability. Default 0. */
+  /** How many leaders to kill at the end, one at a time, to measure unavailability. Default: 0. */
   readonly leaderKills?: number;
-  /** As many are then cut off from the network. Default 0. */
+  /** How many leaders to partition after that. Default: 0. */
   readonly leaderCuts?: number;
-  /** Another release that every member is restarted as, in the course of the run. */
+  /** A release to which every member is upgraded during the run. */
   readonly upgradeTo?: string;
-  /** Ends the run early; what was recorded until then is checked. */
+  /** Stops the run early. The history so far is still checked. */
   readonly signal?: AbortSignal;
 }
 
-/** @returns a report also when the run could not be finished, with the reason in it */
+/** @returns a report, which includes the reason if the run did not finish */
 export async function runUnderFaults(options: RunOptions): Promise<RunReport> {
   const cluster = await FaultCluster.form(options);
   let report: RunReport | undefined;
@@ -50,7 +50,7 @@ export async function runUnderFaults(options: RunOptions): Promise<RunReport> {
     report = await runOn(cluster, options);
     return report;
   } finally {
-    // What was found out is told in any case.
+    // Return the report even if the cleanup fails.
     await cluster.close().catch((error: unknown) => {
       if (report === undefined) throw error;
       options.say(`closing the cluster failed: ${explain(error)}`);
@@ -58,7 +58,7 @@ export async function runUnderFaults(options: RunOptions): Promise<RunReport> {
   }
 }
 
-/** As {@link runUnderFaults}, on a cluster that the caller has formed and closes. */
+/** Like {@link runUnderFaults}, on a cluster that the caller creates and closes. */
 export async function runOn(cluster: FaultCluster, options: RunOptions): Promise<RunReport> {
   const random = new Random(options.seed);
   const machine = new MachineWatch();
@@ -172,7 +172,7 @@ async function inject(
   }
 }
 
-/** Everything is read once more, through every member. */
+/** Reads all data one last time through every member. */
 async function lastLook(cluster: FaultCluster, workloads: readonly Workload[]): Promise<void> {
   for (const workload of workloads) {
     for (const member of cluster.members) {

@@ -1,4 +1,4 @@
-/** Looks at the versions of database and members all the time, for the checker of schemas. */
+/** Samples the schema versions of the database and the members throughout a run, for the schema checker. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { SchemaObservation } from './checkers/schema.js';
@@ -23,10 +23,10 @@ export class SchemaWatch {
     private readonly clock: () => number,
   ) {
     this.watching = this.watch();
-    this.watching.catch(() => undefined); // told by stop()
+    this.watching.catch(() => undefined); // stop() rethrows the error
   }
 
-  /** @throws Error when an answer was none that can be understood */
+  /** @throws Error if a response was malformed */
   async stop(): Promise<void> {
     this.over.abort();
     await this.watching;
@@ -37,14 +37,14 @@ export class SchemaWatch {
     while (!signal.aborted) {
       try {
         const seen = await this.cluster.anywhere(
-          'a look at the schema',
+          'the schema versions',
           (member) => member.ask('GET', '/1.0/workload/schema'),
           LIMIT_MS,
         );
         this.observations.push({ at: this.clock(), ...look.parse(seen) });
       } catch (error) {
         if (error instanceof z.ZodError) throw error;
-        // Nobody answers at the moment.
+        // No member is responding. Skip this sample.
       }
       await sleep(INTERVAL_MS, undefined, { signal }).catch(() => undefined);
     }

@@ -1,7 +1,7 @@
 /**
- * The short form of the proof under faults: a few of them, one after the other, on a cluster under load.
+ * A short fault test: a few faults in sequence on a cluster under load.
  *
- * `npm run test:faults` is the long one.
+ * `npm run test:faults` runs the long one.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -15,7 +15,7 @@ import { runOn } from './run.js';
 import { Session, WORKLOAD_NAMES, type Reply } from './workloads/index.js';
 
 const LIMIT_MS = 600_000;
-/** For what takes a second where nothing else runs. */
+/** A generous timeout for steps that take a second on an idle machine. */
 const PATIENCE_MS = 180_000;
 
 const moment = (durationMs: number, ...faults: string[]): Moment => ({
@@ -44,7 +44,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close(), LIMIT_MS);
 
 it(
-  'keeps every promise when the leader crashes or is cut off, and when an application stalls',
+  'keeps every guarantee when the leader crashes or is partitioned, and when an application stalls',
   async () => {
     const moments = [
       moment(2_000, 'crash-leader'),
@@ -66,7 +66,7 @@ it(
 );
 
 it.runIf(process.getuid?.() === 0)(
-  'turns writes away at a follower whose disk is full, loses none, and takes them again when there is space',
+  'a follower with a full disk rejects writes, loses none, and accepts them again when space is freed',
   async () => {
     const leader = await cluster.leader();
     const [follower, other] = cluster.members.filter((member) => member !== leader);
@@ -74,7 +74,7 @@ it.runIf(process.getuid?.() === 0)(
     const processId = follower.daemon.pid;
     const heal = await fillDisk(follower);
     try {
-      await eventually('the follower to refuse a write', PATIENCE_MS, async () => {
+      await eventually('the follower to reject a write', PATIENCE_MS, async () => {
         const reply = await add(follower, 1);
         expect(reply).toMatchObject({
           outcome: 'failed',
@@ -85,9 +85,9 @@ it.runIf(process.getuid?.() === 0)(
       });
       for (let element = 2; element < 30; element += 1) {
         const asked = element % 2 === 0 ? leader : other;
-        await eventually('the others to take a write', PATIENCE_MS, async () => {
+        await eventually('the others to accept a write', PATIENCE_MS, async () => {
           expect(await add(asked, element)).toMatchObject({ outcome: 'ok' });
-          // More than the follower has allocated in advance.
+          // More data than the follower has preallocated.
           await asked.ask('POST', '/1.0/workload/ballast', { bytes: 512 * 1024 });
         });
       }
@@ -95,15 +95,15 @@ it.runIf(process.getuid?.() === 0)(
     } finally {
       await heal();
     }
-    await eventually('the follower to take a write', PATIENCE_MS, async () => {
+    await eventually('the follower to accept a write', PATIENCE_MS, async () => {
       expect(await add(follower, 30)).toMatchObject({ outcome: 'ok' });
     });
     expect(follower.daemon.pid).toBe(processId);
 
-    // Without the other one, nothing is acknowledged that the follower has not got on its own disk.
+    // With the third member frozen, every commit needs the follower's disk.
     other.signalAll('SIGSTOP');
     try {
-      await eventually('the follower to make up the majority', PATIENCE_MS, async () => {
+      await eventually('the follower to complete the quorum', PATIENCE_MS, async () => {
         expect(await add(leader, 31)).toMatchObject({ outcome: 'ok' });
       });
       expect(await read(follower)).toEqual(
@@ -119,7 +119,7 @@ it.runIf(process.getuid?.() === 0)(
 /** Elements that no workload uses. */
 const BASE = 2_000_000_000;
 
-/** Once more is no error: an answer may have been lost. */
+/** A duplicate counts as success, because the response to an earlier attempt may have been lost. */
 async function add(member: Member, element: number): Promise<Reply> {
   const reply = await new Session(-1, member).ask('set', { kind: 'add', element: BASE + element });
   const isThere = reply.outcome !== 'ok' && reply.reason.startsWith('409 CONSTRAINT');

@@ -1,4 +1,7 @@
-/** Files of every release: this version opens each state directory with all of its data, and restores each backup. */
+/**
+ * Checks that this version opens the state directories of every release with all their data, and restores their
+ * backups.
+ */
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
@@ -13,7 +16,7 @@ import { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 
 const LIMIT_MS = 60_000;
-/** The members have fixed addresses; only the test run that listens here may start them. */
+/** The golden members have fixed addresses. Listening on this port is the lock for using them. */
 const TURN = { host: '127.87.65.1', port: 18_442 };
 
 const versions = (await readdir(import.meta.dirname, { withFileTypes: true }))
@@ -33,7 +36,7 @@ const results = z.record(z.string(), z.unknown());
 const recorded = z.record(z.enum(ENGINES), z.object({ application: results, cluster: results }));
 const sqlBatch = z.object({ Results: z.tuple([z.object({ rows: z.unknown() })]) });
 
-/** What the release returned for its own data. The first release has no record. */
+/** The query results that the release recorded for its own data. The first release recorded none. */
 async function recordedBy(version: string, engine: Engine) {
   if (version === '0.1.0') return { application: {}, cluster: {} };
   const text = await readFile(join(import.meta.dirname, version, 'expected.json'), 'utf8');
@@ -90,7 +93,7 @@ describe.each(versions)('a member of version %s', (version) => {
     { engine: 'dqlite' as const, members: ['dqlite', 'spare'], tokens: ['unspent'] },
     { engine: 'sqlite' as const, members: ['sqlite'], tokens: [] },
   ])(
-    'on $engine starts with its rows, its members and its tokens, and takes new ones',
+    'on $engine starts with its rows, members and tokens, and accepts writes',
     async ({ engine, members, tokens }) => {
       const opened = await open(version, engine);
       const items = await opened.request('GET', '/1.0/items');

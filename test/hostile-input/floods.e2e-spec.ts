@@ -1,6 +1,6 @@
 /**
- * Strangers who take what they can get from the leader of a cluster, over its network listener and its control
- * socket: meanwhile writes and heartbeats go on, nobody is elected, and afterwards nothing is left of them.
+ * Unauthenticated clients flood the leader's network listener and control socket. Writes and heartbeats must continue,
+ * no election may occur, and the leader must release all resources afterwards.
  */
 import { stat } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -16,15 +16,15 @@ import { descriptorLimit, resourcesOf, type Resources } from './resources.js';
 import { placeOf, Strangers } from './strangers.js';
 
 const LIMIT_MS = 120_000;
-/** As many connections of strangers as a listener keeps by default. */
+/** The default of `maxUntrustedConnections`. */
 const KEPT = 1_024;
-/** Twice that, as far as this process may open them. */
+/** Twice that limit, if this process may open that many descriptors. */
 const HALF_OPEN = Math.min(2_000, descriptorLimit() - 500);
-/** Descriptors that come and go with the members' own connections. */
+/** Tolerance for the descriptors of the members' own connections. */
 const OWN_DESCRIPTORS = 40;
-/** What a heap that has grown and emptied again keeps of its pages, bytes. */
+/** Tolerance in bytes for pages that the heap keeps after it has grown. */
 const KEPT_MEMORY = 150 * 1024 * 1024;
-/** What a member may say meanwhile of other things, bytes. */
+/** Tolerance in bytes for unrelated log lines. */
 const KEPT_LOG = 4_096;
 /** Writes that must succeed while a flood lasts. */
 const WRITES = 10;
@@ -32,13 +32,13 @@ const WRITES = 10;
 const HEADERS_WITHOUT_END = 'GET /core/1.0 HTTP/1.1\r\nHost: x\r\nX-Slow: ';
 const BODY_WITHOUT_END =
   'POST /core/internal/cluster HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n{"name":"';
-/** The record of a handshake that announces 512 bytes of ClientHello, of which none follows. */
+/** A TLS record header that announces a ClientHello of 512 bytes, which never arrives. */
 const HALF_HELLO = Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]);
 const LARGE_BODY = 'x'.repeat(5 * 1024 * 1024);
 
 const heartbeats = z.array(z.object({ name: z.string(), last_heartbeat: z.coerce.date() }));
 
-describe('a leader that strangers flood', () => {
+describe('a leader under a flood of unauthenticated clients', () => {
   let cluster: TestCluster;
   let leader: Daemon;
   let before: Resources;
@@ -51,7 +51,7 @@ describe('a leader that strangers flood', () => {
     leader = await cluster.leader();
     const other = cluster.members.find((member) => member !== leader);
     if (other === undefined) throw new Error('there is no follower');
-    // On a busy machine a handshake can be the oldest one, which makes way for those of strangers.
+    // On a busy machine, a writer's handshake can be the oldest and be evicted, so the writers retry it.
     load = await Load.on(leader, other, 2, 'repeat');
     await written(WRITES);
     before = resourcesOf(leader.pid);
@@ -81,7 +81,7 @@ describe('a leader that strangers flood', () => {
     });
   }
 
-  /** Waits until the strangers' descriptors are closed again. */
+  /** Waits until the daemon has closed the flood's descriptors. */
   async function isRidOfThem(): Promise<void> {
     await eventually('the descriptors to be closed', LIMIT_MS, () => {
       const { descriptors } = resourcesOf(leader.pid);
@@ -90,7 +90,7 @@ describe('a leader that strangers flood', () => {
     });
   }
 
-  it('works on while headers and bodies never end', async () => {
+  it('stays available while headers and bodies never finish', async () => {
     using strangers = new Strangers();
     for (let count = 0; count < 50; count += 1) {
       const path = leader.socketPath;
@@ -99,7 +99,7 @@ describe('a leader that strangers flood', () => {
         strangers.drip(await strangers.plain({ path }, bytes), 'x');
       }
     }
-    // On a busy machine the first headers have had their time by now.
+    // On a busy machine, the first connections have already hit the header timeout.
     expect(strangers.open).toBeGreaterThanOrEqual(100);
 
     await worksOn();
@@ -108,7 +108,7 @@ describe('a leader that strangers flood', () => {
     await isRidOfThem();
   });
 
-  it('works on while bodies are sent that are too large', async () => {
+  it('stays available while oversized bodies arrive', async () => {
     const onNetwork = { path: '/core/internal/cluster', tls: { rejectUnauthorized: false } };
     const answers = Promise.all(
       Array.from({ length: 20 }, async (_, at) => {
@@ -126,7 +126,7 @@ describe('a leader that strangers flood', () => {
     await isRidOfThem();
   });
 
-  it('works on, and keeps a bounded number, while handshakes are not begun or not ended', async () => {
+  it('stays available, with a bounded number of connections, while handshakes never start or finish', async () => {
     expect(HALF_OPEN).toBeGreaterThan(KEPT);
     using strangers = new Strangers();
     for (let count = 0; count < HALF_OPEN; count += 1) {
@@ -141,7 +141,7 @@ describe('a leader that strangers flood', () => {
     await isRidOfThem();
   });
 
-  it('works on while strangers ask for all that they may and may not have', async () => {
+  it('stays available while unauthenticated clients send allowed and forbidden requests', async () => {
     const { metadata } = await leader.request('GET', '/core/1.0/cluster');
     const [member] = z.array(z.looseObject({})).parse(metadata);
     const { certificate } = await generateKeyPair({ commonName: 'c9' });
@@ -174,12 +174,12 @@ describe('a leader that strangers flood', () => {
       await Promise.all(flood);
     }
     expect([...statuses].toSorted()).toEqual([200, 400, 403, 404]);
-    // Strangers must not fill the disk with what is said about them.
+    // Unauthenticated clients must not be able to fill the disk with log lines.
     expect((await stat(leader.logFile)).size - logged).toBeLessThan(KEPT_LOG);
     await isRidOfThem();
   });
 
-  it('has acknowledged every write, without an election, and has its memory back', async () => {
+  it('acknowledged every write without an election, and released its memory', async () => {
     const outcomes = await load.end();
 
     expect(outcomes.filter(({ kind }) => kind !== 'answered')).toEqual([]);

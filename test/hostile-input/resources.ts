@@ -1,4 +1,4 @@
-/** What a process holds, as the operating system sees it. */
+/** Reads a process's resource usage from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 /** Open descriptors and resident memory of a process. */
@@ -8,7 +8,7 @@ export interface Resources {
   readonly memory: number;
 }
 
-/** What the process holds now. */
+/** The current resource usage of the process. */
 export function resourcesOf(pid: number): Resources {
   const kilobytes = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
   return {
@@ -17,7 +17,7 @@ export function resourcesOf(pid: number): Resources {
   };
 }
 
-/** How many descriptors this process may open; Node raises the soft limit to the hard one by itself. */
+/** How many descriptors this process may open. Node raises the soft limit to the hard limit at startup. */
 export function descriptorLimit(): number {
   const limits = readFileSync('/proc/self/limits', 'utf8');
   const soft = /^Max open files\s+(\S+)/m.exec(limits)?.[1];

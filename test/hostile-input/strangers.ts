@@ -1,4 +1,4 @@
-/** Clients without a certificate that take what they can get, and are slow to take it. */
+/** Slow clients without a certificate that hold connections open. */
 import { once } from 'node:events';
 import { connect as connectPlain, type NetConnectOpts, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 const LIMIT_MS = 120_000;
 const DRIP_MS = 100;
 
-/** Where a daemon's Core API is. */
+/** Splits an address into host and port. */
 export function placeOf(address: string): { readonly host: string; readonly port: number } {
   const { hostname, port } = new URL(`tcp://${address}`);
   return { host: hostname, port: Number(port) };
@@ -17,7 +17,7 @@ export class Strangers implements Disposable {
   private readonly sockets: Socket[] = [];
   private readonly drips: NodeJS.Timeout[] = [];
 
-  /** How many of them the daemon has not ended yet. */
+  /** How many connections the daemon has not closed yet. */
   get open(): number {
     return this.sockets.filter((socket) => !socket.destroyed && !socket.readableEnded).length;
   }
@@ -30,7 +30,7 @@ export class Strangers implements Disposable {
     return socket;
   }
 
-  /** Shakes hands, and sends `bytes`. */
+  /** Completes a TLS handshake, and sends `bytes`. */
   async secure(address: string, bytes: string | Buffer = ''): Promise<Socket> {
     const socket = connectTls({ ...placeOf(address), rejectUnauthorized: false });
     this.keep(socket);
@@ -39,7 +39,7 @@ export class Strangers implements Disposable {
     return socket;
   }
 
-  /** Lets a byte follow now and then. */
+  /** Sends one more byte at regular intervals. */
   drip(socket: Socket, byte: string): void {
     this.drips.push(
       setInterval(() => {
@@ -48,7 +48,7 @@ export class Strangers implements Disposable {
     );
   }
 
-  /** Goes away without a word. */
+  /** Destroys all connections. */
   leave(): void {
     for (const drip of this.drips.splice(0)) clearInterval(drip);
     for (const socket of this.sockets.splice(0)) socket.destroy();

@@ -1,4 +1,7 @@
-/** Our members beside Go's: the `dqlite` shell on our cluster, and mixed clusters that fail over both ways. */
+/**
+ * Interoperability with go-dqlite: its `dqlite` shell on our cluster, and mixed clusters that fail over in both
+ * directions.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +12,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { DqliteDemo, dqliteShell, missingPrograms } from './go-dqlite.js';
 
-/** What Go's members use, and the whole cluster must agree on. */
+/** The network latency of Go nodes. All nodes of a cluster must use the same value. */
 const GO_LATENCY_MS = 500;
 const WAIT_MS = 90_000;
 
@@ -117,7 +120,7 @@ describe.skipIf(missing !== undefined)(`with go-dqlite (${missing ?? 'installed'
     expect(after).toEqual([['another leads']]);
   });
 
-  it('joins a cluster that Go leads, leads it when Go dies, and takes Go back', async () => {
+  it('joins a cluster with a Go leader, takes over when that leader dies, and accepts its return', async () => {
     const [go = '', ours = '', other = '', api = ''] = await freeAddresses(4);
     const demo = startDemo(go, api, []);
     await eventually('a write on the Go member', WAIT_MS, () => demo.put('before', 'go leads'));

@@ -7,7 +7,7 @@ describe('elections', () => {
     ['stall-leader', 0],
     ['stall-leader', 1],
     ['crash-leader', 3],
-  ])('%s may cost %d', (fault, elections) => {
+  ])('%s may cause %d', (fault, elections) => {
     expect(checkElections([{ faults: [fault], elections }]).violations).toEqual([]);
   });
 
@@ -16,11 +16,11 @@ describe('elections', () => {
     ['stall-leader', 2],
     ['busy-processors', 1],
     ['distance', 1],
-  ])('%s may not cost %d', (fault, elections) => {
+  ])('%s must not cause %d', (fault, elections) => {
     expect(checkElections([{ faults: [fault], elections }]).violations).toHaveLength(1);
   });
 
-  it('of two faults at a time are nobody’s', () => {
+  it('are not attributed to either of two simultaneous faults', () => {
     const moment = { faults: ['stall-follower', 'crash-leader'], elections: 2 };
     expect(checkElections([moment]).violations).toEqual([]);
   });

@@ -5,11 +5,11 @@ import { realTimeEdges } from './real-time.js';
 const edge = (from: number, to: number): Edge => ({ from, to, kind: 'ww', why: '' });
 
 describe('cycles', () => {
-  it('are none in a graph that has an order', () => {
+  it('are not found in an acyclic graph', () => {
     expect(cycles(4, [edge(0, 1), edge(1, 2), edge(0, 2), edge(3, 2)])).toEqual([]);
   });
 
-  it('are found, one for each group, as short as they are', () => {
+  it('are found, a short one for each strongly connected component', () => {
     const found = cycles(7, [
       edge(0, 1),
       edge(1, 2),
@@ -26,8 +26,8 @@ describe('cycles', () => {
   });
 });
 
-describe('the order of the clock', () => {
-  it('leaves out what follows from the rest, and orders nothing that overlaps', () => {
+describe('the real-time order', () => {
+  it('omits transitive edges, and does not order overlapping spans', () => {
     const edges = realTimeEdges([
       { began: 0, ended: 1 },
       { began: 2, ended: 3 },

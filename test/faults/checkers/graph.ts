@@ -1,16 +1,19 @@
-/** A graph of transactions whose edges say why one came before the other, and the search for cycles in it. */
+/** A dependency graph of transactions, and the search for cycles in it. */
 
-/** The kind of a dependency; the same two transactions may have several. */
+/** A dependency. Two transactions can have several of different kinds. */
 export interface Edge {
   readonly from: number;
   readonly to: number;
-  /** `ww`: overwrote; `wr`: read what the other wrote; `rw`: read what the other overwrote; `rt`: ended before it began. */
+  /**
+   * `ww`: `to` overwrote `from`. `wr`: `to` read the write of `from`. `rw`: `to` overwrote what `from` read. `rt`:
+   * `from` finished before `to` started.
+   */
   readonly kind: 'ww' | 'wr' | 'rw' | 'rt';
-  /** What the edge was concluded from. */
+  /** The observation from which the edge was inferred. */
   readonly why: string;
 }
 
-/** A short cycle for each group of nodes that lie on a cycle together; none when the graph has an order. */
+/** Returns a short cycle for each strongly connected component, or none if the graph is acyclic. */
 export function cycles(nodes: number, edges: readonly Edge[]): Edge[][] {
   const outgoing: Edge[][] = Array.from({ length: nodes }, () => []);
   for (const edge of edges) outgoing[edge.from]?.push(edge);
@@ -39,14 +42,14 @@ function pathTo(node: number, start: number, reachedBy: ReadonlyMap<number, Edge
   const path: Edge[] = [];
   for (let at = node; at !== start;) {
     const edge = reachedBy.get(at);
-    if (edge === undefined) throw new Error('a node was reached from nowhere');
+    if (edge === undefined) throw new Error('a node on the path has no incoming edge');
     path.unshift(edge);
     at = edge.from;
   }
   return path;
 }
 
-/** Strongly connected components, after Tarjan, without recursion: histories are long. */
+/** Tarjan's algorithm for strongly connected components. It is iterative because histories are long. */
 function components(outgoing: readonly Edge[][]): number[][] {
   const index = new Int32Array(outgoing.length).fill(-1);
   const low = new Int32Array(outgoing.length);

@@ -1,15 +1,15 @@
 /**
- * Whether a history of one object can be explained by operations that take effect one after the other, each between
- * its beginning and its end: the search of Wing and Gong, with Lowe's memory of the configurations that led nowhere.
+ * Checks whether the history of one object is linearizable: whether each operation can take effect at one instant
+ * between its start and its end. Uses the search of Wing and Gong, with Lowe's cache of visited configurations.
  */
 import type { Operation } from '../history/operation.js';
 
-/** How the object behaves. States are compared by their text. */
+/** The sequential specification of the object. States are strings. */
 export interface Model<Call, Answer> {
   readonly initial: string;
   /**
-   * The state after `call`, or undefined when the object would not have answered `answer`. Without an answer every
-   * outcome is possible, and the call has to be possible in every state.
+   * Returns the state after `call`, or undefined if the object could not have returned `answer`. If the result is
+   * unknown, the call must be possible in every state.
    */
   step(
     state: string,
@@ -20,7 +20,7 @@ export interface Model<Call, Answer> {
 
 export type Linearizability = 'yes' | 'no' | 'undecided';
 
-/** One end of an operation in the order of time; a call knows its return. */
+/** The call or the return of an operation, in a list ordered by time. */
 interface Event {
   readonly operation: number;
   readonly isCall: boolean;
@@ -28,12 +28,12 @@ interface Event {
   next: Event | undefined;
 }
 
-/** Configurations looked at before giving up: some seconds and some hundred megabytes at most. */
+/** The search gives up after this many configurations, which takes a few seconds and a few hundred megabytes. */
 const MAX_CONFIGURATIONS = 500_000;
 
 /**
- * @param operations of one object; failed ones are left out, as they had no effect. Unknown ones may take effect at any
- * time after they began, or never, which is the same as at the very end.
+ * @param operations the operations on one object. Failed operations had no effect and are ignored. An operation with an
+ * unknown outcome may take effect at any time after its start, or never, which is equivalent to the very end.
  */
 export function linearizability<Call, Answer>(
   operations: readonly Operation<Call, Answer>[],
@@ -50,7 +50,7 @@ export function linearizability<Call, Answer>(
   let event = head.next;
 
   for (;;) {
-    // What is left is unknown, and may as well never have happened.
+    // The remaining operations have unknown outcomes, and may never have taken effect.
     if (unfinished === 0 || event === undefined) return 'yes';
     if (event.isCall) {
       const operation = relevant[event.operation];
@@ -73,7 +73,7 @@ export function linearizability<Call, Answer>(
       event = event.next;
       continue;
     }
-    // A return whose call could not be put anywhere before it: the last choice was wrong.
+    // This operation returns before its call could be linearized. Backtrack.
     const last = path.pop();
     if (last === undefined) return 'no';
     state = last.state;
@@ -93,7 +93,7 @@ function stepOf<Call, Answer>(
   return model.step(state, operation.call, answer);
 }
 
-/** Calls and returns as a list in the order of time; an unknown operation has no return. */
+/** Builds the list of calls and returns in time order. An operation with an unknown outcome has no return. */
 function timeline<Call, Answer>(
   operations: readonly Operation<Call, Answer>[],
 ): { head: Event; returns: (Event | undefined)[] } {
@@ -111,7 +111,7 @@ function timeline<Call, Answer>(
     const call = { time: operation.began, event: make(at, true) };
     return end === undefined ? [call] : [call, { time: operation.ended, event: end }];
   });
-  // At the same instant a call comes first: the two were then concurrent.
+  // On a tie, the call comes first, which makes the two operations concurrent.
   timed.sort((a, b) => a.time - b.time || Number(b.event.isCall) - Number(a.event.isCall));
   const head = make(-1, true);
   let last = head;
@@ -128,7 +128,7 @@ function lift(call: Event, end: Event | undefined): void {
   if (end !== undefined) remove(end);
 }
 
-/** In the opposite order, so that each finds its neighbours as it left them. */
+/** Reverses `lift` in the opposite order, so that each event's neighbors are still valid. */
 function unlift(call: Event, end: Event | undefined): void {
   if (end !== undefined) insert(end);
   insert(call);

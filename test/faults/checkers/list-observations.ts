@@ -1,4 +1,6 @@
-/** What the reads of append-only lists say about the order of the appends, and what is wrong by itself. */
+/**
+ * Infers the order of appends from reads of append-only lists, and finds the anomalies that need no dependency graph.
+ */
 import type { Operation } from '../history/operation.js';
 import type { Violation } from './violation.js';
 
@@ -9,7 +11,7 @@ export type ListStep =
 
 export interface ListCall {
   readonly steps: readonly ListStep[];
-  /** Whether it may read what is older than its beginning: it only reads, at the level `leader`. */
+  /** Whether stale reads are allowed: the transaction only reads, at the `leader` level. */
   readonly mayBeStale: boolean;
 }
 
@@ -17,7 +19,7 @@ export interface ListCall {
 export type ListAnswer = readonly (readonly number[] | null)[];
 export type ListOperation = Operation<ListCall, ListAnswer>;
 
-/** What a transaction read before it appended anything to the list itself. */
+/** A read of other transactions' appends, without those of the reading transaction. */
 export interface ExternalRead {
   readonly transaction: number;
   readonly key: string;
@@ -28,14 +30,14 @@ export interface ListObservations {
   readonly reads: readonly ExternalRead[];
   /** The transaction that appended a value, by `key value`. */
   readonly writers: ReadonlyMap<string, number>;
-  /** The longest version that anybody saw, by key. */
+  /** The longest observed version of each list. */
   readonly versions: ReadonlyMap<string, readonly number[]>;
   readonly violations: readonly Violation[];
 }
 
 export const element = (key: string, value: number): string => `${key} ${value}`;
 
-/** @param transactions in any order; a transaction's number is its place here */
+/** @param transactions in any order; the index identifies the transaction */
 export function observeLists(transactions: readonly ListOperation[]): ListObservations {
   const violations: Violation[] = [];
   const blame = (what: string, ...evidence: string[]): void =>
@@ -53,7 +55,7 @@ export function observeLists(transactions: readonly ListOperation[]): ListObserv
     for (const value of seen) {
       const writer = writers.get(element(key, value));
       const outcome = writer === undefined ? undefined : transactions[writer]?.outcome;
-      if (outcome === undefined) blame(`nobody appended ${value} to list ${key}`, seen.join());
+      if (outcome === undefined) blame(`no transaction appended ${value} to list ${key}`, seen.join());
       if (outcome === 'failed')
         blame(`list ${key} holds ${value}, whose transaction failed`, seen.join());
     }
@@ -78,7 +80,7 @@ function writersOf(transactions: readonly ListOperation[]): Map<string, number> 
   return writers;
 }
 
-/** The reads that say something about other transactions; blames what contradicts its own transaction. */
+/** Returns the transaction's external reads, and reports reads that contradict its own earlier steps. */
 function readsOf(
   operation: ListOperation,
   transaction: number,
@@ -86,7 +88,7 @@ function readsOf(
 ): ExternalRead[] {
   if (operation.outcome !== 'ok') return [];
   const external: ExternalRead[] = [];
-  /** What the transaction must see from now on; only the end of it when it has not read the list. */
+  /** The list that later reads must see. Until the transaction has read the list, only its suffix is known. */
   const expected = new Map<string, { known: boolean; list: number[] }>();
   operation.call.steps.forEach((step, at) => {
     const before = expected.get(step.key);

@@ -4,7 +4,7 @@ import { checkLists, type ListOperation, type ListStep } from './lists.js';
 const append = (key: string, value: number): ListStep => ({ kind: 'append', key, value });
 const read = (key: string): ListStep => ({ kind: 'read', key });
 
-/** A transaction of steps with their answers: `[append('x', 1)]` or `[read('x'), [1, 2]]`. */
+/** Builds a transaction from steps and their results: `[append('x', 1)]` or `[read('x'), [1, 2]]`. */
 function txn(
   began: number,
   ended: number,
@@ -30,7 +30,7 @@ describe('a history of lists is accepted', () => {
   it.each<[string, ListOperation[]]>([
     ['when it is empty', []],
     [
-      'when one after the other sees what came before',
+      'when each transaction sees the earlier ones',
       [
         txn(0, 1, [[append('x', 1)]]),
         txn(2, 3, [[read('x'), [1]], [append('x', 2)]]),
@@ -61,11 +61,11 @@ describe('a history of lists is accepted', () => {
       [not('unknown', 0, [append('x', 1)]), txn(5, 6, [[read('x'), []]])],
     ],
     [
-      'when a failed one is not seen',
+      'when a failed transaction is not seen',
       [not('failed', 0, [append('x', 1)]), txn(5, 6, [[read('x'), []]])],
     ],
     [
-      'when a read that may be stale is',
+      'when a read is stale and may be',
       [txn(0, 1, [[append('x', 1)]]), txn(5, 6, [[read('x'), []]], true)],
     ],
   ])('%s', (_, history) => {
@@ -73,7 +73,7 @@ describe('a history of lists is accepted', () => {
   });
 });
 
-describe('a history of lists is refused', () => {
+describe('a history of lists is rejected', () => {
   it.each<[string, RegExp, ListOperation[]]>([
     [
       'when an acknowledged append is lost',
@@ -135,7 +135,7 @@ describe('a history of lists is refused', () => {
       ],
     ],
     [
-      'when a read that may not be stale is',
+      'when a read is stale and must not be',
       /given when they ended/,
       [
         txn(0, 1, [[append('x', 1)]]),
@@ -159,7 +159,7 @@ describe('a history of lists is refused', () => {
       /whose transaction failed/,
       [not('failed', 0, [append('x', 1)]), txn(2, 3, [[read('x'), [1]]])],
     ],
-    ['when an element comes from nowhere', /nobody appended/, [txn(0, 1, [[read('x'), [7]]])]],
+    ['when an element was never appended', /no transaction appended/, [txn(0, 1, [[read('x'), [7]]])]],
     [
       'when an append is doubled',
       /twice/,
@@ -197,7 +197,7 @@ describe('a history of lists is refused', () => {
   });
 });
 
-it('a long history without fault is checked quickly', () => {
+it('accepts a long valid history', () => {
   const lists = new Map<string, number[]>();
   const history = Array.from({ length: 5000 }, (_, at) => {
     const key = `k${at % 7}`;

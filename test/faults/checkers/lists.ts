@@ -1,6 +1,6 @@
 /**
- * Transactions over append-only lists, in the manner of Elle: the lists themselves tell the order of the appends, so that
- * dependencies between transactions can be concluded, and a cycle of them is an order that cannot have been.
+ * Checks transactions on append-only lists, as Elle does. Each list records the order of its appends, which gives the
+ * dependencies between transactions. A dependency cycle proves that no serial order exists.
  */
 import { cycles, type Edge } from './graph.js';
 import {
@@ -15,8 +15,8 @@ import { verdict, type Verdict, type Violation } from './violation.js';
 export type { ListAnswer, ListCall, ListOperation, ListStep } from './list-observations.js';
 
 /**
- * Strictly serializable: one order explains all answers, and it agrees with the clock, except that transactions which
- * only read at the level `leader` may read what is older than their beginning.
+ * Checks strict serializability: one serial order must explain all results and agree with real time. Read-only
+ * transactions at the `leader` level are exempt from the real-time order.
  */
 export function checkLists(history: readonly ListOperation[]): Verdict {
   const observations = observeLists(history);
@@ -59,7 +59,7 @@ function dependencies(history: readonly ListOperation[], observations: ListObser
   return edges;
 }
 
-/** Appends that certainly happened and that no read has seen: they come after the longest version. */
+/** Acknowledged appends that no read observed. They must come after the longest observed version. */
 function acknowledgedButUnseen(
   history: readonly ListOperation[],
   { versions }: ListObservations,
@@ -86,7 +86,7 @@ function clock(history: readonly ListOperation[], { versions, writers }: ListObs
   );
   const spans = history.map(({ began, ended, outcome, call }, at) => {
     if (outcome === 'ok' && !call.mayBeStale) return { began, ended };
-    // An unknown transaction that was seen began when it began; nobody knows when it ended.
+    // An observed transaction with an unknown outcome has a known start, but no known end.
     if (outcome === 'unknown' && happened.has(at))
       return { began, ended: Number.POSITIVE_INFINITY };
     return { began: Number.NEGATIVE_INFINITY, ended: Number.POSITIVE_INFINITY };
@@ -94,7 +94,7 @@ function clock(history: readonly ListOperation[], { versions, writers }: ListObs
   return realTimeEdges(spans);
 }
 
-/** Adya's names for what a cycle is evidence of. */
+/** Names the anomaly that a cycle proves, in Adya's terms. */
 function describe(cycle: readonly Edge[], history: readonly ListOperation[]): Violation {
   const kinds = cycle.map(({ kind }) => kind);
   const antiDependencies = kinds.filter((kind) => kind === 'rw').length;

@@ -19,9 +19,9 @@ function hooks(member: string, ...names: string[]): HookRun[] {
 
 describe('a history of membership is accepted', () => {
   it.each<[string, Partial<MembershipHistory>]>([
-    ['when everything is in order', {}],
+    ['when everything is consistent', {}],
     [
-      'when one of two that shared a token was refused',
+      'when one of two that shared a token was rejected',
       {
         tokenUses: [
           { token: 't', member: 'c2', outcome: 'ok' },
@@ -44,7 +44,7 @@ describe('a history of membership is accepted', () => {
   });
 });
 
-describe('a history of membership is refused', () => {
+describe('a history of membership is rejected', () => {
   it.each<[string, RegExp, Partial<MembershipHistory>]>([
     [
       'when dqlite knows a node that the table does not',
@@ -76,7 +76,7 @@ describe('a history of membership is refused', () => {
       /out of order/,
       { hooks: hooks('c2', 'start', 'preInit', 'preJoin', 'postJoin', 'postJoin'), joins: [] },
     ],
-    ['when a witness was not told', /not told/, { joins: [{ member: 'c3', witnesses: ['c1'] }] }],
+    ['when a witness was not notified', /not notified/, { joins: [{ member: 'c3', witnesses: ['c1'] }] }],
   ])('%s', (_, what, change) => {
     const { violations } = checkMembership({ ...QUIET, ...change });
     expect(violations.map((it) => it.what).join()).toMatch(what);

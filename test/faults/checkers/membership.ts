@@ -1,11 +1,14 @@
-/** Membership: the records agree when the cluster is quiet, a token admits one member, hooks run in order and everywhere. */
+/**
+ * Checks membership: the records agree when the cluster is idle, a token admits one member, and hooks run in order on
+ * every member.
+ */
 import { verdict, type Verdict, type Violation } from './violation.js';
 
-/** Who is a member, as each of the three records has it. Names in any order. */
+/** The member names in each of the three records, in any order. */
 export interface MembershipRecords {
-  /** The table, as `observer` answers it. */
+  /** The member table, as `observer` returns it. */
   readonly table: readonly string[];
-  /** The nodes of dqlite, by the names that the table gives to their addresses, or else the address. */
+  /** The dqlite nodes, by member name, or by address if the table has no such member. */
   readonly nodes: readonly string[];
   /** The observer's trust store. */
   readonly trusted: readonly string[];
@@ -19,30 +22,33 @@ export interface TokenUse {
   readonly outcome: 'ok' | 'failed' | 'unknown';
 }
 
-/** One line of the log that a member's hooks keep. */
+/** One line of a member's hook log. */
 export interface HookRun {
   readonly member: string;
   readonly hook: string;
-  /** The member that the hook was told of, else empty. */
+  /** The member that the hook was called for, or empty. */
   readonly about: string;
 }
 
-/** A member that joined while `witnesses`, all of them reachable, were members; each has to be told. */
+/** A join during which all `witnesses` were reachable members. Each must run its `newMember` hook. */
 export interface WitnessedJoin {
   readonly member: string;
   readonly witnesses: readonly string[];
 }
 
 export interface MembershipHistory {
-  /** Taken when the cluster was quiet. */
+  /** Collected while the cluster was idle. */
   readonly records: readonly MembershipRecords[];
   readonly tokenUses: readonly TokenUse[];
-  /** Of each member in its own order. */
+  /** In the order in which each member ran them. */
   readonly hooks: readonly HookRun[];
   readonly joins: readonly WitnessedJoin[];
 }
 
-/** What may follow which hook on one member, heartbeats and those about others left out. A process may be killed after any. */
+/**
+ * The hooks that may follow each hook on one member, ignoring heartbeats and hooks about other members. A process can
+ * be killed after any hook.
+ */
 const FOLLOWS: Readonly<Record<string, readonly string[]>> = {
   '': ['start'],
   start: ['start', 'preInit', 'preRemove'],
@@ -67,7 +73,7 @@ function disagreement({ table, nodes, trusted, observer }: MembershipRecords): V
   if (new Set(texts).size === 1) return [];
   return [
     {
-      what: `the records of who is a member disagree in the eyes of ${observer}`,
+      what: `the membership records disagree on ${observer}`,
       evidence: [`table: ${texts[0]}`, `dqlite: ${texts[1]}`, `trust store: ${texts[2]}`],
     },
   ];
@@ -112,7 +118,7 @@ function joinsNotReported({ joins, hooks }: MembershipHistory): Violation[] {
           ),
       )
       .map((witness) => ({
-        what: `a member was not told of a join`,
+        what: 'a member was not notified of a join',
         evidence: [`${witness} did not run newMember for ${member}`],
       })),
   );

@@ -1,23 +1,23 @@
-/** The order that the clock on the wall gives: what ended before something else began. */
+/** The real-time order: one transaction precedes another if it finished before the other started. */
 import type { Edge } from './graph.js';
 
-/** When a transaction was under way. */
+/** The interval during which a transaction ran. */
 export interface Span {
   readonly began: number;
-  /** Infinite for one whose end is unknown. */
+  /** Infinity if the end is unknown. */
   readonly ended: number;
 }
 
-/** As few edges as suffice: an order that follows from two others is left out. */
+/** Returns the real-time edges without those that follow by transitivity. */
 export function realTimeEdges(spans: readonly Span[]): Edge[] {
   const edges: Edge[] = [];
   const events = spans.flatMap(({ began, ended }, at) => [
     { time: began, at, isBegin: true },
     ...(Number.isFinite(ended) ? [{ time: ended, at, isBegin: false }] : []),
   ]);
-  // At the same instant the beginning comes first: the two were then concurrent.
+  // On a tie, the start comes first, which makes the two transactions concurrent.
   events.sort((a, b) => a.time - b.time || Number(b.isBegin) - Number(a.isBegin));
-  /** Those that ended and are not yet known to precede another one that ended. */
+  /** Finished transactions that are not yet known to precede another finished one. */
   const frontier = new Set<number>();
   const predecessors = new Map<number, readonly number[]>();
   for (const { at, isBegin } of events) {

@@ -62,11 +62,11 @@ describe('a history of registers is accepted', () => {
   });
 });
 
-describe('a history of registers is refused', () => {
+describe('a history of registers is rejected', () => {
   it.each<[string, RegisterOperation[]]>([
     ['when a read is stale', [ok(0, 1, write(1)), ok(2, 3, write(2)), ok(4, 5, read, 1)]],
     ['when an acknowledged write is lost', [ok(0, 1, write(1)), ok(2, 3, read, null)]],
-    ['when a value comes from nowhere', [ok(0, 1, write(1)), ok(2, 3, read, 7)]],
+    ['when a value was never written', [ok(0, 1, write(1)), ok(2, 3, read, 7)]],
     ['when a failed write is seen', [not('failed', 0, write(1)), ok(5, 6, read, 1)]],
     [
       'when a write is seen and then not',
@@ -131,7 +131,7 @@ describe('the search', () => {
       });
     });
 
-  it('accepts whatever a register did, however the operations overlap', () => {
+  it('accepts every history of a real register, with any overlap', () => {
     fc.assert(
       fc.property(histories, (history) => {
         expect(checkRegisters(history).violations).toEqual([]);
@@ -140,7 +140,7 @@ describe('the search', () => {
     );
   });
 
-  it('finds a value that nobody wrote in any of them', () => {
+  it('finds a value that was never written in any such history', () => {
     fc.assert(
       fc.property(histories, (history) => {
         const invented = ok(0, 1000, read, 99);
@@ -150,7 +150,7 @@ describe('the search', () => {
     );
   });
 
-  it('gives up where it was told to, and says so', () => {
+  it('reports undecided at the search limit', () => {
     const concurrent = Array.from({ length: 16 }, (_, at) => ok(0, 100, write(at)));
     const model = {
       initial: '',

@@ -1,4 +1,4 @@
-/** Registers: each key is one value that is read, written, and swapped if it is what the client expects. */
+/** Checks the register workload: each key holds one value that clients read, write and compare-and-swap. */
 import type { Operation } from '../history/operation.js';
 import { linearizability, type Model } from './linearizability.js';
 import type { Verdict, Violation } from './violation.js';
@@ -9,7 +9,10 @@ export type RegisterCall = { readonly key: string } & (
   | { readonly kind: 'swap'; readonly expected: number; readonly value: number }
 );
 
-/** The value that was read, `null` when there was none yet; whether a swap found what it expected; nothing for a write. */
+/**
+ * A read returns the value, or `null` before the first write. A swap returns whether it matched. A write returns
+ * `null`.
+ */
 export type RegisterAnswer = number | null | boolean;
 export type RegisterOperation = Operation<RegisterCall, RegisterAnswer>;
 
@@ -36,7 +39,7 @@ export function checkRegisters(history: readonly RegisterOperation[]): Verdict {
   const undecided: string[] = [];
   for (const key of new Set(history.map(({ call }) => call.key))) {
     const operations = history.filter(({ call }) => call.key === key);
-    // A read of which nothing is known says nothing.
+    // A read without a result constrains nothing.
     const relevant = operations.filter(
       ({ call, outcome }) => call.kind !== 'read' || outcome === 'ok',
     );
@@ -45,17 +48,19 @@ export function checkRegisters(history: readonly RegisterOperation[]): Verdict {
     if (result !== 'no') continue;
     const culprit = shortestBrokenPrefix(relevant);
     violations.push({
-      what: `the operations on register ${key} have no order that explains their answers`,
+      what: `the operations on register ${key} are not linearizable`,
       evidence: culprit.slice(-EVIDENCE).map(describe),
     });
   }
   return { violations, undecided };
 }
 
-/** Operations shown with a violation: the last one cannot be explained, those before it tell why. */
+/**
+ * The number of operations shown with a violation. The last one cannot be linearized, and the earlier ones show why.
+ */
 const EVIDENCE = 12;
 
-/** The history up to the first end at which it stops being linearizable. */
+/** The shortest prefix of the history that is not linearizable. */
 function shortestBrokenPrefix(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const ends = operations
     .filter(({ outcome }) => outcome === 'ok')
@@ -73,11 +78,11 @@ function shortestBrokenPrefix(operations: readonly RegisterOperation[]): Registe
   return upTo(ends[low] ?? 0).toSorted((a, b) => a.ended - b.ended);
 }
 
-/** At an instant, what had not ended was not known. */
+/** The operation as it was known at `time`: an unfinished operation has an unknown outcome. */
 function asSeenAt(operation: RegisterOperation, time: number): RegisterOperation {
   if (operation.ended <= time || operation.outcome !== 'ok') return operation;
   const { client, call, began, ended } = operation;
-  return { client, call, began, ended, outcome: 'unknown', reason: 'under way' };
+  return { client, call, began, ended, outcome: 'unknown', reason: 'in progress' };
 }
 
 function describe(operation: RegisterOperation): string {

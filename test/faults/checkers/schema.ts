@@ -1,4 +1,4 @@
-/** Schema upgrades: the database is never ahead of its slowest member. */
+/** Checks schema upgrades: the database is never ahead of its slowest member, and its version never decreases. */
 import { verdict, type Verdict, type Violation } from './violation.js';
 
 export interface SchemaVersion {
@@ -6,17 +6,17 @@ export interface SchemaVersion {
   readonly external: number;
 }
 
-/** One look at the database, in one transaction. */
+/** One sample of the versions, read in one transaction. */
 export interface SchemaObservation {
   /** Milliseconds since the run began. */
   readonly at: number;
-  /** The updates that the database has had. */
+  /** The versions to which the database has been migrated. */
   readonly database: SchemaVersion;
-  /** What each member said that its release brings; those that are only joining left out. */
+  /** The versions that each member has announced. Pending members are excluded. */
   readonly members: readonly (SchemaVersion & { readonly name: string })[];
 }
 
-/** @param observations in the order in which they were made */
+/** @param observations in time order */
 export function checkSchema(observations: readonly SchemaObservation[]): Verdict {
   const violations: Violation[] = [];
   let before: SchemaObservation | undefined;

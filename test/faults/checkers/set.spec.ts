@@ -18,23 +18,23 @@ const read = (elements: number[], began = 10, mayBeStale = false): SetOperation 
 
 describe('a set', () => {
   it.each<[string, SetOperation[]]>([
-    ['with what was acknowledged', [add(1), add(2), read([1, 2])]],
-    ['with or without what is unknown', [add(1, 'unknown'), read([1]), read([])]],
-    ['without what failed', [add(1, 'failed'), read([])]],
-    ['without what is under way', [add(1, 'ok', 9.5), read([])]],
-    ['with an old view where that is allowed', [add(1), read([], 10, true)]],
+    ['with the acknowledged elements', [add(1), add(2), read([1, 2])]],
+    ['with or without an unknown addition', [add(1, 'unknown'), read([1]), read([])]],
+    ['without a failed addition', [add(1, 'failed'), read([])]],
+    ['without an addition in progress', [add(1, 'ok', 9.5), read([])]],
+    ['with an allowed stale read', [add(1), read([], 10, true)]],
   ])('is accepted %s', (_, history) => {
     expect(checkSet(history).violations).toEqual([]);
   });
 
   it.each<[string, RegExp, SetOperation[]]>([
     ['an acknowledged element is lost', /lost/, [add(1), add(2), read([1])]],
-    ['an element is invented', /nobody added/, [add(1), read([1, 7])]],
+    ['an element is invented', /never added/, [add(1), read([1, 7])]],
     ['a failed addition is there', /failed/, [add(1, 'failed'), read([1])]],
     ['an element is there twice', /twice/, [add(1), read([1, 1])]],
-    ['it is there before its time', /before/, [add(1, 'ok', 50), read([1])]],
-    ['an allowed old view invents', /nobody added/, [read([3], 10, true)]],
-  ])('is refused when %s', (_, what, history) => {
+    ['an element appears before its addition', /before/, [add(1, 'ok', 50), read([1])]],
+    ['an allowed stale read invents an element', /never added/, [read([3], 10, true)]],
+  ])('is rejected when %s', (_, what, history) => {
     expect(
       checkSet(history)
         .violations.map((it) => it.what)

@@ -1,13 +1,13 @@
-/** A set that only grows: what was acknowledged is found, and nothing else but what may have been added. */
+/** Checks a grow-only set: it contains every acknowledged element, and only elements that may have been added. */
 import type { Operation } from '../history/operation.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
 
 export type SetCall =
   | { readonly kind: 'add'; readonly element: number }
-  /** A read at the level `leader` may miss what was acknowledged shortly before. */
+  /** A read at the `leader` level may miss recently acknowledged elements. */
   | { readonly kind: 'read'; readonly mayBeStale: boolean };
 
-/** The elements for a read, nothing for an addition. */
+/** A read returns the elements. An addition returns `null`. */
 export type SetAnswer = readonly number[] | null;
 export type SetOperation = Operation<SetCall, SetAnswer>;
 
@@ -30,7 +30,7 @@ export function checkSet(history: readonly SetOperation[]): Verdict {
       operation.call.mayBeStale ? [] : missing(additions, present, operation.began),
     );
     const unknown = [...present].filter((it) => !additions.has(it));
-    blame('the set holds elements that nobody added', unknown);
+    blame('the set holds elements that were never added', unknown);
     blame(
       'the set holds elements whose addition failed',
       [...present].filter((it) => additions.get(it)?.outcome === 'failed'),
@@ -48,7 +48,7 @@ export function checkSet(history: readonly SetOperation[]): Verdict {
   return verdict(violations);
 }
 
-/** What had been acknowledged before the read began. */
+/** The elements that were acknowledged before the read started and that the read lacks. */
 function missing(
   additions: ReadonlyMap<number, SetOperation>,
   present: ReadonlySet<number>,

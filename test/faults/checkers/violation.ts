@@ -1,17 +1,17 @@
-/** What a checker found. */
+/** The results of a checker. */
 
-/** A promise that was not kept. */
+/** A violated guarantee. */
 export interface Violation {
-  /** The promise, as a sentence that is not true. */
+  /** Describes the violation. */
   readonly what: string;
-  /** The operations or observations that show it, one a line. */
+  /** The operations or observations that prove it, one per line. */
   readonly evidence: readonly string[];
 }
 
-/** What a checker says about a history. */
+/** A checker's result for one history. */
 export interface Verdict {
   readonly violations: readonly Violation[];
-  /** Parts of the history that were too hard to decide within the bounds of the search, by name. */
+  /** The names of the parts of the history that exceeded the search limit. */
   readonly undecided: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The application whose data the workloads use: all its handlers go through the data source. */
+/** The application under test. Its handlers run the workloads through the data source. */
 import { appendFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Body, ConsoleLogger, Controller, Get, Inject, Module, Post } from '@nestjs/common';
@@ -35,7 +35,7 @@ class CreateWorkloads {
   async down() {}
 }
 
-/** Of the next release. */
+/** The migration of the next release. */
 class NameOwners {
   async up(runner) {
     await runner.query('ALTER TABLE "accounts" ADD COLUMN "owner" TEXT');
@@ -123,7 +123,7 @@ class WorkloadController {
     });
   }
 
-  /** Makes the log of every member grow by so many bytes, and the database by no more than once. */
+  /** Grows every member's Raft log by `bytes`. It overwrites one row, so the database grows only once. */
   async ballast({ bytes }) {
     await this.dataSource.query('INSERT OR REPLACE INTO "ballast" VALUES (1, randomblob(?))', [
       bytes,
@@ -131,14 +131,17 @@ class WorkloadController {
     return null;
   }
 
-  /** Blocks the event loop, as a long computation of an application would. */
+  /** Blocks the event loop, like a long computation. */
   stall({ milliseconds }) {
     const end = performance.now() + milliseconds;
     while (performance.now() < end);
     return null;
   }
 
-  /** Versions of the database and of the members' releases, at one moment, fresh: a watcher asks anybody. */
+  /**
+   * Reads the schema versions of the database and the members. The read is linearizable because the watcher queries any
+   * member.
+   */
   async schema() {
     const rows = await this.dataSource.withOptions({ consistency: 'linearizable' }, () =>
       this.dataSource.query(

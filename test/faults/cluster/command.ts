@@ -1,12 +1,12 @@
-/** Runs a program of the system to its end. */
+/** Runs a system program and waits for it to exit. */
 import { spawn } from 'node:child_process';
 
 const LIMIT_MS = 30_000;
 
 /**
- * @param input given to its standard input
- * @returns what it printed
- * @throws Error with its error text when it cannot be started, fails, or takes longer than 30 s
+ * @param input the program's standard input
+ * @returns its standard output
+ * @throws Error with its standard error if it cannot start, fails, or takes longer than 30 s
  */
 export function run(command: readonly string[], input = ''): Promise<string> {
   const [program = '', ...args] = command;
@@ -23,9 +23,9 @@ export function run(command: readonly string[], input = ''): Promise<string> {
     child.once('error', reject);
     child.once('close', (code) => {
       if (code === 0) resolve(out);
-      else reject(new Error(`${command.join(' ')}: ${err.trim() || `ended with ${code}`}`));
+      else reject(new Error(`${command.join(' ')}: ${err.trim() || `exited with ${code}`}`));
     });
-    child.stdin.on('error', () => undefined); // it may end without reading
+    child.stdin.on('error', () => undefined); // it may exit without reading
     child.stdin.end(input);
   });
 }

@@ -1,4 +1,4 @@
-/** A cluster of real daemons on a network that can be broken, and spare daemons that may join. */
+/** A cluster of real daemons on a network with injectable faults, and spare daemons that can join it. */
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,9 @@ export interface FaultClusterOptions {
   /** Daemons that may join later. */
   readonly spares: number;
   readonly network: NetworkChoice;
-  /** Put each state directory on a file system of its own, of this many MiB, so that it can be filled. Needs root. */
+  /**
+   * Mounts a separate file system of this many MiB for each state directory, so that a fault can fill it. Needs root.
+   */
   readonly diskMiB?: number;
   readonly heartbeat?: string;
   readonly program?: string;
@@ -31,7 +33,7 @@ export interface FaultClusterOptions {
 
 export class FaultCluster implements AsyncDisposable {
   readonly all: readonly Member[];
-  /** Those that are members of the cluster now, whether they run or not. */
+  /** The current members of the cluster, running or not. */
   readonly joined = new Set<Member>();
   private readonly conditions = new Set<readonly LinkCondition[]>();
   private readonly mounted: string[] = [];
@@ -87,7 +89,7 @@ export class FaultCluster implements AsyncDisposable {
     return this.all.filter((member) => !this.joined.has(member));
   }
 
-  /** A join token for `name`, from whichever member gives one. */
+  /** Requests a join token for `name` from any member. */
   async token(name: string): Promise<string> {
     return this.anywhere('a join token', async ({ daemon }) =>
       (await daemon.control('tokens', 'add', name)).trim(),
@@ -100,21 +102,21 @@ export class FaultCluster implements AsyncDisposable {
     this.joined.add(member);
   }
 
-  /** The member that leads. @throws Error when nobody can say */
+  /** Returns the leader. Throws if no member reports one in time. */
   async leader(limitMs = LIMIT_MS): Promise<Member> {
     return this.anywhere(
       'a leader',
       async (asked) => {
         const { leader } = await asked.nodes();
         const found = this.members.find(({ address }) => address === leader);
-        if (!found) throw new Error(`${leader} is no member`);
+        if (!found) throw new Error(`${leader} is not a member`);
         return found;
       },
       limitMs,
     );
   }
 
-  /** The first answer that any member gives. */
+  /** Calls all members, and returns the first successful result. */
   async anywhere<T>(
     what: string,
     ask: (member: Member) => Promise<T>,
@@ -131,12 +133,12 @@ export class FaultCluster implements AsyncDisposable {
     });
   }
 
-  /** The highest term that any member has on its disk: it grows with every election. */
+  /** The highest Raft term on any member's disk. Every election increases it. */
   term(): bigint {
     return this.members.map((member) => member.term()).reduce((a, b) => (a > b ? a : b), 0n);
   }
 
-  /** Adds conditions to the network. @returns what takes them away again */
+  /** Applies conditions to the network, and returns a function that removes them. */
   async breakLinks(conditions: readonly LinkCondition[]): Promise<() => Promise<void>> {
     this.conditions.add(conditions);
     await this.network.shape([...this.conditions].flat());
@@ -146,7 +148,7 @@ export class FaultCluster implements AsyncDisposable {
     };
   }
 
-  /** Waits until every member is a voter, as up to three are, and answers through its own database. */
+  /** Waits until every member's database responds and lists all members, with up to three voters. */
   async settled(): Promise<void> {
     const voters = Math.min(3, this.members.length);
     await eventually('the cluster to settle', LIMIT_MS, async () => {
@@ -160,7 +162,7 @@ export class FaultCluster implements AsyncDisposable {
     });
   }
 
-  /** What the hooks have written down, member by member. */
+  /** The hook logs of all members. */
   async hookRuns(): Promise<HookRun[]> {
     const logs = this.all.map(async ({ name, hookLog }) => {
       const text = await readFile(hookLog, 'utf8').catch(() => '');
@@ -170,7 +172,7 @@ export class FaultCluster implements AsyncDisposable {
     return (await Promise.all(logs)).flat();
   }
 
-  /** Ends every process by its number, and takes away file systems, namespaces and files. */
+  /** Kills all processes, and removes the file systems, namespaces and files. */
   async close(): Promise<void> {
     for (const member of this.all) await member.daemon.destroy();
     await this.network.close();
@@ -193,13 +195,13 @@ export class FaultCluster implements AsyncDisposable {
         await run(['mount', '-t', 'tmpfs', '-o', options, 'faults', daemon.stateDir]);
         this.mounted.push(daemon.stateDir);
       } catch (error) {
-        say(`no disks that can be filled (${error instanceof Error ? error.message : 'unknown'})`);
+        say(`cannot mount file systems for the full-disk fault (${error instanceof Error ? error.message : 'unknown'})`);
         return;
       }
     }
   }
 
-  /** Whether the member's disk is one that can be filled. */
+  /** Whether the member has a separate file system that a fault can fill. */
   hasOwnDisk({ daemon }: Member): boolean {
     return this.mounted.includes(daemon.stateDir);
   }

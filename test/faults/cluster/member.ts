@@ -1,4 +1,4 @@
-/** One daemon of the cluster under test, with what a fault can do to it. */
+/** One daemon of the cluster under test, with the operations that faults need. */
 import { z } from 'zod';
 import { databaseProcess } from '../../cluster/processes.js';
 import { Daemon, type DaemonOptions } from '../../support/daemon.js';
@@ -12,7 +12,7 @@ const nodes = z.object({
   nodes: z.array(z.object({ address: z.string(), role: z.string() })),
 });
 
-/** What a node says about all of them. */
+/** One member's view of the Raft configuration. */
 export type Nodes = z.infer<typeof nodes>;
 
 export type MemberOptions = DaemonOptions & { readonly host: number };
@@ -36,13 +36,13 @@ export class Member {
     return this.current;
   }
 
-  /** What the next start runs: another release, for a rolling upgrade. The daemon must not be running. */
+  /** Sets the program for the next start, for a rolling upgrade. The daemon must not be running. */
   useProgram(program: string): void {
     this.options = { ...this.options, program };
     this.current = this.make();
   }
 
-  /** The member's answer, within a few seconds. @throws Error when there is none, or an error */
+  /** Sends a request with a short timeout and returns its `metadata`. Throws on an error response. */
   async ask(method: string, path: string, body?: unknown): Promise<unknown> {
     const { socketPath } = this.daemon;
     const answer = await overSocket(socketPath, method, path, body, QUESTION_LIMIT_MS);
@@ -55,17 +55,17 @@ export class Member {
     return nodes.parse(await this.ask('GET', '/1.0/workload/nodes'));
   }
 
-  /** Raft's term, as this member's disk has it: it grows with every election. */
+  /** The Raft term on this member's disk. Every election increases it. */
   term(): bigint {
     return raftTerm(this.daemon.stateDir);
   }
 
-  /** Ends the database process alone. @throws Error when there is none */
+  /** Kills only the database process. Throws if there is none. */
   killDatabase(): void {
     process.kill(databaseProcess(this.daemon.pid), 'SIGKILL');
   }
 
-  /** Signals the daemon together with its database: a machine that freezes, or loses its power. */
+  /** Signals the daemon and its database process, like a machine that freezes or loses power. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): void {
     process.kill(-this.daemon.pid, signal);
   }
@@ -74,7 +74,7 @@ export class Member {
     const env = {
       ...this.options.env,
       FAULT_HOOK_LOG: this.hookLog,
-      // What users have by default is what is measured, not what makes other tests short.
+      // Measure the production default, not the lower value that speeds up other tests.
       MICROCLUSTER_NETWORK_LATENCY: '200ms',
     };
     return new Daemon({ ...this.options, env });

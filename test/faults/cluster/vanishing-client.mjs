@@ -1,8 +1,8 @@
 /**
- * A client on another host that begins to write, and says so: whoever started it cuts its network then.
+ * A client on another host that opens a write transaction and prints `begun`. The test then partitions it.
  *
- * Arguments: the member's address, its state directory, how to get to its database (`ours` or `go`), and whether it waits
- * for an answer that takes a moment (`waits`) or for nothing (`rests`).
+ * Arguments: the member's address, its state directory, the kind of tunnel (`ours` or `go`), and whether the client
+ * waits for a slow query (`waits`) or is idle (`rests`).
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -16,7 +16,7 @@ const file = (name) => readFile(join(stateDir, name), 'utf8');
 const identity = { certificate: await file('server.crt'), privateKey: await file('server.key') };
 const trusted = await file('cluster.crt');
 
-/** No ALPN name of ours, so that the application accepts the connection, and not the database process. */
+/** Without our ALPN name, the daemon accepts the connection instead of the database process. */
 async function dialAsGo() {
   const [host, port] = address.split(':');
   const { certificate: cert, privateKey: key } = identity;
@@ -31,7 +31,7 @@ async function dialAsGo() {
   return socket;
 }
 
-/** The member writes by itself now and then, and a single connection is told so. */
+/** Retries on BUSY, because the member itself writes from time to time. */
 async function begin() {
   for (const limit = AbortSignal.timeout(30_000); ;) {
     try {
@@ -57,6 +57,6 @@ if (what === 'waits') {
     'WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 3000000) SELECT count(*) FROM c';
   connection.query(slow, [], { deadlineMs: 600_000 }).then(
     () => console.log('answered'),
-    () => undefined, // as it should be
+    () => undefined, // expected after the partition
   );
 }

@@ -1,7 +1,7 @@
-/** What a client asked, when, and what it learned about it. */
+/** One operation in a history: the client's call, its times and its outcome. */
 
 interface Asked<Call> {
-  /** Who asked; one client does one thing at a time. */
+  /** The client's number. A client runs one operation at a time. */
   readonly client: number;
   readonly call: Call;
   /** Milliseconds since the run began. */
@@ -22,7 +22,9 @@ export interface Failed<Call> extends Asked<Call> {
   readonly reason: string;
 }
 
-/** It may take effect at any time after `began`, or never: for a checker it stays concurrent for ever. */
+/**
+ * It may take effect at any time after `began`, or never. Checkers treat it as concurrent with all later operations.
+ */
 export interface Unknown<Call> extends Asked<Call> {
   readonly outcome: 'unknown';
   readonly ended: number;

@@ -1,44 +1,44 @@
-/** Something that can be done to a cluster, and undone. */
+/** A fault that can be injected into a cluster and healed. */
 import type { FaultCluster } from '../cluster/fault-cluster.js';
 import type { Member } from '../cluster/member.js';
 import type { MembershipLog } from '../membership-log.js';
 import type { Random } from '../random.js';
 
-/** What a fault works on. */
+/** The context in which a fault runs. */
 export interface Scene {
   readonly cluster: FaultCluster;
   readonly random: Random;
   readonly membership: MembershipLog;
-  /** Members that another fault of the same moment has in hand. */
+  /** Members that another simultaneous fault already affects. */
   readonly taken: Set<Member>;
 }
 
-/** Ends the fault; resolves when the member runs again or the network is whole. Called once. */
+/** Heals the fault. Resolves when the member runs again or the network is restored. Called once. */
 export type Heal = () => Promise<void>;
 
 export interface Fault {
   readonly name: string;
-  /** Faults of the network end first: a member that has to come back may need it. */
+  /** Network faults are healed first, because a restarting member may need the network. */
   readonly concerns: 'network' | 'members';
   /** Whether this machine and this cluster allow it. */
   isPossible(cluster: FaultCluster): boolean;
-  /** Resolves when the fault is in effect. @throws Error when nothing could be done; nothing is to be healed then */
+  /** Resolves when the fault is in effect. If it rejects, there is nothing to heal. */
   begin(scene: Scene): Promise<Heal>;
 }
 
 export const always = (): boolean => true;
 export const nothingToHeal: Heal = async () => {};
 
-/** A running member that no other fault has in hand, taken until the moment is over. */
+/** Picks a member that no other fault affects, and reserves it until the faults are healed. */
 export function take(scene: Scene, candidates: readonly Member[] = scene.cluster.members): Member {
   const free = candidates.filter((member) => !scene.taken.has(member));
-  if (free.length === 0) throw new Error('every member is in the hands of another fault');
+  if (free.length === 0) throw new Error('every member is affected by another fault');
   const victim = scene.random.pick(free);
   scene.taken.add(victim);
   return victim;
 }
 
-/** Time to find out who leads before a fault does without it, milliseconds. */
+/** How long to look for the leader before the fault is skipped. */
 const LEADER_LIMIT_MS = 15_000;
 
 export async function takeLeader(scene: Scene): Promise<Member> {

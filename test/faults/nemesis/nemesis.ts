@@ -1,4 +1,4 @@
-/** Carries out a schedule of faults, and measures how long the cluster needs to recover from each moment. */
+/** Injects the faults of a schedule, and measures how long the cluster takes to recover from each step. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultCluster } from '../cluster/fault-cluster.js';
 import type { MembershipLog } from '../membership-log.js';
@@ -6,15 +6,15 @@ import { Random } from '../random.js';
 import type { Fault, Heal, Scene } from './fault.js';
 import type { Moment } from './schedule.js';
 
-/** What came of one moment. */
+/** The result of one step of the schedule. */
 export interface Injected extends Moment {
   /** Milliseconds since the run began. */
   readonly at: number;
-  /** The faults that could not be done, and why. */
+  /** The faults that could not be injected, with the reasons. */
   readonly skipped: readonly string[];
-  /** From the end of the faults until a request succeeded at every member, milliseconds. */
+  /** The time from healing the faults until a request succeeded on every member. */
   readonly recoveryMs: number;
-  /** By how much Raft's term grew from the beginning until the recovery. */
+  /** The increase of the Raft term from the injection until the recovery. */
   readonly elections: number;
 }
 
@@ -23,7 +23,7 @@ export interface NemesisOptions {
   readonly membership: MembershipLog;
   readonly faults: readonly Fault[];
   readonly clock: () => number;
-  /** Resolves when requests that began after `since` have succeeded at every member. @throws Error in vain */
+  /** Resolves when a request that started after `since` has succeeded on every member. Rejects on timeout. */
   readonly recovered: (since: number) => Promise<void>;
   readonly say: (text: string) => void;
 }
@@ -33,7 +33,7 @@ export class Nemesis {
 
   constructor(private readonly options: NemesisOptions) {}
 
-  /** @throws Error when the cluster does not recover, or a member does not come back */
+  /** @throws Error if the cluster does not recover or a member does not restart */
   async carryOut(moment: Moment, signal: AbortSignal): Promise<void> {
     const { clock, say, recovered, cluster } = this.options;
     const at = clock();
@@ -69,7 +69,7 @@ export class Nemesis {
         heals.push({ isLast: fault.concerns === 'members', heal });
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);
-        skipped.push(`${name}: ${reason.split('\n', 1)[0]}`); // logs may follow
+        skipped.push(`${name}: ${reason.split('\n', 1)[0]}`); // further lines can contain logs
       }
     }
     const inOrder = heals.toSorted((a, b) => Number(a.isLast) - Number(b.isLast));
@@ -77,7 +77,7 @@ export class Nemesis {
   }
 }
 
-/** All of them, whatever becomes of one. */
+/** Heals every fault, even if one of them fails. */
 async function healAll(heals: readonly Heal[]): Promise<void> {
   const errors: unknown[] = [];
   for (const heal of heals) {
@@ -87,9 +87,9 @@ async function healAll(heals: readonly Heal[]): Promise<void> {
       errors.push(error);
     }
   }
-  if (errors.length > 0) throw new AggregateError(errors, 'a fault could not be ended');
+  if (errors.length > 0) throw new AggregateError(errors, 'a fault could not be healed');
 }
 
 async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  await sleep(ms, undefined, { signal }).catch(() => undefined); // an early end is an end
+  await sleep(ms, undefined, { signal }).catch(() => undefined); // an abort only shortens the pause
 }

@@ -10,19 +10,19 @@ function take(count: number, seed: number): Moment[] {
 }
 
 describe('a schedule', () => {
-  it('is the same for the same seed, and another for another', () => {
+  it('depends only on the seed', () => {
     expect(take(50, 7)).toEqual(take(50, 7));
     expect(take(50, 7)).not.toEqual(take(50, 8));
   });
 
-  it('lets every fault come before one comes again', () => {
+  it('uses every fault before it repeats one', () => {
     const order = take(50, 1).flatMap(({ faults }) => faults);
     for (let at = 0; at + NAMES.length <= order.length; at += NAMES.length) {
       expect(order.slice(at, at + NAMES.length).toSorted()).toEqual(NAMES);
     }
   });
 
-  it('combines some', () => {
+  it('pairs some faults', () => {
     const sizes = new Set(take(50, 1).map(({ faults }) => faults.length));
     expect([...sizes].toSorted()).toEqual([1, 2]);
   });

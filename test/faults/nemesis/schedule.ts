@@ -1,14 +1,14 @@
-/** Which faults come when: decided by the seed alone, so that a run can be repeated. */
+/** The schedule of faults. It depends only on the seed, so a run can be reproduced. */
 import type { Random } from '../random.js';
 
-/** One or two faults at the same time. */
+/** One step of a schedule: one or two simultaneous faults. */
 export interface Moment {
   readonly faults: readonly string[];
-  /** How long they last once they are in effect, milliseconds. */
+  /** How long the faults last after they take effect. */
   readonly durationMs: number;
-  /** How long the cluster is left in peace afterwards, milliseconds. */
+  /** How long the cluster runs without faults afterwards. */
   readonly pauseMs: number;
-  /** For whatever the faults choose themselves. */
+  /** Seeds the faults' own random choices. */
   readonly seed: number;
 }
 
@@ -18,9 +18,9 @@ const PAUSE_MS = { least: 1_000, most: 5_000 };
 const MAX_SEED = 2 ** 31;
 
 /**
- * An endless schedule. Every fault comes before one comes again.
+ * An endless schedule that uses every fault before it repeats one.
  *
- * @param names of the faults to choose from, in an order that does not change from run to run
+ * @param names the faults to choose from, in an order that is stable between runs
  */
 export function* schedule(random: Random, names: readonly string[]): Generator<Moment, never> {
   let rest: string[] = [];

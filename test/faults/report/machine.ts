@@ -1,23 +1,23 @@
-/** The machine that a run was on, and how busy it was: figures mean nothing without. */
+/** Describes the machine and its load, which are needed to interpret the figures. */
 import { cpus, loadavg, totalmem } from 'node:os';
 
 export interface Machine {
-  /** What the processors call themselves, and how many there are. */
+  /** The number and model of the CPUs. */
   readonly processors: string;
   readonly memoryGiB: number;
   readonly node: string;
-  /** Processes that ran or wanted to, as a mean over the last minute: at the beginning, now and then, at the end. */
+  /** Samples of the one-minute load average, from the start to the end of the run. */
   readonly load: readonly number[];
 }
 
 const INTERVAL_MS = 30_000;
 
-/** Watches the load from its making until {@link describe} is called. */
+/** Samples the load from its creation until {@link describe} is called. */
 export class MachineWatch {
   private readonly load = [oneMinuteLoad()];
   private readonly timer = setInterval(() => this.load.push(oneMinuteLoad()), INTERVAL_MS).unref();
 
-  /** Ends watching. */
+  /** Stops sampling and returns the description. */
   describe(): Machine {
     clearInterval(this.timer);
     this.load.push(oneMinuteLoad());

@@ -33,7 +33,7 @@ const REPORT: RunReport = {
 };
 
 describe('a report', () => {
-  it('says how to repeat the run, and what it has shown', () => {
+  it('shows the seed and the results', () => {
     const text = reportText(REPORT);
     expect(text).toContain('seed 7, 3 members');
     expect(text).toContain('2 x a processor, 4 GiB, Node v20.0.0, load 0.5 to 2.0, median 1.0');
@@ -48,7 +48,7 @@ describe('a report', () => {
     expect(isClean(REPORT)).toBe(true);
   });
 
-  it('shows violations with their evidence, and is not clean then', () => {
+  it('shows violations with their evidence, and is not clean', () => {
     const workloads = [
       {
         name: 'bank',
@@ -67,7 +67,7 @@ describe('a report', () => {
     [0.5, 5],
     [0.99, 10],
     [0, 1],
-  ])('takes the percentile %d of one to ten to be %d', (share, value) => {
+  ])('computes percentile %d of 1 to 10 as %d', (share, value) => {
     expect(percentile([10, 9, 8, 7, 6, 5, 4, 3, 2, 1], share)).toBe(value);
   });
 });

@@ -1,4 +1,4 @@
-/** A report as text. */
+/** Formats a report as text. */
 import { percentile } from './percentile.js';
 import type { RunReport } from './report.js';
 
@@ -15,10 +15,10 @@ export function reportText(report: RunReport): string {
     ...faults(report),
     '',
     spread(
-      'recovery after a moment of faults',
+      'recovery after faults',
       report.injected.map((it) => it.recoveryMs),
     ),
-    spread('unavailability after the kill of a leader', report.unavailabilityMs),
+    spread('unavailability after the leader was killed', report.unavailabilityMs),
     spread('unavailability after a leader was cut off', report.cutOffMs),
     '',
     ...longestWriteGaps(report),

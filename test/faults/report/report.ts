@@ -1,4 +1,4 @@
-/** What a run has shown. */
+/** The results of a run. */
 import type { Violation } from '../checkers/violation.js';
 import type { Injected } from '../nemesis/nemesis.js';
 import type { OutcomeCounts } from '../workloads/workload.js';
@@ -28,15 +28,15 @@ export interface RunReport {
   readonly workloads: readonly WorkloadReport[];
   readonly injected: readonly Injected[];
   readonly writeGaps: readonly WriteGap[];
-  /** From the kill of a leader until a write was acknowledged by a survivor, milliseconds each. */
+  /** For each killed leader, the time until a survivor acknowledged a write. */
   readonly unavailabilityMs: readonly number[];
-  /** The same, where the leader was cut off from all others. */
+  /** The same for each partitioned leader. */
   readonly cutOffMs: readonly number[];
-  /** Why the run could not be finished, if so. */
+  /** The reason why the run did not finish, if any. */
   readonly failure?: string;
 }
 
-/** Whether every promise was kept and the run came to its end. */
+/** Whether the run finished without violations. */
 export function isClean({ workloads, failure }: RunReport): boolean {
   return failure === undefined && workloads.every(({ violations }) => violations.length === 0);
 }

@@ -1,4 +1,4 @@
-/** Transfers between accounts, and looks at all of them. */
+/** Transfers between accounts, and reads of all balances. */
 import { z } from 'zod';
 import { checkBank, type BankAnswer, type BankCall } from '../checkers/bank.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -6,7 +6,7 @@ import type { Random } from '../random.js';
 import type { Session } from './session.js';
 import { RecordedWorkload } from './workload.js';
 
-/** As the application makes them. */
+/** These match the application's migration. */
 const ACCOUNTS = 5;
 const BALANCE = 100;
 

@@ -1,4 +1,4 @@
-/** Transactions that append to lists and read them; those that only read do so at either level. */
+/** Transactions that append to lists and read them. Read-only transactions use both consistency levels. */
 import { z } from 'zod';
 import { checkLists, type ListAnswer, type ListCall, type ListStep } from '../checkers/lists.js';
 import type { Verdict } from '../checkers/violation.js';
@@ -7,7 +7,7 @@ import type { Session } from './session.js';
 import { RecordedWorkload } from './workload.js';
 
 const LISTS_AT_A_TIME = 3;
-/** Transactions after which fresh lists are begun, since every read sends a whole list. */
+/** Switch to new lists after this many transactions, because every read returns a whole list. */
 const TRANSACTIONS_PER_GENERATION = 120;
 const MAX_STEPS = 4;
 

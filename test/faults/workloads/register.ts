@@ -7,7 +7,7 @@ import type { Session } from './session.js';
 import { RecordedWorkload } from './workload.js';
 
 const KEYS_AT_A_TIME = 3;
-/** Operations after which a key is left alone, which bounds the search for an order. */
+/** Switch to a new key after this many operations, to bound the linearizability search. */
 const OPERATIONS_PER_KEY = 150;
 /** Swaps guess among the latest values, so that about half of them succeed. */
 const LATEST_VALUES = 2;

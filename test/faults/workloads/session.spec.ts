@@ -1,4 +1,4 @@
-/** What a client concludes from what it gets: the table in `docs/explanation/consistency.md`. */
+/** Tests how a client classifies responses, following the table in `docs/explanation/consistency.md`. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type RequestListener, type Server } from 'node:http';
@@ -33,8 +33,8 @@ function error(status: number, code: string): RequestListener {
   };
 }
 
-describe('a client concludes', () => {
-  it('success from 200, with the answer', async () => {
+describe('a client classifies', () => {
+  it('200 as a success, with its result', async () => {
     const client = await session((_request, response) => response.end('{"metadata":[1]}'));
     expect(await client.ask('set', {})).toEqual({ outcome: 'ok', value: [1] });
   });
@@ -46,7 +46,7 @@ describe('a client concludes', () => {
     [503, 'ABORTED'],
     [409, 'CONSTRAINT'],
     [503, 'DATABASE_NOT_OPEN'],
-  ])('from %d with %s that nothing was done', async (status, code) => {
+  ])('%d with %s as failed without effect', async (status, code) => {
     const client = await session(error(status, code));
     expect(await client.ask('set', {})).toMatchObject({ outcome: 'failed' });
   });
@@ -55,20 +55,20 @@ describe('a client concludes', () => {
     [500, 'OUTCOME_UNKNOWN'],
     [503, 'NODE_CRASHED'],
     [500, ''],
-  ])('from %d with %j that it knows nothing', async (status, code) => {
+  ])('%d with %j as unknown', async (status, code) => {
     const client = await session(error(status, code));
     expect(await client.ask('set', {})).toMatchObject({ outcome: 'unknown' });
   });
 
-  it('that nothing was done when nobody listens', async () => {
+  it('a refused connection as failed without effect', async () => {
     const nobody = new Session(0, { host: 0, daemon: { socketPath: socketPath() } });
     expect(await nobody.ask('set', {})).toMatchObject({ outcome: 'failed' });
   });
 
   it.each<[string, RequestListener]>([
-    ['the connection ends', (request) => request.socket.destroy()],
-    ['no answer comes in time', () => undefined],
-  ])('that it knows nothing when %s', async (_, answer) => {
+    ['the connection closes', (request) => request.socket.destroy()],
+    ['the request times out', () => undefined],
+  ])('the outcome as unknown when %s', async (_, answer) => {
     const client = await session(answer, 300);
     expect(await client.ask('set', {})).toMatchObject({ outcome: 'unknown' });
   });

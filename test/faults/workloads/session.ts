@@ -1,10 +1,10 @@
-/** A client that talks to one member, and what each of its requests has come to. */
+/** A client of one member that classifies the outcome of each request. */
 import { overSocket } from '../../support/requests.js';
 
-/** After this time the client gives up, milliseconds; the member may still do what it was asked. */
+/** The client's timeout. The member may still execute the request afterwards. */
 const PATIENCE_MS = 12_000;
 
-/** Codes of errors that say that nothing was done, and nothing will be (`docs/explanation/consistency.md`). */
+/** Error codes that guarantee that the request had no effect (`docs/explanation/consistency.md`). */
 const NOTHING_WAS_DONE = new Set([
   'NO_LEADER',
   'NOT_LEADER',
@@ -30,7 +30,7 @@ export type Reply =
   | { readonly outcome: 'ok'; readonly value: unknown }
   | { readonly outcome: 'failed' | 'unknown'; readonly reason: string };
 
-/** What a session needs of a member. */
+/** The parts of a member that a session uses. */
 export interface Endpoint {
   readonly host: number;
   readonly daemon: { readonly socketPath: string };
@@ -59,7 +59,7 @@ export class Session {
   }
 }
 
-/** Nobody listens: the request did not leave. */
+/** The connection failed, so the request was never sent. */
 function wasNotSent(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error && error.syscall === 'connect';
 }

@@ -1,4 +1,4 @@
-/** Additions to a set, and now and then a look at all of it, at either level. */
+/** Additions to a set, and occasional reads of the whole set at both consistency levels. */
 import { z } from 'zod';
 import { checkSet, type SetAnswer, type SetCall } from '../checkers/set.js';
 import type { Verdict } from '../checkers/violation.js';

@@ -1,4 +1,4 @@
-/** What clients do all the time, and the history that comes of it. */
+/** A workload: the operations that clients run, and their recorded history. */
 import type { Verdict } from '../checkers/violation.js';
 import type { Operation } from '../history/operation.js';
 import type { Random } from '../random.js';
@@ -9,10 +9,13 @@ export interface Workload {
   readonly counts: OutcomeCounts;
   /** One operation of one client. */
   act(session: Session, random: Random): Promise<void>;
-  /** A last look at everything, at the level `linearizable`. @throws Error when it cannot be had */
+  /** A final linearizable read of all data. Throws if the read fails. */
   finish(session: Session): Promise<void>;
   check(): Verdict;
-  /** When, on the run's clock, the latest successful operation through that host began; minus infinity if none did. */
+  /**
+   * The start time, on the run's clock, of the latest successful operation through the host. Negative infinity if there
+   * is none.
+   */
   lastSuccess(host: number): number;
   /** When, on the run's clock, each write was acknowledged. Only writes that always commit something count. */
   acknowledgedWrites(): readonly number[];
@@ -20,7 +23,7 @@ export interface Workload {
 
 export type OutcomeCounts = Record<Operation<unknown, unknown>['outcome'], number>;
 
-/** Time that all histories of a run share, milliseconds since it began. */
+/** The clock that all histories of a run share, in milliseconds since its start. */
 export type Clock = () => number;
 
 /** Keeps the history of one kind of operation. */
@@ -50,7 +53,7 @@ export abstract class RecordedWorkload<Call, Answer> implements Workload {
     return false;
   }
 
-  /** Sends the body to the member, and writes down what came of it. */
+  /** Sends the request and records its outcome. */
   protected async perform(
     session: Session,
     call: Call,

@@ -1,6 +1,6 @@
 /**
- * Loaded into a member before anything else: whatever it dials among `FAULT_LINKS` goes to the local port that is given
- * there, where a link proxy waits. Its database process, which takes over no options of Node, is given this one.
+ * Preloaded into a member. Redirects connections to each address in `FAULT_LINKS` to the local port of a link proxy.
+ * The database process inherits no Node options, so `fork` is patched to preload this file too.
  */
 import childProcess from 'node:child_process';
 import { syncBuiltinESMExports } from 'node:module';
@@ -10,7 +10,7 @@ const links = new Map(Object.entries(JSON.parse(process.env['FAULT_LINKS'] ?? '{
 const { connect } = Socket.prototype;
 
 Socket.prototype.connect = function (...args) {
-  // The options come bare, or within the list that Node has made of them.
+  // Node passes the options either directly or in its normalized argument array.
   const holder = Array.isArray(args[0]) ? args[0] : args;
   const [options] = holder;
   const port = links.get(`${options?.host}:${options?.port}`);

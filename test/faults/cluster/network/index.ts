@@ -1,4 +1,4 @@
-/** The best network that this machine allows. */
+/** Creates the most realistic network that this machine allows. */
 import { LoopbackNetwork } from './loopback-network.js';
 import { NamespaceNetwork } from './namespace-network.js';
 import type { Network } from './network.js';
@@ -8,8 +8,8 @@ export type { Link, LinkCondition, Network, Placement } from './network.js';
 export type NetworkChoice = Network['kind'] | 'auto';
 
 /**
- * @param choice `auto` takes namespaces where they can be made, and otherwise loopback
- * @param say told why namespaces were not taken
+ * @param choice `auto` uses namespaces if it can create them, and otherwise loopback
+ * @param say receives the reason for falling back to loopback
  */
 export async function createNetwork(
   choice: NetworkChoice,

@@ -1,4 +1,4 @@
-/** One link proxy for each host: what the host dials goes through it. */
+/** Runs one link proxy per host. All outgoing connections of the host go through it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ const ports = z.record(z.string(), z.number());
 interface Proxy {
   readonly process: ChildProcess;
   readonly lines: AsyncIterator<string>;
-  /** Local port by the address that it leads to. */
+  /** The local port for each peer address. */
   readonly ports: z.infer<typeof ports>;
 }
 
@@ -26,7 +26,7 @@ export class LinkProxies implements AsyncDisposable {
     private readonly proxies: readonly Proxy[],
   ) {}
 
-  /** @param prefix the command before the proxy's own, which gives it its place */
+  /** @param prefix returns the command prefix that runs a process on the given host */
   static async start(
     addresses: readonly string[],
     prefix: (host: number) => readonly string[],
@@ -47,7 +47,7 @@ export class LinkProxies implements AsyncDisposable {
     throw new Error('a link proxy did not start', { cause: failed.reason });
   }
 
-  /** What makes a process on `host` dial through its proxy. */
+  /** The environment that makes a process on `host` dial through its proxy. */
   env(host: number): Placement['env'] {
     return {
       NODE_OPTIONS: `--import=${PRELOAD}`,
@@ -59,7 +59,7 @@ export class LinkProxies implements AsyncDisposable {
     await Promise.all(
       this.proxies.map(async (proxy, host) => {
         const peers = this.addresses.map((address, peer) => {
-          // Of several faults at a time, each has its effect.
+          // Simultaneous faults on one link are merged.
           const condition = (from: number, to: number): Partial<LinkCondition> =>
             conditions
               .filter((it) => it.from === from && it.to === to)
@@ -98,7 +98,7 @@ async function startProxy(prefix: readonly string[], peers: readonly string[]): 
     PROXY,
     JSON.stringify(peers),
   ];
-  // In a group of its own: Ctrl-C is for the harness, which still needs the network to end the run in order.
+  // Use a separate process group: after Ctrl-C, the harness still needs the network to finish the run.
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
   child.stdin.on('error', () => undefined); // it may have been killed
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -115,7 +115,7 @@ async function nextLine({ process, lines }: Pick<Proxy, 'process' | 'lines'>): P
   const timer = setTimeout(() => process.kill('SIGKILL'), ANSWER_LIMIT_MS);
   try {
     const line = await lines.next();
-    if (line.done === true) throw new Error('a link proxy ended');
+    if (line.done === true) throw new Error('a link proxy exited');
     return line.value;
   } finally {
     clearTimeout(timer);

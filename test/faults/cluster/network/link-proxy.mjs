@@ -1,19 +1,19 @@
 /**
- * Carries what one host dials, and can carry it badly: a process beside the member, in the same network namespace.
+ * A TCP proxy that injects faults into one host's outgoing connections. It runs in the member's network namespace.
  *
- * Its argument is a list of peers, `["ip:port", ...]`. It prints the local port for each, `{"ip:port": port}`, and then
- * reads lines `{"ip:port": {"forward": CONDITION, "backward": CONDITION}}`, each of which replaces all conditions.
- * It ends when its standard input does.
+ * Its argument is a list of peers, `["ip:port", ...]`. It prints the local port for each, `{"ip:port": port}`. It then
+ * reads lines of `{"ip:port": {"forward": CONDITION, "backward": CONDITION}}`, each of which replaces all conditions.
+ * It exits when its standard input closes.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { endLostPeers } from '../../../../libs/dqlite/dist/native/lost-peers.js';
 
-/** What a sender waits before it sends again what was lost; TCP's smallest. */
+/** The delay that simulates a lost packet: TCP's minimum retransmission timeout. */
 const RETRANSMISSION_MS = 200;
 
-/** Bytes on their way in one direction of a connection before the sender has to wait. */
+/** The maximum number of bytes in flight in one direction before the sender must wait. */
 const WINDOW = 1024 * 1024;
 
 /** One direction of all connections to one peer. */
@@ -29,7 +29,7 @@ class Direction {
     this.#healed = deferred();
   }
 
-  /** When bytes that are sent now will arrive, by `performance.now()`. */
+  /** The arrival time of bytes that are sent now, on the `performance.now()` clock. */
   arrival(bytes) {
     const { delayMs = 0, bytesPerSecond, lossPercent = 0 } = this.#condition;
     const now = performance.now();
@@ -52,7 +52,7 @@ function deferred() {
   return { promise, resolve };
 }
 
-/** Everything arrives in the order in which it was sent. */
+/** Forwards one direction of a connection, in order. */
 async function carry(from, to, direction) {
   let underWay = 0;
   let tail = Promise.resolve();
@@ -79,8 +79,8 @@ async function carry(from, to, direction) {
   }
 }
 
-// This process holds the sockets that the member would watch. Unwatched, a connection that was cut repeatedly stays in
-// TCP's backoff for a minute after the network is back.
+// This process owns the sockets that the member would otherwise monitor. Without monitoring, a connection that was
+// partitioned repeatedly stays in TCP backoff for a minute after the network recovers.
 endLostPeers();
 
 const directions = new Map();

@@ -1,4 +1,4 @@
-/** All hosts on the loopback interface, with proxies between them: needs no rights. */
+/** Runs all hosts on the loopback interface, connected by proxies. Needs no privileges. */
 import { freeAddresses } from '../../../support/addresses.js';
 import { LinkProxies } from './link-proxies.js';
 import type { LinkCondition, Network, Placement } from './network.js';

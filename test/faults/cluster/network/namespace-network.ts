@@ -1,6 +1,7 @@
 /**
- * Each host in a network namespace of its own, joined by a bridge in a namespace that holds nothing else: the machine's own
- * network is not touched. Packets are dropped by nftables in the receiver's namespace; a proxy in the sender's delays.
+ * Runs each host in its own network namespace. A bridge in a separate namespace connects them, so the machine's network
+ * is not changed. nftables drops packets in the receiver's namespace, and a proxy in the sender's namespace delays
+ * them.
  */
 import { randomBytes } from 'node:crypto';
 import { run } from '../command.js';
@@ -8,7 +9,7 @@ import { LinkProxies } from './link-proxies.js';
 import type { LinkCondition, Network, Placement } from './network.js';
 
 const PORT = 8443;
-/** Reserved for tests of network devices (RFC 2544), and unreachable from outside of the namespaces anyway. */
+/** Reserved for benchmarking network devices (RFC 2544), and unreachable from outside the namespaces. */
 const ipOf = (host: number): string => `198.18.0.${host + 1}`;
 
 export class NamespaceNetwork implements Network {
@@ -23,7 +24,7 @@ export class NamespaceNetwork implements Network {
     this.addresses = namespaces.map((_, host) => `${ipOf(host)}:${PORT}`);
   }
 
-  /** @throws Error when this process may not, or a program is missing; nothing is left behind then */
+  /** @throws Error if this process lacks the privileges or a program is missing; it cleans up first */
   static async create(hosts: number): Promise<NamespaceNetwork> {
     const name = `faults-${process.pid}-${randomBytes(3).toString('hex')}`;
     const network = new NamespaceNetwork(

@@ -1,4 +1,4 @@
-/** The proxies, and where this machine allows it the namespaces: what they do to a link, and that nothing is left. */
+/** Tests the link faults and the cleanup of the proxies and, if this machine allows them, the namespaces. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -18,9 +18,9 @@ connect({ host, port: Number(port) })
   .on('error', () => process.exit(1))
   .write('x'.repeat(Number(process.argv[2])));
 setTimeout(() => process.exit(2), Number(process.argv[3]));`;
-/** How long an echo is waited for where none is expected, milliseconds. */
+/** How long to wait for an echo that should not arrive. */
 const SILENCE_MS = '1500';
-/** What a link is delayed by, and what clocks and timers may round off it, milliseconds. */
+/** The injected delay, and the tolerance for timer rounding. */
 const DELAY_MS = 400;
 const ROUNDING_MS = 50;
 
@@ -41,7 +41,7 @@ describe.each([
   ['loopback', true, (hosts: number) => LoopbackNetwork.create(hosts)],
   ['namespaces', mayUseNamespaces, (hosts: number) => NamespaceNetwork.create(hosts)],
 ] as const)('a network of kind %s', (_, isPossible, create) => {
-  it.runIf(isPossible)('carries, cuts in one direction, delays, and heals', async () => {
+  it.runIf(isPossible)('forwards, partitions one direction, delays and heals', async () => {
     network = await create(2);
     await serve(network, 1);
     await isQuick(network);
@@ -49,12 +49,12 @@ describe.each([
     await network.shape([{ from: 1, to: 0, delayMs: DELAY_MS }]);
     expect(await echo(network)).toBeGreaterThanOrEqual(DELAY_MS - ROUNDING_MS);
     await network.shape([{ from: 0, to: 1, isCut: true }]);
-    await expect(echo(network, SILENCE_MS)).rejects.toThrow('ended with 2');
+    await expect(echo(network, SILENCE_MS)).rejects.toThrow('exited with 2');
     await network.shape([
       { from: 1, to: 0, delayMs: 10 },
       { from: 1, to: 0, isCut: true },
     ]);
-    await expect(echo(network, SILENCE_MS)).rejects.toThrow('ended with 2');
+    await expect(echo(network, SILENCE_MS)).rejects.toThrow('exited with 2');
     await network.shape([]);
     await isQuick(network);
   });
@@ -79,12 +79,12 @@ async function serve(on: Network, host: number): Promise<void> {
   await once(child.stdout, 'data');
 }
 
-/** That nothing delays a link: a busy machine may, but not each time. */
+/** Checks that a link is not delayed. Polls, because a busy machine can delay single attempts. */
 async function isQuick(on: Network): Promise<void> {
   await expect.poll(() => echo(on)).toBeLessThan(DELAY_MS - ROUNDING_MS);
 }
 
-/** Milliseconds that a round trip from host 0 to host 1 takes. */
+/** The round-trip time from host 0 to host 1, in milliseconds. */
 async function echo(on: Network, limitMs = '15000'): Promise<number> {
   const { prefix, env } = on.placement(0);
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);

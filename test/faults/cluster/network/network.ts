@@ -1,25 +1,25 @@
-/** The network between the members, as far as a fault can be done to it. */
+/** The network between the members, with the faults that can be injected into it. */
 
-/** From one host to another, by their numbers, counted from 0. */
+/** A directed link between two hosts, numbered from 0. */
 export interface Link {
   readonly from: number;
   readonly to: number;
 }
 
-/** What is wrong with a link, in this one direction. */
+/** The faults of a link in one direction. */
 export interface LinkCondition extends Link {
-  /** Nothing arrives, and nobody is told. */
+  /** Drops all packets silently. */
   readonly isCut?: boolean;
-  /** Of what is sent, percent that does not arrive at the first attempt. */
+  /** The percentage of packets that are lost on the first attempt. */
   readonly lossPercent?: number;
-  /** Milliseconds that everything arrives later. */
+  /** Added latency. */
   readonly delayMs?: number;
   readonly bytesPerSecond?: number;
 }
 
-/** How a process gets its place in the network. */
+/** How to start a process on a host of the network. */
 export interface Placement {
-  /** The command and arguments that go before the process's own. */
+  /** The command and arguments that precede the process's own. */
   readonly prefix: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
@@ -29,8 +29,8 @@ export interface Network extends AsyncDisposable {
   /** `ip:port` of each host. */
   readonly addresses: readonly string[];
   placement(host: number): Placement;
-  /** From now on these conditions hold and no others; none means that the network is whole. */
+  /** Replaces all link conditions. An empty list heals the network. */
   shape(conditions: readonly LinkCondition[]): Promise<void>;
-  /** Undoes everything that was made. Idempotent. */
+  /** Removes everything that the network created. Idempotent. */
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** A disk that fills up, and has space again. */
+/** Fills a member's disk, and frees the space again. */
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Member } from '../../cluster/member.js';
@@ -6,7 +6,7 @@ import { take, type Fault, type Heal } from '../fault.js';
 
 const BLOCK = Buffer.alloc(256 * 1024);
 const FILLER = 'filler';
-/** More than Raft has allocated in advance, so that the member needs space which is not there. */
+/** More data than Raft has preallocated, so that the member must allocate space. */
 const BALLAST = { writes: 120, bytes: 256 * 1024 };
 
 export const FULL_DISK: Fault = {
@@ -25,14 +25,14 @@ export const FULL_DISK: Fault = {
   },
 };
 
-/** Leaves no byte on the member's disk. @returns what gives the space back */
+/** Fills the member's disk completely, and returns a function that frees the space. */
 export async function fillDisk({ daemon }: Member): Promise<Heal> {
   const filler = join(daemon.stateDir, FILLER);
   await fill(filler);
   return () => rm(filler, { force: true });
 }
 
-/** As far as the cluster takes it: it need not be able to write now. */
+/** Writes until the preallocated space is used up or a write fails. */
 async function useUpWhatIsAllocated(others: readonly Member[]): Promise<void> {
   const [asked] = others;
   try {

@@ -1,4 +1,4 @@
-/** Every fault that there is. */
+/** All faults. */
 import type { Fault } from '../fault.js';
 import { FULL_DISK } from './disk.js';
 import { LINK_FAULTS } from './links.js';

@@ -1,4 +1,4 @@
-/** What can happen to the network: partitions of every shape, delay, loss, and a bottleneck. */
+/** Network faults: partitions of several shapes, delay, packet loss and limited bandwidth. */
 import type { Link, LinkCondition } from '../../cluster/network/index.js';
 import { always, takeLeader, type Fault, type Scene } from '../fault.js';
 
@@ -46,7 +46,7 @@ function halves(scene: Scene): LinkCondition[] {
   return cut(between(hosts.slice(0, middle), hosts.slice(middle)));
 }
 
-/** Everybody still reaches a majority, and no two majorities are the same: each host sees its neighbours only. */
+/** Each host reaches only its neighbors, so every host sees a quorum and no two see the same one. */
 function ring(scene: Scene): LinkCondition[] {
   const hosts = scene.random.shuffled(hostsOf(scene));
   const links = hosts.flatMap((one, at) =>
@@ -58,12 +58,12 @@ function ring(scene: Scene): LinkCondition[] {
       })
       .flatMap((other) => both(one, other)),
   );
-  // Three in a ring are whole; as a chain, the one in the middle is everybody's only way.
+  // A ring of three is fully connected. Use a chain instead, in which only the middle host reaches both others.
   const [first = 0, , last = 0] = hosts;
   return cut(links.length === 0 ? both(first, last) : links);
 }
 
-/** One host hears nobody, and is heard by all. */
+/** One host receives nothing, but its own packets arrive. */
 function oneWay(scene: Scene): LinkCondition[] {
   const [deaf = 0, ...others] = scene.random.shuffled(hostsOf(scene));
   return cut(others.map((from) => ({ from, to: deaf })));

@@ -1,13 +1,13 @@
-/** What can happen to a machine that the members share: somebody else wants its processors. */
+/** Faults of the machine that the members share: CPU contention. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { always, type Fault } from '../fault.js';
 
-/** Ends by itself when nobody is there any more to end it. */
+/** The loop exits when its parent does. */
 const BUSY_LOOP = 'const parent = process.ppid; while (process.ppid === parent);';
 
-/** One busy loop for each processor. */
+/** Runs one busy loop per CPU. */
 export const BUSY_PROCESSORS: Fault = {
   name: 'busy-processors',
   concerns: 'members',

@@ -1,4 +1,4 @@
-/** Members that join, and leave again: two of them at once with one token, of which one has to be refused. */
+/** Membership faults: a member joins and leaves, or two daemons use one token at once and one must be rejected. */
 import { eventually } from '../../../support/eventually.js';
 import type { Member } from '../../cluster/member.js';
 import type { Fault, Scene } from '../fault.js';
@@ -23,7 +23,7 @@ export const JOIN_AND_LEAVE: Fault = {
   },
 };
 
-/** Both are called as the token says; who comes second must find it used. */
+/** Both daemons use the name in the token. The second must find the token spent. */
 export const TOKEN_USED_TWICE: Fault = {
   name: 'token-used-twice',
   concerns: 'members',
@@ -31,8 +31,8 @@ export const TOKEN_USED_TWICE: Fault = {
   async begin(scene) {
     const { cluster } = scene;
     const [first, second] = scene.random.shuffled(cluster.spares);
-    if (!first || !second) throw new Error('there are no two spares');
-    // Whoever is refused runs without being a member.
+    if (!first || !second) throw new Error('there are fewer than two spares');
+    // The rejected daemon keeps running without being a member.
     for (const spare of [first, second]) scene.taken.add(spare);
     await Promise.all([first, second].map(({ daemon }) => daemon.start()));
     const token = await cluster.token(first.name);
@@ -47,7 +47,7 @@ export const TOKEN_USED_TWICE: Fault = {
   },
 };
 
-/** Takes the member out of the cluster, in whatever state it is, and stops its daemon. */
+/** Removes the member from the cluster in any state, and stops its daemon. */
 async function leave(scene: Scene, member: Member): Promise<void> {
   const { cluster } = scene;
   cluster.joined.delete(member);

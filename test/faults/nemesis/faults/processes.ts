@@ -1,4 +1,4 @@
-/** What can happen to processes: death, a polite end, a freeze, a busy event loop. */
+/** Process faults: a crash, a graceful shutdown, a freeze and a blocked event loop. */
 import type { Member } from '../../cluster/member.js';
 import {
   always,
@@ -11,7 +11,7 @@ import {
   type Scene,
 } from '../fault.js';
 
-/** Longer than the dead man's switch waits (10 s at most), so that it has to act. */
+/** Longer than the database process waits for its daemon (10 s at most), so that it must transfer leadership. */
 const STALL_MS = 12_000;
 
 function onMember(
@@ -27,14 +27,14 @@ function onMember(
   };
 }
 
-/** Daemon and database at once, as when the power fails. */
+/** Kills the daemon and the database process at once, like a power failure. */
 const crashed = async (member: Member): Promise<Heal> => {
   member.signalAll('SIGKILL');
   await member.daemon.kill();
   return () => member.daemon.start();
 };
 
-/** The daemon alone: its database has to notice, and to follow. */
+/** Kills only the daemon. The database process must notice and exit. */
 const killed = async ({ daemon }: Member): Promise<Heal> => {
   await daemon.kill();
   return () => daemon.start();
@@ -45,19 +45,19 @@ const terminated = async ({ daemon }: Member): Promise<Heal> => {
   return () => daemon.start();
 };
 
-/** As a machine that stands still: the sockets stay open. */
+/** Like a frozen machine: the sockets stay open. */
 const frozen = async (member: Member): Promise<Heal> => {
   member.signalAll('SIGSTOP');
   return async () => member.signalAll('SIGCONT');
 };
 
-/** The application alone: its database goes on, until the dead man's switch makes it give up leading. */
+/** Freezes only the daemon. The database process keeps running, and transfers leadership after its timeout. */
 const applicationFrozen = async ({ daemon }: Member): Promise<Heal> => {
   daemon.signal('SIGSTOP');
   return async () => daemon.signal('SIGCONT');
 };
 
-/** The event loop is blocked by its own handler, whose answer nobody waits for. */
+/** A request handler blocks the event loop. Its response is ignored. */
 const stalled = async (member: Member): Promise<Heal> => {
   const stall = member
     .ask('POST', '/1.0/workload/stall', { milliseconds: STALL_MS })
@@ -69,7 +69,7 @@ const stalled = async (member: Member): Promise<Heal> => {
 
 const databaseKilled = async (member: Member): Promise<Heal> => {
   member.killDatabase();
-  return nothingToHeal; // the daemon starts it again
+  return nothingToHeal; // the daemon restarts it
 };
 
 const anyone = (scene: Scene): Member => take(scene);

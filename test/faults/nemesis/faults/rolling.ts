@@ -1,11 +1,11 @@
-/** One member after the other is stopped and started: as it is, or as another release. */
+/** Restarts the members one at a time, on the same release or on another one. */
 import { eventually } from '../../../support/eventually.js';
 import type { FaultCluster } from '../../cluster/fault-cluster.js';
 import type { Member } from '../../cluster/member.js';
 import { always, nothingToHeal, type Fault, type Scene } from '../fault.js';
 
 const LIMIT_MS = 120_000;
-/** What a member of a newer release answers as long as others have the old one. */
+/** The response of an upgraded member while other members still run the old release. */
 const WAITING = 'Database is waiting for an upgrade';
 
 function rolling(
@@ -17,8 +17,8 @@ function rolling(
     concerns: 'members',
     isPossible: always,
     async begin({ cluster, taken, random }: Scene) {
-      // With another one away, whoever restarts would wait for a majority that cannot be.
-      if (taken.size > 0) throw new Error('another fault has a member in its hands');
+      // With another member down, a restarting member would wait for a quorum that cannot form.
+      if (taken.size > 0) throw new Error('another fault already affects a member');
       const members = random.shuffled(cluster.members);
       for (const member of members) taken.add(member);
       await carryOut(members, cluster);
@@ -27,7 +27,7 @@ function rolling(
   };
 }
 
-/** Name of the fault that {@link rollingUpgrade} makes. */
+/** The name of the fault that {@link rollingUpgrade} creates. */
 export const ROLLING_UPGRADE = 'rolling-upgrade';
 
 export const ROLLING_RESTART = rolling('rolling-restart', async (members) => {
@@ -37,7 +37,7 @@ export const ROLLING_RESTART = rolling('rolling-restart', async (members) => {
   }
 });
 
-/** @param program what every member runs from then on; it takes the flags of the application of this harness */
+/** @param program the new program of every member; it must accept the flags of this harness's application */
 export function rollingUpgrade(program: string): Fault {
   return rolling(ROLLING_UPGRADE, async (members, cluster) => {
     for (const member of members) {
@@ -51,7 +51,7 @@ export function rollingUpgrade(program: string): Fault {
   });
 }
 
-/** A member with a newer schema is not ready before the last of the others has it too. */
+/** A member with a newer schema is not ready until all other members are upgraded. */
 async function servesOrWaits({ name, daemon }: Member): Promise<void> {
   await eventually(`${name} to serve, or to wait for the others`, LIMIT_MS, async () => {
     const answer = await daemon.request('GET', '/1.0/workload/nodes');
