@@ -10,7 +10,9 @@ import { run, tail } from './setup/run.mjs';
 
 const [version, command, ...args] = process.argv.slice(2);
 if (version === undefined || !/^\d+(\.\d+)*$/.test(version) || command === undefined) {
-  console.error('Error: specify a Node version and a command, for example: on-node.mjs 22 npm run demo');
+  console.error(
+    'Error: specify a Node version and a command, for example: on-node.mjs 22 npm run demo',
+  );
   process.exit(1);
 }
 

@@ -42,9 +42,12 @@ async function makeFolder(target) {
     await mkdir(target, { recursive: true });
   } catch (error) {
     const reason = ['EEXIST', 'ENOTDIR'].includes(error.code) ? 'it is a file' : error.message;
-    throw new Error(`Cannot use ${target} as the output folder: ${reason}. Specify another folder`, {
-      cause: error,
-    });
+    throw new Error(
+      `Cannot use ${target} as the output folder: ${reason}. Specify another folder`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 

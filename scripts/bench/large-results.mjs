@@ -28,7 +28,8 @@ export async function measureLarge(directory, { rounds, log }) {
     const ours = { addresses: cluster.addresses, pids: cluster.pids };
     const peer = { file: join(folder, 'peer.db'), pids: [] };
     const hasPeer = isInstalled(PEER);
-    if (!hasPeer) log(`${PEER} is not installed (npm install --no-save ${PEER}): skipping its cases`);
+    if (!hasPeer)
+      log(`${PEER} is not installed (npm install --no-save ${PEER}): skipping its cases`);
     for (const place of hasPeer ? [ours, peer] : [ours]) await run('fill', FOUND, place);
     const of = (name, work, rows, place, comparedWith) => ({
       name,

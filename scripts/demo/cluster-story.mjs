@@ -100,30 +100,31 @@ export async function clusterStory(tell, members, { keep }) {
     await leader.start();
     await waitForTable(survivors[0], members, (m) => m.status === 'ONLINE' && m.role === 'voter');
     const items = await itemsOf(leader.overSocket('GET', '/1.0/items'));
-    tell.verify('it lists the items that were written while it was offline', holdsAll(items, names), items);
+    tell.verify(
+      'it lists the items that were written while it was offline',
+      holdsAll(items, names),
+      items,
+    );
   });
 
   if (keep) return;
 
-  await tell.step(
-    `Stop another member, so that the quorum depends on ${leader.name}`,
-    async () => {
-      const [leaving, staying] = survivors;
-      await stop(tell, leaving);
-      await waitFor(`${leader.name} and ${staying.name} accept a write`, ELECTION_LIMIT_MS, () =>
-        create(leader, 'forge', names),
-      );
-      const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
-      tell.verify(
-        `a write and a read succeed, so ${leader.name} has caught up with the log`,
-        holdsAll(items, names),
-        items,
-      );
-      await leaving.start();
-      await waitForTable(leader, members, (m) => m.status === 'ONLINE');
-      tell.verify(`${leaving.name} is online again`, true);
-    },
-  );
+  await tell.step(`Stop another member, so that the quorum depends on ${leader.name}`, async () => {
+    const [leaving, staying] = survivors;
+    await stop(tell, leaving);
+    await waitFor(`${leader.name} and ${staying.name} accept a write`, ELECTION_LIMIT_MS, () =>
+      create(leader, 'forge', names),
+    );
+    const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
+    tell.verify(
+      `a write and a read succeed, so ${leader.name} has caught up with the log`,
+      holdsAll(items, names),
+      items,
+    );
+    await leaving.start();
+    await waitForTable(leader, members, (m) => m.status === 'ONLINE');
+    tell.verify(`${leaving.name} is online again`, true);
+  });
 
   await tell.step('Shut down all members gracefully', async () => {
     for (const member of members) await stop(tell, member);

@@ -49,7 +49,8 @@ export class Narrator {
 
   /** Prints a check, or throws if it does not hold. Every claim of the demo goes through this method. */
   verify(fact, holds, seen) {
-    if (!holds) throw new Error(`check failed: ${fact}${seen === undefined ? '' : ` (actual: ${seen})`}`);
+    if (!holds)
+      throw new Error(`check failed: ${fact}${seen === undefined ? '' : ` (actual: ${seen})`}`);
     this.#verified += 1;
     console.log(`   ${green('✓')} ${fact}`);
   }

@@ -32,7 +32,7 @@ it('a bundle bootstraps a cluster on a machine that has only Node', async () => 
   );
   expect(started.code, started.output).toBe(0);
   const socket = join(machine.directory, 'bundled', 'control.socket');
-  await eventually('the daemon to answer', START_LIMIT_MS, async () => {
+  await eventually('the daemon to respond', START_LIMIT_MS, async () => {
     expect(await overSocket(socket, 'GET', '/core/1.0')).toMatchObject({ status: 200 });
   });
   const [address = ''] = await freeAddresses(1);

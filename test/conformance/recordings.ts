@@ -6,8 +6,8 @@ import type { Caller, State } from './subject.js';
 
 type Where = readonly [state: State, listener: ListenerLetter, caller: Caller];
 
-const fresh: Where = ['not initialized', 'U', 'socket'];
-const freshNetwork: Where = ['not initialized', 'P', 'anonymous'];
+const fresh: Where = ['not initialised', 'U', 'socket'];
+const freshNetwork: Where = ['not initialised', 'P', 'anonymous'];
 const ready: Where = ['ready', 'U', 'socket'];
 const readyMember: Where = ['ready', 'N', 'member'];
 const readyStranger: Where = ['ready', 'N', 'anonymous'];

@@ -70,10 +70,13 @@ describe('every document', () => {
     expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
   });
 
-  it.each(DOCUMENTS)('%s does not install our unpublished packages from a registry', async (path) => {
-    const commands = (await blocksOf(path, 'sh')).join('\n');
-    expect(commands).not.toMatch(/npm install .*@microcluster\//);
-  });
+  it.each(DOCUMENTS)(
+    '%s does not install our unpublished packages from a registry',
+    async (path) => {
+      const commands = (await blocksOf(path, 'sh')).join('\n');
+      expect(commands).not.toMatch(/npm install .*@microcluster\//);
+    },
+  );
 
   it('has code that compiles', { timeout: LONG_TEST_MS }, async () => {
     await using sandbox = await Sandbox.create();

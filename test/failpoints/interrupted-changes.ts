@@ -45,8 +45,8 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
             client.updateCertificate('cluster', { cert: certificate, key: privateKey, ca: '' }),
           );
         await cluster.killAt(1, point, rotate);
-        await eventually('the repeated rotation to succeed', LIMIT_MS, rotate);
-        await eventually('all to show the new certificate alone', LIMIT_MS, async () => {
+        await eventually('the retried rotation to succeed', LIMIT_MS, rotate);
+        await eventually('all to present the new certificate alone', LIMIT_MS, async () => {
           for (const member of members) {
             expect(await fileOf(member, 'cluster.crt')).toBe(certificate);
             await expectMissing(member, 'cluster.previous');
@@ -66,11 +66,11 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
         const before = await fileOf(member, 'server.crt');
         const renew = () => cluster.call(member, (client) => client.replaceOwnCertificate());
         await cluster.killAt(2, point, renew);
-        await eventually('the repeated rotation to succeed', LIMIT_MS, renew);
+        await eventually('the retried rotation to succeed', LIMIT_MS, renew);
         const after = await fileOf(member, 'server.crt');
         expect(after).not.toBe(before);
         await expectMissing(member, '.server.next');
-        await eventually('all to believe the new certificate', LIMIT_MS, async () => {
+        await eventually('all to trust the new certificate', LIMIT_MS, async () => {
           const rows = await cluster.call(member, (client) => client.clusterMembers());
           expect(rows.map(({ status }) => status)).toEqual(['ONLINE', 'ONLINE', 'ONLINE']);
           const own = rows.find(({ name }) => name === member.name);
@@ -82,30 +82,27 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
   });
 
   describe('a configuration change', () => {
-    it.each(changes)(
-      'by %s completes on retry after a crash at %s',
-      async (_, point, change) => {
-        const cluster = given();
-        const member = cluster.cluster.member(3);
-        const [address = ''] = await freeAddresses(1);
-        const apply = () => cluster.call(member, (client) => change(client, address));
-        await cluster.killAt(3, point, apply);
-        await eventually('the repeated change to succeed', LIMIT_MS, apply);
-        await cluster.call(member, async (client) => {
-          expect(await client.daemonServers()).toEqual(serverAt(address));
-        });
-        const stranger = new MicroclusterClient({
-          address,
-          trusted: await fileOf(member, 'cluster.crt'),
-        });
-        try {
-          expect(await stranger.request('GET', '/reports')).toEqual([]);
-        } finally {
-          await stranger.close();
-        }
-        await expectAgreement(cluster, 1, 2, 3);
-      },
-    );
+    it.each(changes)('by %s completes on retry after a crash at %s', async (_, point, change) => {
+      const cluster = given();
+      const member = cluster.cluster.member(3);
+      const [address = ''] = await freeAddresses(1);
+      const apply = () => cluster.call(member, (client) => change(client, address));
+      await cluster.killAt(3, point, apply);
+      await eventually('the retried change to succeed', LIMIT_MS, apply);
+      await cluster.call(member, async (client) => {
+        expect(await client.daemonServers()).toEqual(serverAt(address));
+      });
+      const stranger = new MicroclusterClient({
+        address,
+        trusted: await fileOf(member, 'cluster.crt'),
+      });
+      try {
+        expect(await stranger.request('GET', '/reports')).toEqual([]);
+      } finally {
+        await stranger.close();
+      }
+      await expectAgreement(cluster, 1, 2, 3);
+    });
   });
 
   describe('the reset', () => {

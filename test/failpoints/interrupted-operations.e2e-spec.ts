@@ -143,7 +143,7 @@ describe('with three members', () => {
         const rest = [1, 2, 3, 4].filter((number) => number !== target);
         const asked = rest.find((number) => number !== leader) ?? 1;
         await four.killAt(leader, point, () => four.remove(asked, `n${target}`));
-        await eventually('the repeated removal to succeed', LIMIT_MS, () =>
+        await eventually('the retried removal to succeed', LIMIT_MS, () =>
           four.remove(asked, `n${target}`),
         );
         await expectAgreement(four, ...rest);

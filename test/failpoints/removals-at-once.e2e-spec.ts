@@ -20,7 +20,8 @@ it('concurrent removals of both members leave exactly one consistent member', as
   const meet = (one: number, another: number) =>
     two.stops(one).waitAt('removal:row', () =>
       eventually('the other removal', MEETING_MS, async () => {
-        if (!two.stops(another).reached.has('removal:row')) throw new Error('it has not reached the step');
+        if (!two.stops(another).reached.has('removal:row'))
+          throw new Error('it has not reached the step');
       }).catch(() => undefined),
     );
   meet(leader, other);

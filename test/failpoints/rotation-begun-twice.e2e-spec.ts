@@ -66,7 +66,7 @@ it('reaches a member that crashed during its own rotation, after that member res
 
   const starting = cluster.start(1);
   starting.catch(() => undefined);
-  await eventually('the first to show the new certificate', LIMIT_MS, async () => {
+  await eventually('the first to present the new certificate', LIMIT_MS, async () => {
     const shown = await fileOf(1, 'cluster.crt');
     if (shown !== certificate) throw new Error('it presents another certificate');
   });

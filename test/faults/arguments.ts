@@ -56,7 +56,8 @@ function parse(args: readonly string[]): Omit<RunOptions, 'say'> | string {
   const network = NETWORKS.find((kind) => kind === values.network);
   if (network === undefined) throw new Error(`--network must be one of ${NETWORKS.join(', ')}`);
   const members = number('--members', values.members, 3, 5);
-  if (members === 4) throw new Error('--members must be odd: a fourth member adds no fault tolerance');
+  if (members === 4)
+    throw new Error('--members must be odd: a fourth member adds no fault tolerance');
   const workloads = values.workload.split(',').filter(isWorkloadName);
   if (workloads.length !== values.workload.split(',').length) {
     throw new Error(`--workload must be a list of ${WORKLOAD_NAMES.join(', ')}`);

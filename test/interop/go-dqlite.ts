@@ -1,4 +1,4 @@
-/** Debian's programs over go-dqlite: the `dqlite` shell and the `dqlite-demo` member. */
+/** Runs Debian's go-dqlite programs: the `dqlite` shell and the `dqlite-demo` node. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants } from 'node:fs';
@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 
 const PROGRAMS = ['dqlite', 'dqlite-demo'] as const;
 
-/** What is missing for these tests, or `undefined` when they can run. */
+/** Names the missing programs, or returns `undefined` if the tests can run. */
 export function missingPrograms(): string | undefined {
   const missing = PROGRAMS.filter((program) => !isInstalled(program));
   if (missing.length === 0) return undefined;
@@ -24,7 +24,7 @@ function isInstalled(program: string): boolean {
   });
 }
 
-/** Runs one command of the shell in `cwd` and returns what it printed; rejects when it fails or takes 20 s. */
+/** Runs one shell command in `cwd` and returns its output. Rejects if it fails or takes more than 20 s. */
 export async function dqliteShell(
   servers: readonly string[],
   database: string,
@@ -43,7 +43,7 @@ export async function dqliteShell(
   });
 }
 
-/** A member in Go with its small HTTP interface: `PUT /key` and `GET /key` on the table `model` of `demo`. */
+/** A Go node with a small HTTP API: `PUT /key` and `GET /key` use the table `model` of the database `demo`. */
 export class DqliteDemo implements AsyncDisposable {
   readonly #args: readonly string[];
   readonly #api: string;
@@ -67,14 +67,14 @@ export class DqliteDemo implements AsyncDisposable {
 
   async put(key: string, value: string): Promise<void> {
     const answer = await this.#request(key, { method: 'PUT', body: value });
-    if (answer.trim() !== 'done') throw new Error(`dqlite-demo answered: ${answer}`);
+    if (answer.trim() !== 'done') throw new Error(`dqlite-demo responded: ${answer}`);
   }
 
   async get(key: string): Promise<string> {
     return (await this.#request(key, {})).trim();
   }
 
-  /** Ends it at once, or cleanly with SIGTERM. */
+  /** Stops the node with SIGKILL, or gracefully with SIGTERM. */
   async stop(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

@@ -1,6 +1,6 @@
 /**
- * Clusters of our members and those of Microcluster in Go: each kind founds, joins, leads, removes and recovers the other,
- * answers the other's `microctl`, and takes over its state directories (docs/how-to/take-over-from-go.md).
+ * Mixed clusters of our members and Go members. Each kind bootstraps, joins, leads, removes and recovers the other,
+ * serves the other's `microctl`, and takes over its state directories (docs/how-to/take-over-from-go.md).
  */
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ const TEST_LIMIT_MS = 900_000;
 type Kind = 'ours' | 'Go';
 const other = (kind: Kind): Kind => (kind === 'ours' ? 'Go' : 'ours');
 
-/** One state directory, on which the daemon of either kind runs. */
+/** One state directory, on which either kind of daemon can run. */
 class Member {
   readonly #go: GoDaemon;
 
@@ -53,7 +53,7 @@ class Member {
   }
 }
 
-/** The `microctl` of a kind on the daemon of any kind; rejects when it fails. */
+/** Runs one kind of `microctl` against either kind of daemon. Rejects if it fails. */
 async function control(
   kind: Kind,
   { daemon }: Member,
@@ -82,7 +82,7 @@ async function table({ daemon }: Member) {
   return clusterMembersSchema.parse(metadata) ?? [];
 }
 
-/** Waits until `asked` sees exactly these members, all online, with as many voters as there can be. */
+/** Waits until the member lists exactly these members, all online, with the full number of voters. */
 async function settled(asked: Member, names: readonly string[]): Promise<void> {
   await eventually(`${names.join(', ')} to be online`, LIMIT_MS, async () => {
     const rows = await table(asked);
@@ -105,11 +105,11 @@ async function kept(by: Kind, member: Member): Promise<readonly string[]> {
   return [...shown.matchAll(/row \d+/g)].map(([text]) => text);
 }
 
-/** What an operator does on a member, with the `microctl` of a kind. */
+/** Runs the common operator commands on a member, with one kind of `microctl`. */
 async function operate(by: Kind, member: Member): Promise<void> {
   const run = (...args: string[]) => control(by, member, args);
   expect(await run('cluster', 'list')).toContain(member.daemon.address);
-  // Before 3.1.3, the one in Go only has commands below it.
+  // Before 3.1.3, Go's `describe` only has subcommands.
   expect(await run('describe')).toMatch(by === 'Go' ? /^Usage:|name/m : member.name);
   expect(await run('sql', '.schema')).toContain('core_cluster_members');
   await run('tokens', 'add', 'guest');
@@ -120,11 +120,11 @@ async function operate(by: Kind, member: Member): Promise<void> {
 
 const missing = missingMicrocluster();
 
-describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'found'})`, () => {
+describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'found'})`, () => {
   const program = testProgram('test/upgrades/application');
-  /** Makes our application one with the schema version and API extensions of the one in Go. */
+  /** Gives our application the schema version and API extensions of the Go application. */
   let env: Record<string, string>;
-  /** The statements of the tables that the hooks of the one in Go write to. */
+  /** The CREATE statements of the tables that the Go application's hooks write to. */
   let tables: readonly string[];
   const cleanups: (() => Promise<unknown>)[] = [];
 
@@ -143,7 +143,7 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
     return members;
   }
 
-  /** A cluster in which each was asked to join by the `microctl` of the founder's kind. */
+  /** Forms a cluster. The first member's kind of `microctl` issues the tokens. */
   async function form(...kinds: [Kind, ...Kind[]]): Promise<Member[]> {
     const members = await prepare(...kinds);
     const [first, ...joiners] = members;
@@ -176,7 +176,7 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
   });
 
   it.each(['Go', 'ours'] as const)(
-    'members join what %s has founded, lead it, and remove the founder',
+    'members of the other kind join a cluster that %s bootstrapped, lead it, and remove its first member',
     { timeout: TEST_LIMIT_MS },
     async (kind) => {
       const [founder, second, third] = await form(kind, other(kind), other(kind));
@@ -200,7 +200,7 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
   );
 
   it(
-    'a cluster in Go becomes one of ours in place, member by member, and goes back',
+    'a Go cluster is migrated to our members in place, one at a time, and back',
     { timeout: TEST_LIMIT_MS },
     async () => {
       const members = await form('Go', 'Go', 'Go');
@@ -229,13 +229,13 @@ describe.skipIf(missing !== undefined)(`with Microcluster in Go (${missing ?? 'f
   );
 
   it.each(['Go', 'ours'] as const)(
-    'what %s recovers after the loss of a majority, the other kind takes over',
+    'after %s recovers from the loss of a quorum, the other kind loads the recovered data',
     { timeout: TEST_LIMIT_MS },
     async (kind) => {
       const [first, second, lost] = await form(kind, other(kind), kind);
       if (!first || !second || !lost) throw new Error('there are three members');
       await settled(first, ['c1', 'c2', 'c3']);
-      // c2 stops first, because it refuses an archive that is behind its own log.
+      // c2 stops first, because it rejects an archive that is behind its own log.
       await second.stop();
       await Promise.all([first.stop(), lost.stop()]);
 

@@ -1,4 +1,4 @@
-/** The example programs of Microcluster in Go, on the state directories of our members. */
+/** Runs the example programs of Go Microcluster on our members' state directories. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
@@ -13,14 +13,14 @@ const START_LIMIT_MS = 120_000;
 const STOP_LIMIT_MS = 60_000;
 const COMMAND_LIMIT_MS = 120_000;
 
-/** What is missing for these tests, or `undefined` when they can run. */
+/** Names the missing programs, or returns `undefined` if the tests can run. */
 export function missingMicrocluster(): string | undefined {
   if (FOLDER === '') return 'GO_MICROCLUSTER names no folder with its microd and microctl';
   const missing = ['microd', 'microctl'].filter((name) => !existsSync(join(FOLDER, name)));
   return missing.length === 0 ? undefined : `no ${missing.join(' and ')} in ${FOLDER}`;
 }
 
-/** The daemon in Go of a member; ours must not run at the same time. */
+/** The Go daemon of a member. Our daemon must not run at the same time. */
 export class GoDaemon {
   readonly #groups = new ProcessGroups('the daemon in Go');
   #process: ChildProcess | undefined;
@@ -44,7 +44,7 @@ export class GoDaemon {
     });
   }
 
-  /** Stops it by SIGTERM, as systemd does. */
+  /** Stops the daemon with SIGTERM, as systemd does. */
   async stop(): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -53,13 +53,13 @@ export class GoDaemon {
     await ended;
   }
 
-  /** Ends it and all that it started at once. */
+  /** Kills the daemon and its children. */
   destroy(): Promise<void> {
     return this.#groups.destroy();
   }
 }
 
-/** Runs the `microctl` in Go on a member, whatever its daemon is; rejects with what it said when it fails. */
+/** Runs Go's `microctl` against either kind of daemon. Rejects with its output if it fails. */
 export async function goControl(
   { stateDir }: Daemon,
   args: readonly string[],

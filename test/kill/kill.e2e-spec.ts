@@ -1,7 +1,7 @@
 /**
- * A member killed with SIGKILL again and again during writes comes back with every acknowledged write.
+ * Kills a member with SIGKILL repeatedly during writes. It must restart with every acknowledged write.
  *
- * `KILLS=100 npm test -- test/kill` is the long form.
+ * `KILLS=100 npm test -- test/kill` runs the long form.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,9 +10,9 @@ import { eventually } from '../support/eventually.js';
 import { Writer, lostWrites } from '../support/writer.js';
 
 const KILLS = Number(process.env['KILLS'] ?? 4);
-/** A leader that is killed once is in `test/tour`. */
+/** `test/tour` covers a single kill of the leader. */
 const LEADER_KILLS = Math.ceil(KILLS / 4);
-/** A restarted member has joined its cluster again after some such time, milliseconds. */
+/** About how long a restarted member needs to rejoin its cluster. */
 const START_MS = 3_000;
 const MS_PER_KILL = 60_000;
 const LIMIT_MS = 120_000;
@@ -27,7 +27,7 @@ describe(`a member killed ${KILLS} times`, () => {
   afterAll(() => cluster.close());
 
   it(
-    'comes back with every acknowledged write',
+    'restarts with every acknowledged write',
     async () => {
       const [first, victim, other] = [cluster.member(1), cluster.member(2), cluster.member(3)];
       const writers = [new Writer(first, 'first'), new Writer(victim, 'victim')];
@@ -47,7 +47,7 @@ describe(`a member killed ${KILLS} times`, () => {
         await Promise.all(writers.map((writer) => writer.stop()));
       }
 
-      // Its own copy, not only what it reads from the leader: without it there is no majority now.
+      // Check the member's own copy, not only its reads from the leader: the quorum now depends on it.
       await cluster.settled();
       await other.kill();
       await eventually('the two that are left to accept a write', LIMIT_MS, async () => {
@@ -61,7 +61,7 @@ describe(`a member killed ${KILLS} times`, () => {
   );
 
   it(
-    'comes back when it was the leader, and is killed again while it drops what its successor does not have',
+    'restarts when it was the leader and is killed again while it truncates its uncommitted entries',
     async () => {
       for (let kill = 1; kill <= LEADER_KILLS; kill += 1) {
         await cluster.settled();
@@ -74,7 +74,7 @@ describe(`a member killed ${KILLS} times`, () => {
           await leader.kill();
           await writer.progress(3);
           leader.spawn();
-          // Wherever it is by then: the moment differs from run to run.
+          // Kill it at a random point of its startup.
           await sleep(Math.random() * START_MS);
           await leader.kill();
           await leader.start();

@@ -11,7 +11,7 @@ const program = testProgram('test/lifecycle/application');
 const POLL = { timeout: 30_000, interval: 10 };
 const CLEAN = { code: 0, signal: null };
 
-/** Gives `member` a queue of `count` jobs for its next start. @returns a function that counts the jobs in a state */
+/** Gives `member` a queue of `count` jobs for its next start. Returns a function that counts the jobs in a state. */
 async function queueFor(cluster: TestCluster, member: Daemon, count: number) {
   const queue = join(cluster.directory, 'queue');
   for (const state of ['waiting', 'active', 'done', 'failed']) {

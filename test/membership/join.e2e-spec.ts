@@ -1,4 +1,4 @@
-/** Joining real clusters in bad circumstances: members down or silent, joiners and leaders that die. */
+/** Joins under faults: members that are offline or frozen, and joiners and leaders that crash. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
@@ -9,7 +9,7 @@ import { VoterSamples } from './voter-samples.js';
 
 const LIMIT_MS = 120_000;
 
-it('gives three members three votes without waiting for a heartbeat', async () => {
+it('promotes three members to voters without waiting for a heartbeat', async () => {
   await using cluster = await TestCluster.form(3, { heartbeat: '10m' });
 
   await eventually('three voters', LIMIT_MS, async () => {
@@ -34,7 +34,7 @@ describe('a join to three members', () => {
   });
   afterAll(() => cluster.close());
 
-  // Whoever has joined goes again, so that any of the three may be lost.
+  // Remove the member that joined in the previous test, so that any of the three can fail.
   beforeEach(async () => {
     const leader = await cluster.leader(three);
     const names = (await cluster.table(leader)).map(({ name }) => name);
@@ -58,7 +58,7 @@ describe('a join to three members', () => {
     await expectRecords(three, ['c1', 'c2', 'c3']);
     if (how === 'killed') await third.kill();
     else third.signal('SIGSTOP');
-    // The client's limit: who waited for each answer of the one that is away would need longer.
+    // The timeout is too short for a join that waits for each response of the offline member.
     const joining = joiner.tryJoin(await tokenOf(first), { more: ['--timeout', '2m'] });
     expect(await joining).toMatchObject({ code: 0, err: '' });
     if (how === 'killed') await third.start();
@@ -66,10 +66,10 @@ describe('a join to three members', () => {
     await expectRecords(cluster.members, ['c1', 'c2', 'c3', 'c4']);
   });
 
-  it('that dies leaves nothing behind, and its token can be used again', async () => {
+  it('whose joiner crashes leaves no records, and its token stays valid', async () => {
     const token = await tokenOf(cluster.member(1));
     const dying = joiner.tryJoin(token);
-    // Wherever it is by then: the moment differs from run to run.
+    // Kill it at a random point of the join.
     await pause(300 + Math.random() * 1_500);
     await joiner.kill();
     await dying;
@@ -83,10 +83,10 @@ describe('a join to three members', () => {
     await expectRecords(cluster.members, ['c1', 'c2', 'c3', 'c4']);
   });
 
-  it('survives the death of the leader in its middle', async () => {
+  it('survives a crash of the leader', async () => {
     const dying = await cluster.leader(three);
     const alive = three.find((member) => member !== dying);
-    if (!alive) throw new Error('nobody is alive');
+    if (!alive) throw new Error('no other member is alive');
     const token = await tokenOf(alive);
     const joining = joiner.tryJoin(token);
     await pause(300 + Math.random() * 1_000);
@@ -95,7 +95,7 @@ describe('a join to three members', () => {
     expect(code === 0).toBe(err === '');
     await dying.start();
     if (code !== 0) {
-      // It was refused, but then it left nothing and can be repeated.
+      // A failed join must leave no records and be safe to retry.
       await expectRecords(three, ['c1', 'c2', 'c3']);
       await joiner.joinByCommand(token);
     }

@@ -1,4 +1,4 @@
-/** Ten members that join at once: more processes than a machine can take beside other tests. */
+/** Ten members join at once. That is too many processes to run alongside other tests. */
 import { expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
 import { eventually } from '../support/eventually.js';
@@ -8,12 +8,12 @@ import { lostVotes, VoterSamples } from './voter-samples.js';
 const LIMIT_MS = 300_000;
 
 it(
-  'ten members that join at once all succeed, and no vote is lost meanwhile',
+  'ten concurrent joins all succeed, and the number of voters never drops',
   { timeout: 3 * LIMIT_MS },
   async () => {
     await using cluster = await TestCluster.prepare(10, {
       heartbeat: '5s',
-      // As by default: ten members have too much to do for elections of a second.
+      // Use the default latency: ten members on one machine are too slow for a shorter election timeout.
       env: { MICROCLUSTER_NETWORK_LATENCY: '200ms' },
     });
     const { members } = cluster;
@@ -42,9 +42,9 @@ it(
     );
     const samples = await sampling.end();
     const sizes = new Set(samples.map(({ size }) => size));
-    expect(sizes.size, 'looks at sizes of the cluster').toBeGreaterThan(3);
+    expect(sizes.size, 'distinct cluster sizes in the samples').toBeGreaterThan(3);
     expect(lostVotes(samples)).toEqual([]);
-    // A vote that moves is there twice for a moment.
+    // While the voter role moves, two members briefly have it.
     expect(samples.at(-1)?.voters).toBeGreaterThanOrEqual(3);
   },
 );

@@ -1,4 +1,6 @@
-/** The three records of who is a member, as real daemons have them. */
+/**
+ * Reads the three membership records of real daemons: the member table, the trust stores and the Raft configuration.
+ */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
@@ -14,14 +16,14 @@ const QUESTION_LIMIT_MS = 5_000;
 
 const rows = z.array(z.object({ name: z.string(), address: z.string(), role: z.string() }));
 
-/** Waits until table, trust stores and dqlite of all `members` name exactly `names`. */
+/** Waits until the member table, the trust stores and the Raft configuration of all `members` list exactly `names`. */
 export async function expectRecords(
   members: readonly MemberAt[],
   names: readonly string[],
 ): Promise<void> {
   const wanted = names.toSorted();
   await eventually(`the records to be ${wanted.join(', ')}`, LIMIT_MS, async () => {
-    // What takes longest to be right comes first, and costs least to be read.
+    // Check the trust stores first: they converge last and are the cheapest to read.
     for (const member of members) {
       expect({ trusted: await trustedBy(member) }).toEqual({ trusted: wanted });
     }
@@ -36,11 +38,11 @@ export async function expectRecords(
   });
 }
 
-/** Only its list of nodes is sure: a spare has no log, or an old one, and may not even know who leads. */
+/** Only the leader's Raft configuration is reliable. A spare has no log or a stale one, and may not know the leader. */
 async function leaderOf(members: readonly MemberAt[]): Promise<MemberAt> {
   const leading = await Promise.all(members.map(leads));
   const leader = members.find((_, index) => leading[index]);
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('there is no leader');
   return leader;
 }
 
@@ -58,7 +60,7 @@ async function trustedBy({ stateDir }: MemberAt): Promise<string[]> {
     .toSorted();
 }
 
-/** Waits until the daemon is ready and no member of any cluster. */
+/** Waits until the daemon is ready and uninitialized. */
 export async function isUninitialised(daemon: Daemon): Promise<void> {
   await eventually(`${daemon.name} to be uninitialised`, LIMIT_MS, async () => {
     const info = z

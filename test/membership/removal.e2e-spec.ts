@@ -1,4 +1,7 @@
-/** Removing members from real clusters: the ways in which one can go, and what is left of it afterwards. The plainest: `test/tour`. */
+/**
+ * Removes members from real clusters in various ways, and checks the state that remains. `test/tour` covers the
+ * simplest case.
+ */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -20,8 +23,8 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-describe('of three members', () => {
-  // Whoever was removed by the test before joins again.
+describe('in a cluster of three', () => {
+  // Rejoin the member that the previous test removed.
   beforeEach(async () => {
     const asked = await cluster.leader();
     const names = (await cluster.table(asked)).map(({ name }) => name);
@@ -32,7 +35,7 @@ describe('of three members', () => {
     await cluster.settled(asked);
   });
 
-  it('lets a member remove itself, and answers it before it forgets itself', async () => {
+  it('a member removes itself, and responds before it wipes its state', async () => {
     const { members } = cluster;
     const [first, second, third] = members;
     if (!first || !second || !third) throw new Error('no members');
@@ -42,7 +45,7 @@ describe('of three members', () => {
     await expectRecords([first, second], ['c1', 'c2']);
   });
 
-  it('lets another member lead before the leader is removed, asked at whichever member', async () => {
+  it('the leader transfers leadership before it is removed through another member', async () => {
     const leader = await cluster.leader();
     const rest = cluster.members.filter((member) => member !== leader);
     const [asked] = rest;
@@ -55,7 +58,7 @@ describe('of three members', () => {
     );
   });
 
-  it('removes a member that is away by force, and leaves it uninitialised when it comes back', async () => {
+  it('an offline member is removed by force, and is uninitialized when it restarts', async () => {
     const leader = await cluster.leader();
     const [asked, away] = cluster.members.filter((member) => member !== leader);
     if (!asked || !away) throw new Error('no members');
@@ -64,7 +67,7 @@ describe('of three members', () => {
     expect(refused.error).toContain(
       `Failed to execute pre-remove hook on cluster member "${away.name}"`,
     );
-    // What the leader had to leave out is told by whichever member was asked.
+    // The member that received the request reports the steps that the leader skipped.
     const forced = await asked.tryControl('cluster', 'remove', away.name, '--force');
     expect(forced.err.split('\n')).toEqual([
       expect.stringMatching(/^Warning: the step "reach" was skipped: /),
@@ -84,7 +87,7 @@ describe('of three members', () => {
     await expectRecords(cluster.members, ['c1', 'c2', 'c3']);
   });
 
-  it('refuses what no record knows, and an address that is not the one of the name', async () => {
+  it('an unknown member, and an address that does not match the name, are rejected', async () => {
     const { members } = cluster;
     const [first, second] = members;
     if (!first || !second) throw new Error('no members');
@@ -96,25 +99,25 @@ describe('of three members', () => {
     await expectRecords(members, ['c1', 'c2', 'c3']);
   });
 
-  it('completes a removal whose leader was killed in the middle, when it is repeated', async () => {
+  it('a removal whose leader was killed completes on retry', async () => {
     const leader = await cluster.leader();
     const [asked, target] = cluster.members.filter((member) => member !== leader);
     if (!asked || !target) throw new Error('no members');
     const running = remove(asked, target.name, '?force=1').catch(() => undefined);
-    // Wherever it is by then: the moment differs from run to run.
+    // Kill the leader at a random point of the removal.
     await pause(Math.random() * 300);
     await leader.kill();
     await running;
     await leader.start();
-    await eventually('the repeated removal to succeed', LIMIT_MS, async () => {
+    await eventually('the retried removal to succeed', LIMIT_MS, async () => {
       expect((await remove(asked, target.name, '?force=1')).text).toContain('"status_code":200');
     });
     await expectRecords([leader, asked], [leader.name, asked.name]);
   });
 });
 
-describe('of two members', () => {
-  it('lets the leader remove itself, although it alone votes', async () => {
+describe('in a cluster of two', () => {
+  it('the leader removes itself although it is the only voter', async () => {
     const leader = await cluster.leader();
     const names = (await cluster.table(leader)).map(({ name }) => name);
     const [other, third] = cluster.members.filter(

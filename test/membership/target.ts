@@ -4,24 +4,24 @@ import type { TestCluster } from '../support/cluster.js';
 
 const hook = (target: string) => `/core/internal/hooks/pre-remove?target=${target}`;
 
-/** Describes them for three members, of which the last is killed in the end. */
+/** Defines the tests for a cluster of three. They leave the third member killed. */
 export function describeTargets(given: () => TestCluster): void {
   describe('a request with a target', () => {
-    it.each(['', 'c1', 'c2'])('runs where it is sent to: %j', async (target) => {
+    it.each(['', 'c1', 'c2'])('runs on the targeted member: %j', async (target) => {
       const answer = await given().member(1).request('POST', hook(target), { force: false });
       expect(answer.text).toBe(
         '{"type":"sync","status":"Success","status_code":200,"operation":"","error_code":0,"error":"","metadata":{}}\n',
       );
     });
 
-    it('keeps the status of the member that it was sent to', async () => {
+    it('reports an error of the targeted member', async () => {
       const path = '/core/internal/hooks/on-new-member?target=c2';
       const body = { new_member: { name: '', address: '', certificate: '' } };
       const answer = await given().member(1).request('POST', path, body);
       expect(answer.error).toMatch(/^Failed to send request to target "c2": /);
     });
 
-    it('refuses a name that nobody has', async () => {
+    it('is rejected for an unknown name', async () => {
       const answer = await given().member(1).request('POST', hook('c9'), { force: false });
       expect([answer.status, answer.error]).toEqual([
         400,
@@ -29,13 +29,13 @@ export function describeTargets(given: () => TestCluster): void {
       ]);
     });
 
-    it('is not done for strangers', async () => {
+    it('is rejected from an untrusted client', async () => {
       const [first] = given().members;
       const answer = await first?.requestTls(undefined, 'POST', hook('c2'), { force: false });
       expect(answer?.status).toBe(403);
     });
 
-    it('says when the member cannot be reached', async () => {
+    it('reports an unreachable member', async () => {
       await given().member(3).kill();
       const answer = await given().member(1).request('POST', hook('c3'), { force: false });
       expect(answer.status).toBe(500);

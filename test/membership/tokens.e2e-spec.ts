@@ -1,4 +1,4 @@
-/** Join tokens on a real cluster: for whom they are, and how often they can be used. */
+/** Join tokens on a real cluster: which name they admit, and how often they can be used. */
 import { Module } from '@nestjs/common';
 import { ClusterState, MicroclusterModule } from '@microcluster/nest';
 import { isClientError } from '@microcluster/nest/client';
@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 /** Members whose hook `preJoin` fails. */
 const failing = new Set<string>();
-/** Members during whose hook `preJoin` the others get another release. */
+/** Members during whose `preJoin` hook the cluster is upgraded. */
 const overtaken = new Set<string>();
 
 @Module({
@@ -38,7 +38,7 @@ function tokenFor(name: string, anyName = false): Promise<string> {
   return cluster.member(1).client.issueToken({ name, expire_after: 0n, any_name: anyName });
 }
 
-/** Joins as `name`; resolves with the status and text of the answer. */
+/** Joins as `name`, and returns the status and error message of the response. */
 async function join(member: TestMember, name: string, token: string): Promise<[number, string]> {
   const { address } = member;
   const control = { bootstrap: false, join_token: token, config: {}, name, address };
@@ -51,7 +51,7 @@ async function join(member: TestMember, name: string, token: string): Promise<[n
   }
 }
 
-/** Lets the first member seem to have had so many schema updates. */
+/** Sets the first member's recorded schema version. */
 async function storeRelease(updates: number): Promise<void> {
   const query = `UPDATE core_cluster_members SET schema_external = ${updates} WHERE name = 'n1'`;
   await cluster.member(1).client.request('POST', '/core/internal/sql', { body: { query } });
@@ -62,7 +62,7 @@ async function members(): Promise<string[]> {
 }
 
 describe('a join token', () => {
-  it('is for the machine whose name it bears', async () => {
+  it('admits only the name that it was issued for', async () => {
     const [status, text] = await join(cluster.member(2), 'n9', await tokenFor('n2'));
     expect(status).toBe(400);
     expect(text).toMatch(/issued for "n2" but the member asks to join as "n9"/);
@@ -73,14 +73,14 @@ describe('a join token', () => {
     await cluster.member(1).client.revokeToken('n2');
   });
 
-  it('does not admit a name that differs from that of a member only in case', async () => {
+  it("does not admit a name that differs from a member's only in case", async () => {
     const [status, text] = await join(cluster.member(2), 'N1', await tokenFor('N1'));
     expect([status, text]).toEqual([409, expect.stringContaining('differs only in case')]);
     expect(await members()).toEqual(['n1']);
     await cluster.member(1).client.revokeToken('N1');
   });
 
-  it('survives a join that fails in a hook, and is spent by the one that succeeds', async () => {
+  it('stays valid after a join fails in a hook, and is spent by a successful join', async () => {
     const token = await tokenFor('n2');
     failing.add('n2');
     expect(await join(cluster.member(2), 'n2', token)).toEqual([500, 'out of order']);
@@ -90,7 +90,7 @@ describe('a join token', () => {
     expect([status, text]).toEqual([404, expect.stringContaining('CoreTokenRecord not found')]);
   });
 
-  it('survives a join that an upgrade of the others has overtaken', async () => {
+  it('stays valid after a join fails because the cluster was upgraded during it', async () => {
     const token = await tokenFor('n3');
     overtaken.add('n3');
     const [status, text] = await join(cluster.member(3), 'n3', token);
@@ -100,7 +100,7 @@ describe('a join token', () => {
     await cluster.member(1).client.revokeToken('n3');
   });
 
-  it('admits exactly one of two that use it at the same time', async () => {
+  it('admits exactly one of two daemons that use it at the same time', async () => {
     const token = await tokenFor('n3');
     const answers = await Promise.all([
       join(cluster.member(3), 'n3', token),
@@ -111,7 +111,7 @@ describe('a join token', () => {
     expect(await members()).toEqual(['n1', 'n2', 'n3']);
   });
 
-  it('may be for any name', async () => {
+  it('can be issued for any name', async () => {
     const token = await tokenFor('autoscaler', true);
     expect(await cluster.member(1).client.listTokens()).toMatchObject([
       { name: 'autoscaler', any_name: true },

@@ -1,4 +1,4 @@
-/** How many members of a cluster vote, looked at again and again while something happens to it. */
+/** Samples the number of voters continuously while a test changes the cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { identityOf, type MemberAt } from '../support/leader.js';
@@ -6,14 +6,14 @@ import { identityOf, type MemberAt } from '../support/leader.js';
 const PAUSE_MS = 20;
 const QUESTION_LIMIT_MS = 5_000;
 
-/** One look. */
+/** One sample. */
 export interface VoterSample {
-  /** Nodes in the replication. */
+  /** The number of nodes in the Raft configuration. */
   readonly size: number;
   readonly voters: number;
 }
 
-/** Looks through one member's database until {@link end}. */
+/** Samples one member's Raft configuration until {@link end} is called. */
 export class VoterSamples implements AsyncDisposable {
   private readonly samples: VoterSample[] = [];
   private readonly ending = new AbortController();
@@ -23,7 +23,7 @@ export class VoterSamples implements AsyncDisposable {
     this.running = this.run();
   }
 
-  /** Ends it. @returns all looks, in their order */
+  /** Stops sampling, and returns the samples in order. */
   async end(): Promise<readonly VoterSample[]> {
     this.ending.abort();
     await this.running;
@@ -37,7 +37,7 @@ export class VoterSamples implements AsyncDisposable {
   private async run(): Promise<void> {
     const { signal } = this.ending;
     while (!signal.aborted) {
-      // A connection is cut when trust changes.
+      // A trust change closes the connection.
       await this.look().catch(() => undefined);
       await pause(PAUSE_MS, undefined, { signal }).catch(() => undefined);
     }
@@ -66,8 +66,8 @@ export class VoterSamples implements AsyncDisposable {
 }
 
 /**
- * The looks at which fewer voted than at an earlier one, up to the three that are wanted: a cluster that only grows
- * has no reason to give up a vote that it needs.
+ * The samples with fewer voters than an earlier sample, counting at most three. A growing cluster must never demote a
+ * voter that it needs.
  */
 export function lostVotes(samples: readonly VoterSample[]): readonly VoterSample[] {
   let most = 0;

@@ -1,4 +1,4 @@
-/** An application with endpoints of every kind that a document has to tell apart. */
+/** An application with every kind of endpoint that an OpenAPI document must distinguish. */
 import {
   Body,
   ConflictException,
@@ -66,7 +66,7 @@ class NotesController {
   }
 }
 
-/** The same path as on the Core API, with something else behind it. */
+/** Uses the same path as the Core API controller, with a different response. */
 @Server('reports')
 @Controller('1.0/notes')
 class ReportsController {

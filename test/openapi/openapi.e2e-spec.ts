@@ -1,4 +1,4 @@
-/** The documents of a running application, held against what its listeners answer. */
+/** Validates the OpenAPI documents of a running application against its real responses. */
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { openApiDocument, serveOpenApi, type OpenApiDocument } from '@microcluster/nest/openapi';
 import { Test, inject, type InjectRequest } from '@microcluster/testing';
@@ -29,7 +29,7 @@ afterAll(async () => {
 
 const trusted = { listener: 'core', peer: 'trusted' } as const;
 
-/** What `document` says about an answer that the application really gave. */
+/** Sends the request, and returns the ways in which the response violates `document`. */
 async function mismatches(document: OpenApiDocument, request: InjectRequest, path?: string) {
   const reply = await inject(app, request);
   const operation =
@@ -71,7 +71,7 @@ describe('the document of a listener', () => {
     }
   });
 
-  it('has the controllers of that listener alone', () => {
+  it('has only the controllers of that listener', () => {
     const onCore = openApiDocument(app, 'core').paths;
     const onReports = openApiDocument(app, 'reports').paths;
     expect(Object.keys(onReports)).toEqual(['/1.0/notes']);
@@ -81,12 +81,12 @@ describe('the document of a listener', () => {
     expect(Object.keys(openApiDocument(app, 'pre-init').paths)).not.toContain('/1.0/notes');
   });
 
-  it('can leave the Core API out', () => {
+  it('can omit the Core API', () => {
     const { paths } = openApiDocument(app, 'core', { coreApi: false });
     expect(Object.keys(paths).filter((path) => path.startsWith('/core'))).toEqual([]);
   });
 
-  it('says who may call, what is proxied, and which status a POST has', () => {
+  it('describes authentication, forwarding and the status of a POST', () => {
     const { paths } = openApiDocument(app, 'core');
     expect(paths['/1.0/notes/health']?.['get']?.security).toBeUndefined();
     expect(paths['/1.0/notes']?.['get']?.security).toEqual([{ trustedCertificate: [] }]);
@@ -99,7 +99,7 @@ describe('the document of a listener', () => {
     });
   });
 
-  it('is refused for a listener that there is not', () => {
+  it('cannot be created for an unknown listener', () => {
     expect(() => openApiDocument(app, 'report')).toThrow(
       'has no listener "report"; it has core, unix',
     );
@@ -111,29 +111,32 @@ describe('the document of a listener', () => {
     ['members', { ...trusted, url: '/core/1.0/cluster' }],
     ['the configuration', { ...trusted, url: '/core/1.0/daemon/config' }],
     ['the report', { ...trusted, url: '/core/internal/report' }],
-    ['a refusal', { listener: 'core', peer: 'stranger', url: '/core/1.0/cluster' }],
+    ['a rejection', { listener: 'core', peer: 'untrusted', url: '/core/1.0/cluster' }],
     [
       'no such token',
       { ...trusted, method: 'DELETE', url: '/core/1.0/tokens/x' },
       '/core/1.0/tokens/{name}',
     ],
     [
-      'a wrong body',
+      'an invalid body',
       { ...trusted, method: 'PUT', url: '/core/1.0/daemon/config', payload: { servers: 1 } },
     ],
     ['notes', { ...trusted, url: '/1.0/notes' }],
     ['a new note', { ...trusted, method: 'POST', url: '/1.0/notes', payload: { text: 'a' } }],
     ['a conflict', { ...trusted, method: 'POST', url: '/1.0/notes', payload: { text: 'a' } }],
-    ['a wrong note', { ...trusted, method: 'POST', url: '/1.0/notes', payload: { text: 7 } }],
-    ['nothing', { ...trusted, method: 'PUT', url: '/1.0/notes/1' }, '/1.0/notes/{id}'],
-    ['a stranger', { listener: 'core', peer: 'stranger', url: '/1.0/notes' }],
-    ['one without envelope', { listener: 'core', peer: 'stranger', url: '/1.0/notes/plain' }],
-    ['health', { listener: 'core', peer: 'stranger', url: '/1.0/notes/health' }],
-  ])('describes the answer of %s as it is', async (_what, request, path) => {
+    ['an invalid note', { ...trusted, method: 'POST', url: '/1.0/notes', payload: { text: 7 } }],
+    ['no content', { ...trusted, method: 'PUT', url: '/1.0/notes/1' }, '/1.0/notes/{id}'],
+    ['an untrusted client', { listener: 'core', peer: 'untrusted', url: '/1.0/notes' }],
+    [
+      'a response without an envelope',
+      { listener: 'core', peer: 'untrusted', url: '/1.0/notes/plain' },
+    ],
+    ['health', { listener: 'core', peer: 'untrusted', url: '/1.0/notes/health' }],
+  ])('matches the real response: %s', async (_what, request, path) => {
     expect(await mismatches(openApiDocument(app, 'core'), request, path)).toEqual([]);
   });
 
-  it('describes the SQL of the control socket as it is', async () => {
+  it('matches the real SQL response of the control socket', async () => {
     const request: InjectRequest = {
       method: 'POST',
       url: '/core/control/sql',
@@ -142,7 +145,7 @@ describe('the document of a listener', () => {
     expect(await mismatches(openApiDocument(app, 'unix'), request)).toEqual([]);
   });
 
-  it('finds an answer that is not as described', async () => {
+  it('detects a response that does not match', async () => {
     const document = openApiDocument(app, 'core');
     const wrong: OpenApiDocument = {
       ...document,
@@ -166,7 +169,7 @@ describe('the document of a listener', () => {
 });
 
 describe('the served document', () => {
-  it('is that of the listener, for those who are trusted there', async () => {
+  it("is the listener's own, for trusted clients", async () => {
     const replies = await Promise.all([
       inject(app, { listener: 'unix', url: '/openapi.json' }),
       inject(app, { ...trusted, url: '/openapi.json' }),
@@ -181,10 +184,10 @@ describe('the served document', () => {
     }
   });
 
-  it('is not shown to strangers, and not served where nobody asked for it', async () => {
+  it('is hidden from untrusted clients, and served only on the configured listeners', async () => {
     const stranger = await inject(app, {
       listener: 'core',
-      peer: 'stranger',
+      peer: 'untrusted',
       url: '/openapi.json',
     });
     expect(stranger.statusCode).toBe(403);
@@ -192,7 +195,7 @@ describe('the served document', () => {
     expect(elsewhere.statusCode).toBe(404);
   });
 
-  it('cannot take a path of the Core API', () => {
+  it('cannot use a path of the Core API', () => {
     expect(() => serveOpenApi(app, { listeners: ['unix'], path: '/core/openapi.json' })).toThrow(
       'reserved namespace "/core"',
     );

@@ -1,4 +1,4 @@
-/** The example, as a stranger gets it: installed from the packed packages, built, tested and run. */
+/** Installs the example from the packed packages as a new user would, then builds, tests and runs it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ beforeAll(async () => {
     { CLONE: REPOSITORY },
   );
   if (code !== 0) throw new Error(`npm install failed: ${output}`);
-  // It has no prebuilt binary, and compiling it takes minutes.
+  // sqlite3 has no prebuilt binary, and compiling it takes minutes.
   const built = 'node_modules/sqlite3/build';
   await cp(join(REPOSITORY, built), join(project.directory, built), { recursive: true });
 }, LIMIT_MS);
@@ -35,7 +35,7 @@ afterAll(async () => {
 });
 
 describe('the example', () => {
-  it('is built by the command line of Nest', { timeout: LIMIT_MS }, async () => {
+  it('builds with the Nest CLI', { timeout: LIMIT_MS }, async () => {
     const { code, output } = await project.run('npm run build');
     expect(code, output).toBe(0);
     expect(existsSync(join(project.directory, 'dist/main.js'))).toBe(true);

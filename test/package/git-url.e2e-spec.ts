@@ -1,4 +1,4 @@
-/** The packages as npm and Yarn make them from a git URL. */
+/** Installs the packages from a git URL with npm and Yarn. */
 import { cp } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { expect, it } from 'vitest';
@@ -6,10 +6,10 @@ import { Sandbox } from '../docs/sandbox.js';
 import { REPOSITORY } from '../support/programs.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
-/** What a clone does not have. */
+/** Paths that a fresh clone does not have. */
 const LOCAL = /(^|\/)(\.git|node_modules|dist|build)$/;
 
-/** Makes a repository of the files as they are, committed or not, and returns its path. */
+/** Creates a git repository of the working tree, including uncommitted changes, and returns its path. */
 async function cloneInto(sandbox: Sandbox): Promise<string> {
   const clone = join(sandbox.directory, 'clone');
   await cp(REPOSITORY, clone, {
@@ -22,7 +22,7 @@ async function cloneInto(sandbox: Sandbox): Promise<string> {
     git add --all
     git -c user.name=test -c user.email=test@localhost commit --quiet --message 'As it is'
   `);
-  if (code !== 0) throw new Error(`git made no repository: ${output}`);
+  if (code !== 0) throw new Error(`cannot create the git repository: ${output}`);
   return clone;
 }
 
@@ -50,10 +50,10 @@ it('an application gets all packages from one git URL, with the engine once it c
   expect(output).toContain(ENGINE_WORKS);
 }, 1_800_000);
 
-it('Yarn gets the workspace that it selects with its code and the engine', async () => {
+it('Yarn installs the selected workspace with its code and the engine', async () => {
   await using sandbox = await Sandbox.empty();
   const clone = await cloneInto(sandbox);
-  // Yarn takes no URL without a host, so git is told where this one is.
+  // Yarn rejects a URL without a host, so git rewrites this one to the local clone.
   const url = 'https://localhost/microcluster.git';
   const { code, output } = await sandbox.run(
     `

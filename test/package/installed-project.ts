@@ -6,7 +6,7 @@ import { blocksBelow, commandsOf } from '../docs/document.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
 import { REPOSITORY } from '../support/programs.js';
 
-/** How a program is checked. */
+/** The compiler options for type-checking a program. */
 export interface CheckOptions {
   readonly module: string;
   readonly resolution: string;
@@ -17,7 +17,7 @@ export interface CheckOptions {
 export class InstalledProject implements AsyncDisposable {
   private constructor(
     private readonly sandbox: Sandbox,
-    /** What the commands of the page printed. */
+    /** The output of the page's commands. */
     readonly printed: ScriptResult,
   ) {}
 
@@ -49,12 +49,12 @@ export class InstalledProject implements AsyncDisposable {
     return join(this.sandbox.directory, 'project');
   }
 
-  /** The folder into which the packages were written. */
+  /** The folder that holds the tarballs. */
   get packages(): string {
     return join(this.sandbox.directory, 'microcluster');
   }
 
-  /** The paths in the tarball of a package, without those of folders. */
+  /** The file paths in a package's tarball. */
   filesOf(name: string): string[] {
     const tarball = join(this.packages, `${name.slice(1).replace('/', '-')}-0.1.0.tgz`);
     return execFileSync('tar', ['-tzf', tarball], { encoding: 'utf8' })
@@ -63,7 +63,10 @@ export class InstalledProject implements AsyncDisposable {
       .map((path) => path.replace(/^package\//, ''));
   }
 
-  /** Runs shell commands in a new, empty folder beside the project, with programs that only note their use. */
+  /**
+   * Runs shell commands in a new folder next to the project. The `noted` programs are replaced by stubs that record
+   * their calls and fail.
+   */
   async inNewFolder(script: string, noted: readonly string[] = []): Promise<NotedResult> {
     const folder = join(this.sandbox.directory, `new-${Math.random().toString(36).slice(2)}`);
     const [programs, notes] = [join(folder, 'programs'), join(folder, 'notes')];
@@ -79,13 +82,13 @@ export class InstalledProject implements AsyncDisposable {
     return { code, output, used: existsSync(notes) ? readFileSync(notes, 'utf8') : '' };
   }
 
-  /** Runs npm in the project and returns what it printed. */
+  /** Runs npm in the project and returns its output. */
   npm(...args: string[]): string {
     const options = { cwd: this.path, encoding: 'utf8', timeout: 300_000 } as const;
     return execFileSync('npm', [...args, '--no-audit', '--no-fund'], options);
   }
 
-  /** Runs an ES module in the project and returns what it printed. */
+  /** Runs an ES module in the project and returns its output. */
   run(code: string): string {
     writeFileSync(join(this.path, 'program.mjs'), code);
     return execFileSync(process.execPath, ['program.mjs'], {
@@ -95,12 +98,12 @@ export class InstalledProject implements AsyncDisposable {
     });
   }
 
-  /** Gives Nest's adapter a Fastify of its own, as npm does where the application has a newer one. */
+  /** Gives Nest's adapter a separate copy of Fastify, as npm does if the application depends on a newer version. */
   separateFastify(): Disposable {
     const own = join(this.path, 'node_modules/@nestjs/platform-fastify/node_modules/fastify');
     if (existsSync(own)) return { [Symbol.dispose]: () => undefined };
     cpSync(join(this.path, 'node_modules/fastify'), own, { recursive: true });
-    // The compiler takes two copies of one version for the same package.
+    // The compiler treats two copies with the same version as one package.
     const manifest = readFileSync(join(own, 'package.json'), 'utf8');
     writeFileSync(
       join(own, 'package.json'),
@@ -109,7 +112,7 @@ export class InstalledProject implements AsyncDisposable {
     return { [Symbol.dispose]: () => rmSync(own, { recursive: true }) };
   }
 
-  /** What the compiler says about `code` and our declarations, nothing when it has no objection. */
+  /** Type-checks `code` against our declarations, and returns the errors. */
   check(code: string, options: CheckOptions): string {
     writeFileSync(join(this.path, 'program.ts'), code);
     const compilerOptions = {
@@ -127,7 +130,7 @@ export class InstalledProject implements AsyncDisposable {
     };
     const config = { compilerOptions, files: ['program.ts'] };
     writeFileSync(join(this.path, 'tsconfig.program.json'), JSON.stringify(config));
-    // Not the project's own: the newest has forgotten the resolution of Node 10.
+    // Use the repository's TypeScript 6, because version 7 dropped the `node10` resolution.
     const compiler = join(REPOSITORY, 'node_modules', 'typescript', 'bin', 'tsc');
     const { status, stdout } = spawnSync(
       process.execPath,
@@ -135,7 +138,7 @@ export class InstalledProject implements AsyncDisposable {
       { cwd: this.path, encoding: 'utf8', timeout: 300_000 },
     );
     if (status === null) throw new Error('The compiler did not finish within 300 s');
-    // What is wrong in the declarations of others is not ours to mend.
+    // Ignore errors in third-party declarations.
     const ours = /^(program\.ts|node_modules\/@microcluster\/|error)/;
     return stdout
       .split('\n')
@@ -147,14 +150,14 @@ export class InstalledProject implements AsyncDisposable {
     await this.sandbox[Symbol.asyncDispose]();
   }
 
-  /** Waits until the daemons of the page have ended. */
+  /** Waits until the page's daemons have exited. */
   async idle(): Promise<void> {
     await this.sandbox.idle();
   }
 }
 
-/** What a script did, and with what. */
+/** The result of a script, with its calls of stubbed programs. */
 export interface NotedResult extends ScriptResult {
-  /** The command lines of the noted programs. */
+  /** The command lines of the stubbed programs. */
   readonly used: string;
 }

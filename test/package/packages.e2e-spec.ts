@@ -1,4 +1,4 @@
-/** The packages as their users get them: made and installed as the README says, outside of this repository. */
+/** Tests the packages as users get them: packed and installed outside this repository, as the tutorial describes. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { InstalledProject } from './installed-project.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
 const LIMIT_MS = 900_000;
-/** With one of these a package would be compiled. */
+/** Any call of these programs means that a package was compiled. */
 const COMPILERS = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'cmake', 'node-gyp'];
 
 const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
@@ -31,7 +31,7 @@ afterAll(async () => {
 
 describe('a tarball', () => {
   it.each(Object.entries(FOLDERS))(
-    'of %s holds its licence, its readme and what its sources compile to',
+    'of %s holds its license, its README and its compiled sources',
     (name, folder) => {
       const files = project.filesOf(name);
 
@@ -40,7 +40,7 @@ describe('a tarball', () => {
       );
       const compiled = files.filter((file) => file.startsWith('dist/'));
       expect(files.filter((file) => !file.startsWith('dist/'))).toHaveLength(3);
-      // What has no source is left over from an older build: `npm run clean` removes it.
+      // A file without a source is left over from an older build. `npm run clean` removes it.
       const sourceOf = (file: string): string =>
         file.replace(/^dist/, 'src').replace(/\.(d\.ts|js|js\.map)$/, '.ts');
       const withoutSource = compiled.filter(
@@ -88,7 +88,7 @@ describe('another project', () => {
   const limit = { timeout: LIMIT_MS };
 
   it(
-    'gets them from the cache, and by its lockfile for production, compiling nothing',
+    'installs the packages offline for production from its lockfile, without compiling',
     limit,
     async () => {
       const script = `
@@ -106,7 +106,7 @@ describe('another project', () => {
     },
   );
 
-  it('gets them by pnpm, with which a package imports only what it declares', limit, async () => {
+  it('installs the packages with pnpm, which allows only declared imports', limit, async () => {
     const { code, output } = await project.inNewFolder(`
       echo '{"private":true}' > package.json
       npx --yes pnpm@10 add --config.hoist=false ${project.packages}/*.tgz @nestjs/terminus @nestjs/swagger
@@ -125,8 +125,8 @@ describe('another project', () => {
   });
 });
 
-describe('in the project of the README', () => {
-  it('every entry point is found and loads with the declared dependencies alone', () => {
+describe("in the tutorial's project", () => {
+  it('every entry point loads with only the declared dependencies', () => {
     const said = project.run(`
       import { DqliteApp, DqliteError, isDqliteError, findLibrary } from '@microcluster/dqlite';
       import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -177,7 +177,7 @@ describe('in the project of the README', () => {
     expect(said).toMatch(/\/nonexistent\/control\.socket.*\nERR_MODULE_NOT_FOUND\n$/);
   });
 
-  it('what is not exported cannot be imported', () => {
+  it('paths outside the exports map cannot be imported', () => {
     const said = project.run(`
       const attempt = (name) => import(name).then(() => 'imported', (error) => error.code);
       console.log(await attempt('@microcluster/nest/dist/lifecycle/daemon.js'));
@@ -225,7 +225,7 @@ describe('in the project of the README', () => {
     }
   `;
 
-  it('the types resolve with moduleResolution node16, and each declaration is sound, also beside a newer Fastify', () => {
+  it('the types resolve with moduleResolution node16, and all declarations compile, even with a second Fastify', () => {
     using _ = project.separateFastify();
     expect(project.check(program, { module: 'node16', resolution: 'node16', deep: true })).toBe('');
   });
@@ -250,11 +250,11 @@ describe('in the project of the README', () => {
     expect(project.check(program, { module: 'esnext', resolution: 'bundler' })).toBe('');
   });
 
-  it('the types resolve with the resolution of Node 10, for CommonJS', () => {
+  it('the types resolve with moduleResolution node10, for CommonJS', () => {
     expect(project.check(program, { module: 'commonjs', resolution: 'node10' })).toBe('');
   });
 
-  it('a mistake in the use of them is found', () => {
+  it('a type error in the application is detected', () => {
     const said = project.check(
       `import { timeLimit } from '@microcluster/dqlite/time-limit';\ntimeLimit('5');`,
       { module: 'esnext', resolution: 'bundler' },

@@ -1,4 +1,4 @@
-/** What the field's own tools say of the packages, and that their types hide nothing. */
+/** Checks the packages with publint and attw, and checks their imports and public types. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const lockfileSchema = z.object({
   packages: z.record(z.string(), z.object({ hasInstallScript: z.boolean().optional() })),
 });
 
-/** The declarations that a package lets its users see. */
+/** The declaration files of a package's entry points. */
 function entryTypes(folder: string): string[] {
   const text = readFileSync(join(REPOSITORY, folder, 'package.json'), 'utf8');
   const targets = Object.values(manifestSchema.parse(JSON.parse(text)).exports);
@@ -28,19 +28,19 @@ function entryTypes(folder: string): string[] {
 }
 
 describe.each(LIBRARIES)('the package in %s', (folder) => {
-  it('has no fault that publint knows', async () => {
+  it('passes publint', async () => {
     const { messages } = await publint({ pkgDir: join(REPOSITORY, folder), strict: true });
     expect(messages).toEqual([]);
   });
 
-  it('has types that are right for every way to import it', () => {
-    // It is ESM alone, which newer versions of Node load for CommonJS as well.
+  it('has correct types for every module resolution', () => {
+    // The package is ESM only. Supported versions of Node can also `require` it.
     const { status, stdout } = spawnSync(
       join(REPOSITORY, 'node_modules/.bin/attw'),
       ['--pack', '.', '--profile', 'esm-only', '--no-emoji', '--no-color'],
       {
         cwd: join(REPOSITORY, folder),
-        // Its `prepack` would build while other tests run from the build.
+        // Its `prepack` script would rebuild while other tests use the build.
         env: { ...process.env, npm_config_ignore_scripts: 'true' },
         encoding: 'utf8',
         timeout: LIMIT_MS,
@@ -58,24 +58,24 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
   });
 });
 
-it('the root asks for what the packages need, so that npm can install it from a git URL', () => {
+it("the root manifest lists the packages' dependencies, so that npm can install it from a git URL", () => {
   expect(requirementsOf('.')).toEqual(expect.arrayContaining(LIBRARIES.flatMap(requirementsOf)));
 });
 
-it('an installation from a git URL runs no install scripts but two that compile nothing', () => {
+it('an installation from a git URL runs only two install scripts, and neither compiles', () => {
   const { packages } = lockfileSchema.parse(
     JSON.parse(readFileSync(join(REPOSITORY, 'package-lock.json'), 'utf8')),
   );
   const withScript = Object.entries(packages).filter(([, entry]) => entry.hasInstallScript);
 
-  // That of Scarf is turned off by `scarfSettings`; that of koffi finds its binary installed.
+  // `scarfSettings` disables Scarf's script, and koffi's finds its prebuilt binary.
   expect(withScript.map(([path]) => path)).toEqual([
     'node_modules/@scarf/scarf',
     'node_modules/koffi',
   ]);
 });
 
-it('an any would be found', () => {
+it('the search for any finds one', () => {
   expect(() => anysIn(['libs/nothing/dist/index.d.ts'])).toThrow('not built');
   const [found = ''] = anysIn(['node_modules/typescript/lib/typescript.d.ts']);
   expect(found).toContain('any');

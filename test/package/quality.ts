@@ -1,4 +1,4 @@
-/** Finds `any` in what a package shows of its types, and what it imports without saying so. */
+/** Finds `any` in a package's public types, and imports that it does not declare. */
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -7,9 +7,9 @@ import { z } from 'zod';
 import { REPOSITORY } from '../support/programs.js';
 
 /**
- * Every `any` in the declarations that can be reached from an entry point, as `file:line text`.
+ * Every `any` in the declarations that are reachable from an entry point, as `file:line text`.
  *
- * @param entries paths of `.d.ts` files in the repository, built
+ * @param entries repository paths of built `.d.ts` files
  */
 export function anysIn(entries: readonly string[]): string[] {
   const seen = new Set<string>();
@@ -53,7 +53,7 @@ function manifestOf(folder: string): z.infer<typeof manifestSchema> {
   );
 }
 
-/** What an application must have for a package to work, with the versions, as `name@range`. */
+/** The required dependencies and peers of a package, as `name@range`. */
 export function requirementsOf(folder: string): string[] {
   const { dependencies, peerDependencies, peerDependenciesMeta } = manifestOf(folder);
   return Object.entries({ ...dependencies, ...peerDependencies })
@@ -63,10 +63,10 @@ export function requirementsOf(folder: string): string[] {
 }
 
 /**
- * Packages that the code or the declarations of a package import, and its `package.json` does not name. npm often
- * installs them all the same, where others need them; pnpm does not let them be found.
+ * Packages that a package's code or declarations import but its `package.json` does not list. npm often hoists them
+ * anyway, but pnpm does not.
  *
- * @param folder of the package in the repository, built
+ * @param folder the repository path of a built package
  */
 export function undeclaredImports(folder: string): string[] {
   const path = join(REPOSITORY, folder);

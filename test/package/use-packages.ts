@@ -14,7 +14,7 @@ node program.mjs
 node_modules/.bin/microctl --version
 `;
 
-/** What they print. */
+/** The output of `USE_PACKAGES`. */
 export const PACKAGES_WORK = '5 are there\n0.1.0\n';
 
 /** Shell commands that start a database in an installed project, and print where its libraries were loaded from. */
@@ -23,6 +23,6 @@ cp '${join(import.meta.dirname, 'print-engine.mjs')}' .
 env -u MICROCLUSTER_LIBDQLITE node print-engine.mjs
 `;
 
-/** What they print when no library comes from the machine. */
+/** The output of `USE_ENGINE` when no library comes from the system. */
 export const ENGINE_WORKS =
   'in the project: libdqlite.so.0 liblz4.so.1 libsqlite3.so.0 libuv.so.1; elsewhere: none\n';

@@ -1,6 +1,6 @@
 /**
- * Members that do not run: backed up from their files, and what they say at their start when what they need is damaged or
- * out of date, with nothing changed then. A backup of a running cluster is in `test/tour`.
+ * Stopped members: offline backups, and startup errors for damaged or outdated files, which must change nothing.
+ * `test/tour` covers the backup of a running cluster.
  */
 import { execFileSync } from 'node:child_process';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -18,7 +18,7 @@ const ITEMS = [
   { id: 1, name: 'kept' },
   { id: 2, name: 'kept too' },
 ];
-/** When what was made for ten years at the beginning of 2001 ended. */
+/** The expiry of a ten-year certificate that was issued at the start of 2001. */
 const EXPIRED = '2010-12-29T23:59:00.000Z';
 
 let cluster: TestCluster;
@@ -39,7 +39,7 @@ async function killBoth(): Promise<void> {
   await Promise.all([first.kill(), second.kill()]);
 }
 
-/** Starts a daemon that cannot, and returns what it said at its end. */
+/** Starts a daemon that is expected to fail, and returns its last log lines. */
 async function failureOf(member: Daemon): Promise<string> {
   member.spawn();
   expect(await member.exit()).toEqual({ code: 1, signal: null });
@@ -51,7 +51,7 @@ async function itemsAt(member: Daemon): Promise<unknown> {
   return (await member.request('GET', '/1.0/items')).metadata;
 }
 
-/** Every file of the state directory with its content, but locks. */
+/** The content of every file in the state directory, except locks. */
 async function contentOf({ stateDir }: Daemon): Promise<Record<string, string>> {
   const entries = await readdir(stateDir, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile() && entry.name !== 'node.lock');
@@ -70,7 +70,7 @@ async function putClusterPair({ certificate, privateKey }: KeyPair): Promise<voi
 }
 
 it('a stopped member is backed up from its files, and restored into a new cluster on another engine', async () => {
-  // The other way round, the first one would give it the vote.
+  // In the opposite order, the first member would transfer the voter role to the second.
   await second.stop();
   await first.stop();
   const file = join(cluster.directory, 'backup.mcb');
@@ -81,7 +81,7 @@ it('a stopped member is backed up from its files, and restored into a new cluste
   await using other = await TestCluster.form(1, { engine: 'sqlite' });
   await other.member(1).control('restore', file, '--yes');
   expect(await itemsAt(other.member(1))).toEqual(ITEMS);
-  // The copy that was read has changed nothing of the member, the only voter of the two.
+  // Reading the copy did not change the member, which is the only voter.
   await first.start();
   expect(await itemsAt(first)).toEqual(ITEMS);
 });
@@ -90,7 +90,7 @@ describe('a cluster whose certificate has expired', () => {
   beforeAll(killBoth);
 
   it(
-    'says so with the file and the way out, which brings it back with all data',
+    'names the file and the fix, and the fix restores it with all data',
     async () => {
       await putClusterPair(await generateKeyPair({ now: new Date('2001-01-01') }));
       await first.start();
@@ -122,11 +122,11 @@ describe('a member', () => {
   beforeEach(killBoth);
 
   it(
-    'brings back what somebody has deleted from the tables of the cluster: all members, and which updates the data has',
+    "restores member rows and schema versions that were deleted from the cluster's tables",
     async () => {
       await Promise.all([first.start(), second.start()]);
       await first.control('sql', 'DELETE FROM core_cluster_members; DELETE FROM schemas');
-      // Stopped otherwise, it would hand its vote over.
+      // A graceful shutdown would transfer its voter role.
       await first.kill();
       await first.start();
       const list = await second.control('cluster', 'list', '--format', 'csv');
@@ -137,7 +137,7 @@ describe('a member', () => {
   );
 
   it(
-    'does not take itself for removed when somebody has renamed it or replaced its certificate',
+    'does not consider itself removed after its name or certificate was changed manually',
     async () => {
       const change = async (name: string, edit: (text: string) => string): Promise<string> => {
         const file = join(first.stateDir, name);
@@ -164,7 +164,7 @@ describe('a member', () => {
   );
 
   it(
-    'says that the others show another certificate when only its own was exchanged by hand',
+    'reports that the others present a different certificate after only its own was replaced manually',
     async () => {
       await first.start();
       const files = ['cluster.crt', 'cluster.key'].map((name) => join(second.stateDir, name));
@@ -186,7 +186,7 @@ describe('a member', () => {
   );
 
   it(
-    'does not start without knowing how it voted, says what to do, and leaves all as it was',
+    'does not start with damaged Raft metadata, explains the fix, and changes nothing',
     async () => {
       const database = join(first.stateDir, 'database');
       const names = (await readdir(database)).filter((name) => name.startsWith('metadata'));
@@ -209,7 +209,7 @@ describe('a member', () => {
   );
 
   it.runIf(process.getuid?.() === 0)(
-    'does not start on a read-only file system, says what to do, and starts when it can be written again',
+    'does not start on a read-only file system, explains the fix, and starts once it is writable',
     async () => {
       const { stateDir } = first;
       execFileSync('mount', ['--bind', stateDir, stateDir]);

@@ -1,4 +1,4 @@
-/** Recovery from a member that lacks the newest writes: the members that have them refuse its archive. */
+/** Recovery from a member that lacks the newest writes: the members that have them reject its archive. */
 import { copyFile, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -69,10 +69,10 @@ async function newerOf(a: Daemon, b: Daemon): Promise<[newer: Daemon, older: Dae
   return (ofA.term - ofB.term || ofA.index - ofB.index) >= 0 ? [a, b] : [b, a];
 }
 
-/** Starts a daemon that must refuse to start, and returns its last log lines. */
+/** Starts a daemon that is expected to fail, and returns its last log line. */
 async function refusalOf(member: Daemon): Promise<string> {
   const child = member.spawn();
-  await eventually(`${member.name} to refuse the archive`, 30_000, async () => {
+  await eventually(`${member.name} to reject the archive`, 30_000, async () => {
     if (child.exitCode === null) throw new Error(await member.log(5));
   });
   expect(await member.exit()).toEqual({ code: 1, signal: null });
@@ -91,7 +91,7 @@ async function filesOf({ stateDir }: Daemon): Promise<Record<string, string>> {
   return files;
 }
 
-it('refuses a stale archive, and keeps the write when recovered as advised', TEST, async () => {
+it('rejects a stale archive, and keeps the write when recovered as advised', TEST, async () => {
   await using cluster = await TestCluster.form(3);
   const [first, second, stale] = await stopWithStaleThird(cluster);
   const stalePosition = await positionOf(stale);
@@ -116,7 +116,7 @@ it('refuses a stale archive, and keeps the write when recovered as advised', TES
   expect(await itemsAt(stale)).toEqual(['newest']);
 });
 
-it('starts with its own data when the refused archive is deleted', TEST, async () => {
+it('starts with its own data when the rejected archive is deleted', TEST, async () => {
   await using cluster = await TestCluster.form(3);
   const [first, second, stale] = await stopWithStaleThird(cluster);
   await edit(stale);
@@ -149,26 +149,30 @@ it('loads a stale archive only with --discard-newer-data, and keeps a backup', T
   expect(await itemsAt(first)).toEqual([]);
 });
 
-it('refuses in both directions after the stale member has accepted writes', TEST, async () => {
-  await using cluster = await TestCluster.form(3);
-  const [first, second, stale] = await stopWithStaleThird(cluster);
-  const [newest] = await newerOf(first, second);
-  await stale.control('cluster', 'edit', '--lost', 'c1,c2', '--yes');
-  await stale.start();
-  // Enough entries that the positions alone would call this member the newest.
-  const { index } = await positionOf(newest);
-  await eventually('the stale member to pass the others', 60_000, async () => {
-    await stale.control('sql', 'INSERT INTO items (name) VALUES (hex(randomblob(8)))');
-    expect((await positionOf(stale)).index).toBeGreaterThan(index);
-  });
-  await stale.kill();
+it(
+  'rejects archives in both directions after the stale member has accepted writes',
+  TEST,
+  async () => {
+    await using cluster = await TestCluster.form(3);
+    const [first, second, stale] = await stopWithStaleThird(cluster);
+    const [newest] = await newerOf(first, second);
+    await stale.control('cluster', 'edit', '--lost', 'c1,c2', '--yes');
+    await stale.start();
+    // Enough entries that the positions alone would call this member the newest.
+    const { index } = await positionOf(newest);
+    await eventually('the stale member to pass the others', 60_000, async () => {
+      await stale.control('sql', 'INSERT INTO items (name) VALUES (hex(randomblob(8)))');
+      expect((await positionOf(stale)).index).toBeGreaterThan(index);
+    });
+    await stale.kill();
 
-  await edit(stale);
-  await copyArchive(stale, newest);
-  expect(await refusalOf(newest)).toContain('have diverged');
+    await edit(stale);
+    await copyArchive(stale, newest);
+    expect(await refusalOf(newest)).toContain('have diverged');
 
-  await rm(join(newest.stateDir, ARCHIVE));
-  await edit(newest);
-  await copyArchive(newest, stale);
-  expect(await refusalOf(stale)).toContain('have diverged');
-});
+    await rm(join(newest.stateDir, ARCHIVE));
+    await edit(newest);
+    await copyArchive(newest, stale);
+    expect(await refusalOf(stale)).toContain('have diverged');
+  },
+);

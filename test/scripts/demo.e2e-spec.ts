@@ -3,10 +3,10 @@ import { type Script, startScript } from './script.js';
 
 const startDemo = (...args: string[]) => startScript('scripts/demo.mjs', '--no-setup', ...args);
 
-it('shows one member on the embedded engine, and leaves nothing behind', async () => {
+it('runs one member on the embedded engine, and cleans up', async () => {
   const demo = await startDemo('--single');
   expect(await demo.code, demo.output()).toBe(0);
-  expect(demo.output()).toContain('left nothing behind');
+  expect(demo.output()).toContain('All files and processes were removed');
   expect(demo.files()).toEqual([]);
   expect(demo.output()).not.toContain('\u001b');
 });
@@ -14,7 +14,11 @@ it('shows one member on the embedded engine, and leaves nothing behind', async (
 it.each([
   { when: 'it is interrupted', code: 130, end: ({ child }: Script) => child.kill('SIGINT') },
   { when: 'its terminal is closed', code: 130, end: ({ child }: Script) => child.kill('SIGHUP') },
-  { when: 'its reader has gone', code: 141, end: ({ child }: Script) => child.stdout?.destroy() },
+  {
+    when: 'its output pipe is closed',
+    code: 141,
+    end: ({ child }: Script) => child.stdout?.destroy(),
+  },
 ])('cleans up when $when', async ({ code, end }) => {
   const demo = await startDemo('--single');
   await expect.poll(demo.output).toContain('its database is open');
@@ -24,7 +28,7 @@ it.each([
   expect(demo.files()).toEqual([]);
 });
 
-it('cleans up when it is interrupted again and again', async () => {
+it('cleans up when it is interrupted repeatedly', async () => {
   const demo = await startDemo('--single');
   await expect.poll(demo.output).toContain('its database is open');
   const impatience = setInterval(() => demo.child.kill('SIGINT'), 1);
@@ -43,7 +47,7 @@ it('leaves the cluster running with --keep, and says how to stop it', async () =
   await expect.poll(demo.processes).toEqual([]);
 });
 
-it('fails with the reason when something is not true', async () => {
+it('rejects an unknown option', async () => {
   const demo = await startDemo('--frobnicate');
   expect(await demo.code).toBe(1);
   expect(demo.output()).toContain('--frobnicate');

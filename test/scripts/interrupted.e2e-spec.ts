@@ -1,4 +1,4 @@
-/** The commands beside the demo that start daemons, ended half-way. */
+/** Interrupts the other commands that start daemons: the tests and the benchmark. */
 import { expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { signalGroup } from '../support/process-group.js';
@@ -6,7 +6,7 @@ import { type Script, startScript } from './script.js';
 
 const START_LIMIT_MS = 180_000;
 
-/** Signals the script's whole group, as a terminal does, once it has a cluster. */
+/** Signals the script's process group, as a terminal does, once it has started a database. */
 async function interrupt(script: Script, signal: NodeJS.Signals): Promise<void> {
   await eventually('a database process', START_LIMIT_MS, () => {
     expect(script.processes().join('\n'), script.output()).toContain('microcluster-database');

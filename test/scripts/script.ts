@@ -1,4 +1,6 @@
-/** One of the repository's scripts with a temporary folder of its own, so that what it leaves behind can be seen. */
+/**
+ * Runs one of the repository's scripts with a private temporary folder, so that tests can see what it leaves behind.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, readdirSync } from 'node:fs';
@@ -12,16 +14,16 @@ import { REPOSITORY } from '../support/programs.js';
 export interface Script {
   /** Leads a process group, as it would in a terminal. */
   readonly child: ChildProcess;
-  /** Its exit code, once it has ended. */
+  /** Resolves with its exit code. */
   readonly code: Promise<number | null>;
   output(): string;
-  /** What is in its temporary folder. */
+  /** The contents of its temporary folder. */
   files(): string[];
-  /** The command lines of what runs of it, also after it has ended itself. */
+  /** The command lines of its running processes, including those that outlive it. */
   processes(): string[];
 }
 
-/** @param args for Node, in the repository */
+/** @param args the arguments for Node, which runs in the repository */
 export async function startScript(...args: string[]): Promise<Script> {
   const folder = await mkdtemp(join(tmpdir(), 'script-'));
   const groups = new ProcessGroups(args.join(' '));
@@ -60,6 +62,6 @@ function listOf(pid: string, file: string): string[] {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8').split('\0');
   } catch {
-    return []; // it has ended, or is somebody else's
+    return []; // the process has exited or belongs to another user
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Additional servers of two real members: opened, moved, closed, drained, and brought back by a restart. The tests
- * follow one another, as in the members' life. One way through them is in `test/tour`.
+ * Opens, moves, closes, drains and restarts the additional servers of two real members. Each test continues from the
+ * state of the previous one. `test/tour` covers the basic case.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -14,7 +14,7 @@ import { Members, ask, isClosed, shownAt, type Member } from './members.js';
 
 const DEDICATED = 'certificates/additional-api.crt';
 const LIMIT_MS = 60_000;
-/** Lets slow requests be answered. */
+/** The signal that lets slow requests finish. */
 const RELEASE = 'SIGUSR2';
 
 const at = (member: Member, name: string) => member.addresses[name] ?? '';
@@ -44,7 +44,7 @@ beforeAll(async () => {
 afterAll(() => members[Symbol.asyncDispose]());
 
 describe('the pre-init listener', () => {
-  it('closes for good at bootstrap, without cutting what is in flight', async () => {
+  it('closes permanently at the bootstrap, without aborting requests in progress', async () => {
     const address = at(first, 'preInit');
     const tls = {
       ca: await first.daemon.file('server.crt'),
@@ -69,7 +69,7 @@ describe('the pre-init listener', () => {
 });
 
 describe('an additional server', () => {
-  it('listens before initialisation where it is tagged so, and shows the cluster certificate after', async () => {
+  it('listens before initialization if it is tagged PreInit, and presents the cluster certificate afterwards', async () => {
     const address = at(second, 'setup-api');
     expect(await isClosed(at(second, 'additional-api'))).toBe(true);
     const before = await shownAt(address);
@@ -83,7 +83,7 @@ describe('an additional server', () => {
 });
 
 describe('PUT /core/1.0/daemon/servers', () => {
-  it('opens, moves and closes listeners, leaves the others alone, and lasts', async () => {
+  it('opens, moves and closes only the listed listeners, and persists across a restart', async () => {
     const [additional, metrics, elsewhere] = ['additional-api', 'metrics-api', 'elsewhere'].map(
       (name) => at(first, name),
     );
@@ -107,7 +107,7 @@ describe('PUT /core/1.0/daemon/servers', () => {
     await first.daemon.start();
     expect((await ask(first, elsewhere, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
     expect(await isClosed(additional)).toBe(true);
-    // That one is closed for good.
+    // The pre-init listener never reopens.
     expect(await isClosed(at(first, 'preInit'))).toBe(true);
     kept.close();
   });
@@ -120,7 +120,7 @@ describe('PUT /core/1.0/daemon/servers', () => {
     expect((await ask(first, one, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
   });
 
-  it('changes nothing when something is wrong', async () => {
+  it('changes nothing if the request is invalid', async () => {
     const { daemon } = first;
     const [additional, metrics] = [at(first, 'additional-api'), at(first, 'metrics-api')];
     expect((await put(first, { 'additional-api': additional })).status).toBe(200);
@@ -158,7 +158,7 @@ describe('PUT /core/1.0/daemon/servers', () => {
     busy.close();
   });
 
-  it('tells the other members, also through daemon/config', async () => {
+  it('notifies the other members, and is reflected in daemon/config', async () => {
     const metrics = at(first, 'metrics-api');
     expect((await put(first, { 'metrics-api': metrics })).status).toBe(200);
     const hooks = await readFile(`${members.directory}/c2.hooks`, 'utf8');
@@ -193,7 +193,7 @@ describe('PUT /core/1.0/daemon/servers', () => {
     });
   });
 
-  it('restarts the database for a new failure domain where that is asked for', async () => {
+  it('restarts the database for a new failure domain on request', async () => {
     const { daemon } = first;
     const change = (query: string, domain: number) =>
       daemon.request('PATCH', `/core/1.0/daemon/config${query}`, { 'failure-domain': domain });
@@ -213,7 +213,7 @@ describe('PUT /core/1.0/daemon/servers', () => {
 });
 
 describe('draining', () => {
-  it('lets a request finish within the limit when the server goes', async () => {
+  it('lets a request finish within the drain timeout when the server closes', async () => {
     const address = at(first, 'additional-api');
     expect((await put(first, { 'additional-api': address })).status).toBe(200);
     const slow = await begun(first, () => ask(first, address, DEDICATED, '/reports/slow'));
@@ -223,7 +223,7 @@ describe('draining', () => {
     expect((await slow.answer).metadata).toBe('done');
   });
 
-  it('cuts at once without a limit', async () => {
+  it('aborts requests immediately without a drain timeout', async () => {
     const address = at(first, 'metrics-api');
     expect((await put(first, { 'metrics-api': address })).status).toBe(200);
     const slow = await begun(first, () =>
@@ -236,7 +236,7 @@ describe('draining', () => {
     expect(await slow.answer).toBe('ECONNRESET');
   });
 
-  it('lets requests on every server finish before the process ends', async () => {
+  it('lets requests on every server finish before the process exits', async () => {
     const address = at(second, 'additional-api');
     const slow = await begun(second, () => ask(second, address, DEDICATED, '/reports/slow'));
     const exit = second.daemon.stop();
@@ -249,8 +249,8 @@ describe('draining', () => {
   });
 });
 
-describe('a member that is away', () => {
-  it('is named by a change of the servers, which is made all the same', async () => {
+describe('an offline member', () => {
+  it('is named in the error of a server change, which is still applied', async () => {
     const metrics = at(first, 'metrics-api');
     for (const map of [{ 'metrics-api': metrics }, {}]) {
       const untold = await put(first, map);
@@ -261,7 +261,7 @@ describe('a member that is away', () => {
   });
 });
 
-/** Sends a slow request; resolves when it waits to be released. */
+/** Sends a slow request, and resolves when its handler is waiting for the signal. */
 async function begun<T>(
   { daemon }: Member,
   send: () => Promise<T>,
@@ -287,13 +287,13 @@ async function keptConnection(member: Member, address: string) {
   const get = async () => {
     const request = httpsRequest({ host, port, path: '/reports', agent }).end();
     const [response]: unknown[] = await once(request, 'response');
-    if (!(response instanceof IncomingMessage)) throw new Error('no answer');
+    if (!(response instanceof IncomingMessage)) throw new Error('no response');
     response.resume();
     await once(response, 'end');
     return request.reusedSocket;
   };
   await get();
-  // The agent takes the connection back a moment after the answer.
+  // The agent returns the connection to its pool shortly after the response.
   await eventually('the connection to be free', 60_000, () => {
     if (Object.keys(agent.freeSockets).length === 0) throw new Error('it is in use');
   });

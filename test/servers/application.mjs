@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** An application with every kind of server, without entities of its own; its settings come from the environment. */
+/** An application with every kind of server and no entities. Its settings come from the environment. */
 import { once } from 'node:events';
 import { appendFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -19,23 +19,23 @@ const { values: flags } = parseArgs({
 });
 const settings = JSON.parse(process.env['TEST_SERVERS'] ?? '{}');
 
-/** One JSON object a line. */
+/** Logs one JSON object per line. */
 const logger = new ConsoleLogger({ json: true, colors: false });
 
-/** What is answered when this process gets SIGUSR2. */
+/** Resolves when this process receives SIGUSR2. */
 async function untilReleased() {
   logger.log({ event: 'slow-request-began' });
   await once(process, 'SIGUSR2');
   return 'done';
 }
 
-/** Decorators of methods, applied without a compiler; those of the class come after them. */
+/** Applies method decorators without a compiler. */
 function decorate(target, method, ...decorators) {
   const descriptor = Object.getOwnPropertyDescriptor(target.prototype, method);
   for (const decorator of decorators) decorator(target.prototype, method, descriptor);
 }
 
-/** Placed by the map: on the Core API, the socket, and before initialisation. */
+/** Placed by `servers` on the Core API, the control socket and the pre-init listener. */
 class GreetingController {
   hello() {
     return 'hello';
@@ -48,7 +48,7 @@ Controller('1.0/greeting')(GreetingController);
 decorate(GreetingController, 'hello', Get(), AllowUntrusted());
 decorate(GreetingController, 'slow', Get('slow'), AllowUntrusted());
 
-/** Placed by the map, on a listener of its own. */
+/** Placed by `servers` on a dedicated listener. */
 class ReportsController {
   list() {
     return ['report'];
@@ -65,7 +65,7 @@ decorate(ReportsController, 'list', Get(), AllowUntrusted());
 decorate(ReportsController, 'secret', Get('secret'));
 decorate(ReportsController, 'slow', Get('slow'), AllowUntrusted());
 
-/** Placed by its decorator; the server has no address until an operator gives it one. */
+/** Placed by its decorator. The server has no address until an operator sets one. */
 class MetricsController {
   show() {
     return { up: 1 };
@@ -79,7 +79,7 @@ decorate(MetricsController, 'show', Get(), AllowUntrusted());
 decorate(MetricsController, 'slow', Get('slow'), AllowUntrusted());
 Server('metrics-api')(MetricsController);
 
-/** On a listener of its own that exists before initialisation. */
+/** On a dedicated listener that opens before initialization. */
 class SetupController {
   state() {
     return 'setting up';
@@ -90,7 +90,7 @@ decorate(SetupController, 'state', Get(), AllowUntrusted());
 Server('setup-api')(SetupController);
 PreInit()(SetupController);
 
-/** Placed by decorators alone, on the Core API. */
+/** Placed on the Core API by decorators only. */
 class StatusController {
   status() {
     return 'fine';

@@ -1,6 +1,6 @@
 /**
- * Replacing certificates on three real members: checked first, under load, with a member away. The tests follow one
- * another, as in the members' life.
+ * Rotates certificates on three real members: with invalid input, under load, and with a member offline. Each test
+ * continues from the state of the previous one.
  */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -43,7 +43,7 @@ function eventuallyShows(address: string, fingerprint: string): Promise<void> {
 }
 
 describe('the cluster certificate of a new cluster', () => {
-  it('is the one by which the next member joins, and lasts', async () => {
+  it('is used by joining members, and persists across a restart', async () => {
     const before = await pair('from-the-start');
     const next = await pair('rotated');
     await first.daemon.start();
@@ -63,8 +63,8 @@ describe('the cluster certificate of a new cluster', () => {
   });
 });
 
-describe('a pair that cannot be used', () => {
-  it('is refused before a file changes anywhere', async () => {
+describe('an unusable key pair', () => {
+  it('is rejected before any member changes a file', async () => {
     const digests = () => Promise.all(members.all.map(digestOf));
     const before = await digests();
     const good = (await pair('cluster')).body;
@@ -130,7 +130,7 @@ describe('a pair that cannot be used', () => {
 });
 
 describe('the cluster certificate', () => {
-  it('is replaced under load without a failed request, and a member that was away follows', async () => {
+  it('is rotated under load without a failed request, and an offline member catches up', async () => {
     const next = await pair('rotated');
     const old = await first.daemon.file('cluster.crt');
     await third.daemon.kill();
@@ -151,7 +151,7 @@ describe('the cluster certificate', () => {
     expect(load.failures).toEqual([]);
 
     expect((await shownAtAfterStart(third)).fingerprint).toBe(next.fingerprint);
-    await eventually('nobody to accept the old certificate', LIMIT_MS, async () => {
+    await eventually('all members to drop the old certificate', LIMIT_MS, async () => {
       for (const member of members.all) {
         expect(Object.keys(await digestOf(member))).not.toContain('cluster.previous');
       }
@@ -168,9 +168,9 @@ describe('the cluster certificate', () => {
 });
 
 describe('a member whose disk is full', () => {
-  it('does not keep the others from a new cluster certificate, and follows when there is room', async () => {
+  it('does not block a rotation of the cluster certificate, and catches up when it has space', async () => {
     const next = await pair('rotated');
-    // Nothing can be written there, either.
+    // A directory at this path makes the write fail, as a full disk would.
     const full = join(second.daemon.stateDir, 'cluster.announced');
     await mkdir(full);
     const answer = await replace(first, 'cluster', next.body);
@@ -182,7 +182,7 @@ describe('a member whose disk is full', () => {
 });
 
 describe('the certificate of an additional server', () => {
-  it('whose files are being exchanged by hand does not stand in the way of the cluster certificate', async () => {
+  it('does not block a rotation of the cluster certificate while its files are being replaced manually', async () => {
     const { daemon, addresses } = first;
     const metrics = addresses['metrics-api'] ?? '';
     const before = (await shownAt(metrics)).fingerprint;
@@ -197,7 +197,7 @@ describe('the certificate of an additional server', () => {
     expect((await shownAt(metrics)).fingerprint).toBe(before);
   });
 
-  it('is replaced on all members, later on those that were away', async () => {
+  it('is rotated on all members, and on offline ones when they return', async () => {
     const next = await pair('metrics.example');
     await third.daemon.kill();
     const answer = await replace(first, 'metrics-api', next.body);
@@ -212,7 +212,7 @@ describe('the certificate of an additional server', () => {
   });
 });
 
-/** Starts a member that still has the old certificate, and waits for the one that it is sent. */
+/** Starts a member that still has the old certificate, and returns the one that it presents once it is ready. */
 async function shownAtAfterStart({ daemon }: Member) {
   await daemon.start();
   return shownAt(daemon.address);

@@ -1,11 +1,11 @@
-/** Requests that go on while something is changed, none of which may fail. */
+/** Background requests that must not fail while a test changes the cluster. */
 import { MicroclusterClient } from '@microcluster/nest/client';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 
 const LIMIT_MS = 120_000;
 
-/** Reads over TLS and writes over the control socket, one request after the other, until it is disposed. */
+/** Reads over TLS and writes over the control socket in a loop, until it is disposed. */
 export class Load implements AsyncDisposable {
   answered = 0;
   readonly failures: string[] = [];

@@ -1,4 +1,4 @@
-/** Members replace the certificates by which the others know them, under load, and with a member away. */
+/** Members rotate their own certificates under load, and with a member offline. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MicroclusterClient } from '@microcluster/nest/client';
@@ -12,7 +12,7 @@ const LIMIT_MS = 120_000;
 
 const certificateOf = (daemon: Daemon) => daemon.file('server.crt');
 
-/** Waits until every member believes every member by its present certificate alone. */
+/** Waits until every member trusts the current certificate of every member. */
 async function expectTrust(members: readonly Daemon[]): Promise<void> {
   await eventually('all to trust the present certificates', LIMIT_MS, async () => {
     for (const { stateDir } of members) {
@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-it('a certificate that is not of this member is refused, and nothing changes', async () => {
+it('an invalid key pair is rejected, and nothing changes', async () => {
   const member = cluster.member(1);
   const before = await certificateOf(member);
   const key = await member.file('cluster.key');
@@ -48,7 +48,7 @@ it('a certificate that is not of this member is refused, and nothing changes', a
   expect(await certificateOf(member)).toBe(before);
 });
 
-it('a key that all members have does not become that of one, nor the key of one that of all', async () => {
+it("the cluster key cannot become a member's key, or a member's key the cluster key", async () => {
   const [first, second] = [cluster.member(1), cluster.member(2)];
   const pairOf = ({ stateDir }: Daemon, name: string) =>
     ['crt', 'key'].map((suffix) => join(stateDir, `${name}.${suffix}`));
@@ -59,7 +59,7 @@ it('a key that all members have does not become that of one, nor the key of one 
   expect(exposed.err).toContain('its key is that of the member "c2" as well');
 });
 
-it('every member renews its certificate without a failed request, and all of them last', async () => {
+it('every member rotates its certificate without a failed request, and all persist across a restart', async () => {
   const { members } = cluster;
   const before = await Promise.all(members.map(certificateOf));
   const leader = await cluster.leader();
@@ -73,7 +73,7 @@ it('every member renews its certificate without a failed request, and all of the
   await busy.control('certificates', 'renew');
   await load.until(load.answered + 20);
 
-  // It knows the leader by a certificate that is no longer used.
+  // This member still trusts the leader's old certificate.
   await away.start();
   await expectTrust(members);
   await away.control('certificates', 'renew');
@@ -89,10 +89,10 @@ it('every member renews its certificate without a failed request, and all of the
   await cluster.settled();
 });
 
-it('a member takes over what the others show already, also where its key is that of one of them', async () => {
+it("a member accepts the cluster certificate that the others already present, even if it uses a member's key", async () => {
   const { members } = cluster;
   const owner = cluster.member(1);
-  // Earlier releases and members in Go let everybody have such a pair.
+  // Earlier releases and Go members allow such a key pair.
   const cert = await owner.file('server.crt');
   const key = await owner.file('server.key');
   for (const { socketPath } of members) {

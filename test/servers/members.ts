@@ -1,4 +1,4 @@
-/** Members that run the application with additional servers, each with addresses of its own. */
+/** Members that run the application with additional servers, each on its own addresses. */
 import { createHash } from 'node:crypto';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { overTls, type Answer } from '../support/requests.js';
 
 const PROGRAM = testProgram('test/servers/application');
 
-/** The addresses that each member has besides that of its Core API, by server name. */
+/** The addresses of a member's additional servers, by server name. */
 export type Addresses = Readonly<Record<string, string>>;
 
 /** One member and where its servers listen. */
@@ -28,10 +28,10 @@ export class Members implements AsyncDisposable {
   ) {}
 
   /**
-   * Members that are not started.
+   * Creates members without starting them.
    *
-   * @param servers names that get a free address each
-   * @param settings what the application is told besides the addresses named in `configured`
+   * @param servers the names of the servers that each need a free address
+   * @param settings returns the application's settings for a member's addresses
    */
   static async prepare(
     count: number,
@@ -85,7 +85,7 @@ export class Members implements AsyncDisposable {
   }
 }
 
-/** The certificate that is shown at an address, PEM text and alternative names. */
+/** The fingerprint and alternative names of the certificate that an address presents. */
 export async function shownAt(address: string): Promise<{ fingerprint: string; names: string }> {
   const { hostname: host, port } = new URL(`https://${address}`);
   const socket = connect({ host, port: Number(port), rejectUnauthorized: false });
@@ -101,7 +101,7 @@ export async function shownAt(address: string): Promise<{ fingerprint: string; n
   }
 }
 
-/** A request to an additional server by a client that trusts the certificate in a file of the member. */
+/** Sends a request to an additional server, trusting the certificate in one of the member's files. */
 export async function ask(
   { daemon }: Member,
   address: string,
@@ -117,7 +117,7 @@ export async function ask(
   return overTls(address, { ca, servername, ...identity }, 'GET', path);
 }
 
-/** Whether nothing accepts connections at an address. */
+/** Whether connections to the address are refused. */
 export async function isClosed(address: string): Promise<boolean> {
   try {
     await shownAt(address);

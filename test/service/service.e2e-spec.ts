@@ -1,4 +1,4 @@
-/** A daemon as a service manager runs it: notified, watched, with sockets that it inherits, and its log in JSON. */
+/** Runs a daemon as systemd does: with notifications, a watchdog, inherited sockets and JSON logs. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
@@ -27,7 +27,7 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'microcluster-service-'));
   manager = new DatagramReceiver(join(directory, 'notify'));
   [coreAddress = '', metricsAddress = ''] = await freeAddresses(2);
-  // The manager keeps its descriptors; nobody accepts on them.
+  // The service manager keeps its descriptors open, but does not accept on them.
   const addresses = [join(directory, 'control.socket'), coreAddress, metricsAddress];
   sockets = addresses.map((address) => new ListeningSocket(address));
   const log = openSync(join(directory, 'log'), 'a');
@@ -35,7 +35,7 @@ beforeAll(async () => {
     'sh',
     [
       '-c',
-      // A service manager knows the process that it starts; here the shell becomes it.
+      // LISTEN_PID must be the daemon's pid, so the shell sets it to its own and then execs the daemon.
       'LISTEN_PID=$$ exec "$0" "$@"',
       process.execPath,
       join(REPOSITORY, 'dist/microd/main.js'),
@@ -70,12 +70,12 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** Waits until the manager was told `line`. */
+/** Waits until the service manager has received `line`. */
 function untilTold(line: string): Promise<void> {
-  return eventually(`the service manager to be told ${line}`, LIMIT_MS, async () => {
+  return eventually(`the service manager to receive ${line}`, LIMIT_MS, async () => {
     told.push(...manager.take().flatMap((message) => message.split('\n')));
     if (told.includes(line)) return;
-    throw new Error(`it was told ${JSON.stringify(told)}\n${await log()}`);
+    throw new Error(`it received ${JSON.stringify(told)}\n${await log()}`);
   });
 }
 
@@ -87,14 +87,14 @@ function request(method: string, path: string, body?: unknown) {
   return overSocket(join(directory, 'control.socket'), method, path, body);
 }
 
-it('is told when the daemon is ready, what it does, and that it lives', async () => {
+it('the daemon sends readiness, status and watchdog notifications', async () => {
   await untilTold('READY=1');
   await untilTold('STATUS=Not a member of a cluster yet; bootstrap it or join one');
   await untilTold('WATCHDOG=1');
   expect(told.indexOf('READY=1')).toBe(told.lastIndexOf('READY=1'));
 });
 
-it('passes on the control socket and the address of the Core API', async () => {
+it('the daemon uses the inherited control socket and Core API socket', async () => {
   const bootstrap = { bootstrap: true, name: 'c1', address: coreAddress };
   expect((await request('POST', '/core/control', bootstrap)).error).toBe('');
   await untilTold(`STATUS=Member "c1" of the cluster, at ${coreAddress}`);
@@ -104,12 +104,12 @@ it('passes on the control socket and the address of the Core API', async () => {
   });
 });
 
-it('passes on the address of the metrics', async () => {
+it('the daemon uses the inherited metrics socket', async () => {
   const answer = await fetch(`http://${metricsAddress}/metrics`);
   expect(await answer.text()).toContain('\nmicrocluster_is_leader 1\n');
 });
 
-it('is told of the stop; every line of the log is an object', async () => {
+it('the daemon reports its shutdown, and every log line is a JSON object', async () => {
   daemon.kill('SIGTERM');
   const [code] = await once(daemon, 'exit', { signal: AbortSignal.timeout(LIMIT_MS) });
   expect(code).toBe(0);

@@ -1,4 +1,4 @@
-/** Finds TCP ports of the loopback interface that nobody uses. */
+/** Finds free TCP ports on the loopback interface. */
 import { freeAddress } from '@microcluster/dqlite/free-address';
 
 /** `count` different addresses `127.0.0.1:port`. */

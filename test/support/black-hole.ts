@@ -1,14 +1,14 @@
-/** An address that swallows connections, as behind a firewall that drops packets. */
+/** An address that never completes connections, as if a firewall dropped its packets. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
-/** Longer than a connection over loopback takes, by far; milliseconds. */
+/** Much longer than a connection over loopback takes. */
 const NO_ANSWER_MS = 500;
-/** More than a queue of one takes. */
+/** More connections than a backlog of one can hold. */
 const MOST_CONNECTIONS = 16;
 
-/** Listens with a queue of one, says so, and stops itself before it accepts anything. */
+/** Listens with a backlog of one, prints a line, and stops itself before it accepts a connection. */
 const LISTENER = `
 const server = require('node:net').createServer();
 server.listen({ host: process.argv[1], port: Number(process.argv[2]), backlog: 1 }, () => {
@@ -18,15 +18,15 @@ server.listen({ host: process.argv[1], port: Number(process.argv[2]), backlog: 1
 `;
 
 /**
- * Swallows what comes to an address: its port listens but never accepts, and once its queue is full, the kernel
- * drops further attempts without an answer. Needs no privileges.
+ * Listens on an address but never accepts. Once the backlog is full, the kernel silently drops further connection
+ * attempts. Needs no privileges.
  */
 export class BlackHole implements AsyncDisposable {
   private readonly queued: Socket[] = [];
 
   private constructor(private readonly listener: ChildProcess) {}
 
-  /** @param address `127.0.0.1:port` at which nobody listens */
+  /** @param address a free `127.0.0.1:port` */
   static async at(address: string): Promise<BlackHole> {
     const { hostname, port } = new URL(`tcp://${address}`);
     const listener = spawn(process.execPath, ['-e', LISTENER, hostname, port], {

@@ -16,10 +16,10 @@ const memberRows = z.array(z.object({ name: z.string(), role: z.string(), status
 export type MemberRow = z.infer<typeof memberRows>[number];
 
 /**
- * Daemons `c1`, `c2`, ... of one test.
+ * The daemons `c1`, `c2`, ... of one test.
  *
- * Use it with `await using`, or call {@link close} in `afterAll`. Where a test fails, its logs are printed by the
- * errors of {@link Daemon}; set `KEEP_TEST_FILES=1` to keep the folders.
+ * Use it with `await using`, or call {@link close} in `afterAll`. The errors of {@link Daemon} include its log. Set
+ * `KEEP_TEST_FILES=1` to keep the folders.
  */
 export class TestCluster implements AsyncDisposable {
   private constructor(
@@ -28,7 +28,7 @@ export class TestCluster implements AsyncDisposable {
     private readonly settings: Settings,
   ) {}
 
-  /** Daemons that are neither started nor initialised. */
+  /** Creates daemons without starting them. */
   static async prepare(count: number, settings: Settings = {}): Promise<TestCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-test-'));
     const addresses = await freeAddresses(count);
@@ -59,7 +59,7 @@ export class TestCluster implements AsyncDisposable {
     }
   }
 
-  /** The n-th member, counted from 1 as their names are. */
+  /** The member with the given number, counted from 1 like the names. */
   member(number: number): Daemon {
     const member = this.members[number - 1];
     if (!member) throw new Error(`there is no member ${number}`);
@@ -71,7 +71,7 @@ export class TestCluster implements AsyncDisposable {
     await joiner.join(await through.issueToken(joiner.name));
   }
 
-  /** The member table as `asked` answers it. */
+  /** The member table as the given member returns it. */
   async table(asked: Daemon = this.member(1)): Promise<MemberRow[]> {
     const answer = await asked.request('GET', '/core/1.0/cluster');
     if (answer.status !== 200) throw new Error(answer.error);
@@ -93,7 +93,7 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** Waits until all members are online voters, which up to three are. */
+  /** Waits until all members are online voters. Works for up to three members. */
   async settled(asked: Daemon = this.member(1)): Promise<void> {
     await this.until(
       'all members to be online voters',
@@ -104,7 +104,7 @@ export class TestCluster implements AsyncDisposable {
     );
   }
 
-  /** The member that leads, among `running` ones. */
+  /** The leader among the `running` members. */
   async leader(running: readonly Daemon[] = this.members): Promise<Daemon> {
     return eventually('a leader', LIMIT_MS, async () => {
       const answers = await Promise.allSettled(running.map(leads));
@@ -112,12 +112,12 @@ export class TestCluster implements AsyncDisposable {
         const answer = answers[at];
         return answer?.status === 'fulfilled' && answer.value;
       });
-      if (!leader) throw new Error('nobody says so');
+      if (!leader) throw new Error('no member reports that it leads');
       return leader;
     });
   }
 
-  /** Kills what still runs and deletes the folder. */
+  /** Kills all remaining processes and deletes the folder. */
   async close(): Promise<void> {
     await Promise.all(this.members.map((member) => member.destroy()));
     if (process.env['KEEP_TEST_FILES']) {

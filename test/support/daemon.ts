@@ -14,9 +14,9 @@ const READY_LIMIT_MS = 120_000;
 /** For a bootstrap or join. */
 const INITIALISE_LIMIT_MS = 120_000;
 const EXIT_LIMIT_MS = 120_000;
-/** Short, so that trust, roles and failures are noticed within a test's patience. */
+/** Short, so that tests see trust changes, role changes and failures quickly. */
 const DEFAULT_HEARTBEAT = '500ms';
-/** Half of the default, so that elections take half the time; what a machine under load still keeps up with. */
+/** Half the default, which halves election times and is still enough for a loaded machine. */
 const NETWORK_LATENCY = '100ms';
 
 export interface DaemonOptions {
@@ -27,9 +27,9 @@ export interface DaemonOptions {
   readonly logFile: string;
   readonly engine?: 'dqlite' | 'sqlite';
   readonly heartbeat?: string;
-  /** The program that is started, instead of `microd`; it takes the same flags. */
+  /** The program to start instead of `microd`. It must accept the same flags. */
   readonly program?: string;
-  /** A command and its arguments that become the daemon: `ip netns exec NAME`, say. */
+  /** A command prefix for the daemon, such as `ip netns exec NAME`. */
   readonly prefix?: readonly string[];
   /** Added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
@@ -42,13 +42,13 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** One daemon; may be started, killed and started again. */
+/** One daemon, which can be started, killed and restarted. */
 export class Daemon {
   readonly name: string;
   readonly address: string;
   readonly stateDir: string;
   readonly logFile: string;
-  /** Added to the environment of the next start; for daemons that change their release. */
+  /** Added to the environment of the next start, for example to select another release. */
   readonly nextEnvironment: Record<string, string> = {};
   private child: ChildProcess | undefined;
   private readonly groups: ProcessGroups;
@@ -70,7 +70,7 @@ export class Daemon {
     return join(this.stateDir, 'control.socket');
   }
 
-  /** Starts the process without waiting for it to answer. */
+  /** Starts the process without waiting until it responds. */
   spawn(): ChildProcess {
     const log = openSync(this.logFile, 'a');
     const [command = process.execPath, ...prefix] = [
@@ -101,7 +101,7 @@ export class Daemon {
     const child = this.spawn();
     const over = new AbortController();
     const died = once(child, 'exit', { signal: over.signal }).then(async ([code, signal]) => {
-      throw new Error(`${this.name} ended with ${signal ?? `code ${code}`}:\n${await this.log()}`);
+      throw new Error(`${this.name} exited with ${signal ?? `code ${code}`}:\n${await this.log()}`);
     });
     try {
       await Promise.race([died, this.ready()]);
@@ -126,7 +126,7 @@ export class Daemon {
   /**
    * Joins with `microctl init`, which reads the token from its standard input.
    *
-   * @param options more of its options, and name and address where they are not this daemon's
+   * @param options further arguments, and a name or address that overrides this daemon's
    */
   tryJoin(
     token: string,
@@ -137,7 +137,7 @@ export class Daemon {
     return runProgram('microctl', argv, this.environment(), token);
   }
 
-  /** Like {@link tryJoin}. @throws Error with its error text when it fails */
+  /** Like {@link tryJoin}, but throws the command's error message if it fails. */
   async joinByCommand(token: string): Promise<void> {
     const { code, err } = await this.tryJoin(token);
     if (code !== 0) throw new Error(`microctl init ${this.name}: ${err}\n${await this.log()}`);
@@ -156,7 +156,7 @@ export class Daemon {
     if (answer.status !== 200) throw new Error(`${name}: ${answer.error}\n${await this.log()}`);
   }
 
-  /** A new join token for the member of that name, as `microctl tokens add` gives it. */
+  /** Issues a join token for the name, as `microctl tokens add` does. */
   async issueToken(name: string): Promise<string> {
     const answer = await this.request('POST', '/core/control/tokens', { name });
     if (typeof answer.metadata !== 'string') throw new Error(`${this.name}: ${answer.error}`);
@@ -166,8 +166,8 @@ export class Daemon {
   /**
    * Runs `microctl` on this daemon.
    *
-   * @returns what it printed on standard output
-   * @throws Error with its error text when it fails
+   * @returns its standard output
+   * @throws Error with its error message if it fails
    */
   async control(...args: string[]): Promise<string> {
     const result = await this.tryControl(...args);
@@ -210,12 +210,12 @@ export class Daemon {
     return readFile(join(this.stateDir, path), 'utf8');
   }
 
-  /** Sends a signal to the daemon alone. */
+  /** Sends a signal to the daemon, but not to its database process. */
   signal(signal: NodeJS.Signals): void {
     process.kill(this.pid, signal);
   }
 
-  /** Kills the daemon with SIGKILL, and waits until its database process has followed. */
+  /** Kills the daemon with SIGKILL, and waits until its database process has exited too. */
   async kill(): Promise<void> {
     if (this.isRunning()) this.signal('SIGKILL');
     await this.exit();
@@ -230,7 +230,7 @@ export class Daemon {
     return exit;
   }
 
-  /** Waits for the end of the process. */
+  /** Waits for the process to exit. */
   async exit(): Promise<Exit> {
     const { child } = this;
     if (!child) throw new Error(`${this.name} was not started`);
@@ -238,12 +238,12 @@ export class Daemon {
     return { code: child.exitCode, signal: child.signalCode };
   }
 
-  /** Waits until nothing that this daemon started is alive. */
+  /** Waits until the daemon and all its children have exited. */
   async gone(): Promise<void> {
     await this.groups.gone();
   }
 
-  /** Ends everything at once. */
+  /** Kills the daemon and all its children. */
   async destroy(): Promise<void> {
     await this.groups.destroy();
   }

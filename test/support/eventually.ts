@@ -1,14 +1,14 @@
-/** Waiting for something to become true, with a deadline and the last reason why it was not. */
+/** Polls for a condition with a timeout, and reports the last failure. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 50;
 
 /**
- * Repeats `attempt` until it does not throw.
+ * Retries `attempt` until it does not throw.
  *
- * @param what completes the sentence 'waited in vain for ...'
- * @param limitMs when to give up, milliseconds
- * @returns what the attempt returned
+ * @param what completes the message "timed out waiting for ..."
+ * @param limitMs the timeout
+ * @returns the result of the successful attempt
  */
 export async function eventually<T>(
   what: string,
@@ -22,7 +22,7 @@ export async function eventually<T>(
     } catch (error) {
       if (performance.now() > deadline) {
         const reason = error instanceof Error ? error.message : String(error);
-        throw new Error(`waited ${limitMs / 1000} s in vain for ${what}: ${reason}`, {
+        throw new Error(`timed out after ${limitMs / 1000} s waiting for ${what}: ${reason}`, {
           cause: error,
         });
       }

@@ -1,18 +1,18 @@
-/** Asks a daemon's database, through the Core API's tunnel, whether it leads. */
+/** Queries a daemon's database through the Core API's tunnel to find out whether it is the leader. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 
 const LIMIT_MS = 5_000;
 
-/** A member, in a process of its own or in this one. */
+/** A member, in a separate process or in this one. */
 export interface MemberAt {
   /** `ip:port` of its Core API. */
   readonly address: string;
   readonly stateDir: string;
 }
 
-/** Whether the member's own database says that it leads. */
+/** Whether the member's database reports itself as the leader. */
 export async function leads(member: MemberAt): Promise<boolean> {
   const { identity, trusted } = await identityOf(member);
   const connection = await DqliteConnection.connect({
@@ -27,7 +27,7 @@ export async function leads(member: MemberAt): Promise<boolean> {
   }
 }
 
-/** What a connection to the member's database needs: its own key pair will do. */
+/** The TLS options for connecting to the member's database, using the member's own key pair. */
 export async function identityOf({ stateDir }: MemberAt) {
   const file = (name: string) => readFile(join(stateDir, name), 'utf8');
   const identity = { certificate: await file('server.crt'), privateKey: await file('server.key') };

@@ -1,4 +1,4 @@
-/** Clients that write to one daemon without a pause, each request on a TLS connection of its own. */
+/** Clients that write to one daemon continuously, with a new TLS connection for each request. */
 import { once } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -7,12 +7,12 @@ import type { Daemon } from './daemon.js';
 
 const LIMIT_MS = 120_000;
 
-/** What became of one request. */
+/** The outcome of one request. */
 export type Outcome =
   | { readonly kind: 'answered'; readonly status: number }
-  /** Nothing was sent: there was nobody to connect to. */
+  /** The connection failed, so nothing was sent. */
   | { readonly kind: 'refused' }
-  /** The connection ended after the request was sent, and before its answer. */
+  /** The connection closed after the request was sent and before the response arrived. */
   | { readonly kind: 'cut'; readonly reason: string };
 
 export class Load {
@@ -30,8 +30,8 @@ export class Load {
   }
 
   /**
-   * @param as the member whose certificate the clients show
-   * @param whenRefused whether a client ends or goes on when it cannot connect, which is no outcome then
+   * @param as the member whose certificate the clients present
+   * @param whenRefused whether a client stops or retries when it cannot connect; a retry records no outcome
    */
   static async on(
     daemon: Daemon,
@@ -43,12 +43,12 @@ export class Load {
     return new Load(daemon.address, { cert, key }, clients, whenRefused);
   }
 
-  /** How many requests were answered with success so far. */
+  /** The number of successful requests so far. */
   get successes(): number {
     return this.outcomes.filter((one) => one.kind === 'answered' && one.status === 200).length;
   }
 
-  /** Lets the requests under way end; resolves with what became of all. */
+  /** Waits for the requests in progress, and returns all outcomes. */
   async end(): Promise<readonly Outcome[]> {
     this.ended = true;
     await Promise.all(this.workers);
@@ -83,7 +83,7 @@ export class Load {
     request.end(body);
     try {
       const [response]: unknown[] = await once(request, 'response');
-      if (!(response instanceof IncomingMessage)) throw new Error('no answer');
+      if (!(response instanceof IncomingMessage)) throw new Error('no response');
       response.resume();
       await once(response, 'end');
       return { kind: 'answered', status: response.statusCode ?? 0 };

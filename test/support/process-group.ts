@@ -1,4 +1,4 @@
-/** A daemon and what it started: the processes of one process group. */
+/** Tracks process groups: a daemon and its children. */
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
 import { keep } from '../../libs/testing/src/cluster/process/keeper.js';
@@ -6,20 +6,20 @@ import { eventually } from './eventually.js';
 
 const END_LIMIT_MS = 120_000;
 
-/** Groups that end with this process at the latest: Ctrl-C does not reach them, and runs no hook of a test. */
+/** Process groups that are killed when this process exits. Ctrl-C does not reach them, and does not run test hooks. */
 export class ProcessGroups {
-  /** For each group, what lets its keeper go. */
+  /** For each group, a function that stops its watchdog. */
   private readonly groups = new Map<number, () => void>();
 
-  /** @param owner whose they are, for errors */
+  /** @param owner names the groups in errors */
   constructor(private readonly owner: string) {}
 
-  /** @param leader was spawned with `detached` */
+  /** @param leader a process that was spawned with `detached` */
   add(leader: ChildProcess): void {
     if (leader.pid !== undefined) this.groups.set(leader.pid, keep(leader.pid));
   }
 
-  /** Waits until all have ended, and forgets them: their numbers may be given to others. */
+  /** Waits until all groups have exited, and forgets them, because their ids can be reused. */
   async gone(): Promise<void> {
     await eventually(`all processes of ${this.owner} to end`, END_LIMIT_MS, () => {
       for (const [group, release] of this.groups) {
@@ -30,19 +30,19 @@ export class ProcessGroups {
     });
   }
 
-  /** Ends all at once. */
+  /** Kills all groups. */
   async destroy(): Promise<void> {
     for (const group of this.groups.keys()) signalGroup(group, 'SIGKILL');
     await this.gone();
   }
 }
 
-/** Whether a process of the group is alive; one that has ended but was not waited for is not. */
+/** Whether any process of the group is running. Zombies do not count. */
 function groupIsAlive(group: number): boolean {
   return readdirSync('/proc').some((entry) => /^\d+$/.test(entry) && isAliveIn(group, entry));
 }
 
-/** Sends a signal to all processes of the group; false when there is none. */
+/** Sends a signal to the group. Returns false if the group has no process. */
 export function signalGroup(group: number, signal: NodeJS.Signals): boolean {
   try {
     process.kill(-group, signal);
@@ -57,9 +57,9 @@ function isAliveIn(group: number, pid: string): boolean {
   try {
     stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   } catch {
-    return false; // it ended meanwhile
+    return false; // the process has exited
   }
-  // "pid (name) state ppid pgrp ...", where the name may hold anything.
+  // The format is "pid (name) state ppid pgrp ...", and the name can contain any character.
   const [state, , pgrp] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return Number(pgrp) === group && state !== 'Z' && state !== 'X';
 }

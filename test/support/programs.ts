@@ -8,13 +8,13 @@ import { promisify } from 'node:util';
 export const REPOSITORY = resolve(import.meta.dirname, '../..');
 
 /**
- * An application that a test starts instead of `microd`: what the build made of it, which starts in half the time.
+ * The bundle of an application that a test starts instead of `microd`. A bundle starts in half the time.
  *
- * @param source path in the repository, without its ending; it must be known to `scripts/build.mjs`
+ * @param source its repository path without the extension, as listed in `scripts/build.mjs`
  */
 export function testProgram(source: string): string {
   const file = join(REPOSITORY, 'dist', `${source}.js`);
-  if (!existsSync(file)) throw new Error(`${file} is missing: is it one of scripts/build.mjs?`);
+  if (!existsSync(file)) throw new Error(`${file} is missing. Is it listed in scripts/build.mjs?`);
   return file;
 }
 
@@ -25,15 +25,15 @@ export interface ProgramResult {
 }
 
 /**
- * Runs a program of the system to its end.
+ * Runs a system program and waits for it to exit.
  *
- * @throws Error with what it printed on standard error when it fails
+ * @throws Error with its standard error if it fails
  */
 export async function runFile(file: string, args: readonly string[]): Promise<void> {
   await promisify(execFile)(file, [...args]);
 }
 
-/** Runs `dist/<program>/main.js` to its end; `input` is given to its standard input. */
+/** Runs `dist/<program>/main.js` with `input` on its standard input, and waits for it to exit. */
 export function runProgram(
   program: 'microctl' | 'microd',
   args: readonly string[],
@@ -53,7 +53,7 @@ export function runProgram(
     });
     child.once('error', reject);
     child.once('close', (code) => done({ code, out, err }));
-    child.stdin.on('error', () => undefined); // it may end without reading
+    child.stdin.on('error', () => undefined); // it may exit without reading
     child.stdin.end(input);
   });
 }

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Where version and term are in the metadata, bytes; the file with the higher version holds. */
+/** Byte offsets in Raft's metadata files. The file with the higher version is current. */
 const VERSION_AT = 8;
 const TERM_AT = 16;
 
-/** The term as the disk has it: it grows with every election; 0 before the first. */
+/** The term on disk. Every election increases it, and it is 0 before the first. */
 export function raftTerm(stateDir: string): bigint {
   const files = ['metadata1', 'metadata2'].map((file) => {
     try {

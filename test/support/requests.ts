@@ -1,21 +1,21 @@
-/** Plain HTTP requests on real sockets, without any client of ours. */
+/** Plain HTTP requests on real sockets, without our client. */
 import { once } from 'node:events';
 import { type ClientRequest, IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 
 const LIMIT_MS = 60_000;
 
-/** What came back. */
+/** A parsed response. */
 export interface Answer {
   readonly status: number;
   readonly text: string;
-  /** The body as JSON; undefined when it is none. */
+  /** The parsed body, or undefined if it is not JSON. */
   readonly json: unknown;
   /** The payload of a success envelope. */
   readonly metadata: unknown;
-  /** The text of an error envelope, else empty. */
+  /** The message of an error envelope, or empty. */
   readonly error: string;
-  /** The machine-readable code of an error, else empty. */
+  /** The code of an error, or empty. */
   readonly code: string;
 }
 
@@ -26,7 +26,7 @@ export function overSocket(
   body?: unknown,
   limitMs = LIMIT_MS,
 ): Promise<Answer> {
-  // A connection kept from before may be one to a process that was killed since.
+  // Do not reuse connections: the process behind one may have been killed.
   return send(
     (options) => httpRequest({ socketPath, agent: false, ...options }),
     method,
@@ -71,11 +71,11 @@ async function send(
         ? {}
         : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) },
   });
-  // What is still to be sent when the answer has come may fail.
+  // Sending the rest of the body may fail after the response has arrived.
   request.on('error', () => undefined);
   request.end(payload);
   const [response]: unknown[] = await once(request, 'response');
-  if (!(response instanceof IncomingMessage)) throw new Error(`${method} ${path}: no answer`);
+  if (!(response instanceof IncomingMessage)) throw new Error(`${method} ${path}: no response`);
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(Buffer.from(chunk));
   const code = response.headers['x-microcluster-error'];

@@ -1,17 +1,17 @@
-/** Writes items through one daemon without pause, and remembers which of them were acknowledged. */
+/** Writes items through one daemon continuously, and records which were acknowledged. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Daemon } from './daemon.js';
 import { eventually } from './eventually.js';
 
-/** After a failed attempt, as during an election. */
+/** The pause after a failed attempt, for example during an election. */
 const RETRY_MS = 20;
 const PROGRESS_LIMIT_MS = 120_000;
 
 const items = z.array(z.object({ name: z.string() }));
 
 export class Writer {
-  /** Names of the items whose creation was answered with success. */
+  /** The names of the acknowledged items. */
   readonly acknowledged: string[] = [];
   private stopped = false;
   private readonly done: Promise<void>;
@@ -50,7 +50,7 @@ export class Writer {
   }
 }
 
-/** The acknowledged writes that `daemon` does not list; must be none. */
+/** The acknowledged writes that `daemon` does not list. Tests expect none. */
 export async function lostWrites(
   daemon: Daemon,
   acknowledged: readonly string[],

@@ -1,7 +1,7 @@
 /**
- * One way through what a cluster does, on three real daemons: it is formed, written, loses its leader, is backed up and
- * restored, loses a member, and is recovered after the loss of its majority. Each step goes on where the one before it
- * has ended; the folders beside this one have what else can happen.
+ * A tour of a cluster of three real daemons: formation, writes, failover, backup and restore, removal, and recovery
+ * after the loss of a quorum. Each test continues from the state of the previous one. The other folders in `test` cover
+ * the edge cases.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -54,7 +54,7 @@ function rolesAre(...roles: readonly string[]) {
 }
 
 describe('a cluster', () => {
-  it('begins as one voter', async () => {
+  it('starts with one voter', async () => {
     await first.control('init', first.name, first.address, '--bootstrap');
     await cluster.until('one voter', rolesAre('voter'));
     await create(first, 'of one');
@@ -68,7 +68,7 @@ describe('a cluster', () => {
     expect(await listed(first)).toEqual(['of one', 'of two']);
   });
 
-  it('has three voters when it has three members, whoever issued the token', async () => {
+  it('has three voters when it has three members, with a token from any member', async () => {
     await joinByToken(third, second);
     await cluster.settled();
     await create(third, 'of three');
@@ -77,7 +77,7 @@ describe('a cluster', () => {
     }
   });
 
-  it('elects another leader when the leader is killed, loses no acknowledged write, and takes it back', async () => {
+  it('elects a new leader when the leader is killed, loses no acknowledged write, and lets the old one rejoin', async () => {
     const leader = await cluster.leader();
     const survivors = cluster.members.filter((member) => member !== leader);
     const [survivor] = survivors;
@@ -105,14 +105,14 @@ describe('a backup', () => {
     file = join(cluster.directory, 'backup.mcb');
   });
 
-  it('is taken on any member while the cluster writes, and is for its owner alone', async () => {
+  it('can be taken on any member during writes, and is readable only by its owner', async () => {
     const printed = second.control('backup', file);
     await Promise.all([printed, create(first, 'during a backup')]);
     expect(await printed).toBe(`${file}\n`);
     expect((await stat(file)).mode & 0o777).toBe(0o600);
   });
 
-  it('is restored only after confirmation, when it is intact, for all members at once', async () => {
+  it('is restored on all members, but only after confirmation and if it is intact', async () => {
     const before = await listed(first);
     await first.control('backup', file);
     await create(first, 'after the backup');
@@ -134,7 +134,7 @@ describe('a backup', () => {
 });
 
 describe('a member that is removed', () => {
-  it('is uninitialised then and can join again without a restart', async () => {
+  it('is uninitialized, and can rejoin without a restart', async () => {
     const { pid } = third;
     const removed = await first.request('DELETE', '/core/1.0/cluster/c3');
     expect(removed.text).toContain('"status_code":200');
@@ -153,9 +153,9 @@ describe('a member that is removed', () => {
   });
 });
 
-describe('the loss of a majority', () => {
+describe('a cluster that has lost its quorum', () => {
   let before: string[];
-  /** The members as `cluster edit` takes them, with other addresses. */
+  /** The member list for `cluster edit`, with new addresses. */
   let list: string;
   beforeAll(async () => {
     before = await listed(first);
@@ -166,12 +166,12 @@ describe('the loss of a majority', () => {
     }
   });
 
-  it('is not recovered while a daemon runs, here or elsewhere', async () => {
+  it('cannot be recovered while any of its daemons runs', async () => {
     expect(await edit(first, list)).toEqual({
       code: 1,
       text: `Error: cluster edit: Daemon is running (socket path exists: "${first.socketPath}")\n`,
     });
-    // c2 refuses an archive that is behind its own log, so c1 commits one more write without it.
+    // c2 rejects an archive that is behind its own log, so c1 commits one more write without it.
     await second.kill();
     await cluster.leader([first, third]);
     await first.control('sql', 'CREATE TABLE newest (id INTEGER); DROP TABLE newest');
@@ -183,7 +183,7 @@ describe('the loss of a majority', () => {
     await third.kill();
   });
 
-  it('is recovered on one member, also when all addresses change', async () => {
+  it('is recovered on one member, even if all addresses change', async () => {
     const parts = list.split(/^(?=- )/m);
     const edited = parts.map((part) =>
       part.includes('name: c3') ? part.replace('role: voter', 'role: spare') : part,
@@ -207,7 +207,7 @@ describe('the loss of a majority', () => {
       (all) => all.filter(({ role }) => role === 'voter').length >= 1 && all.length === 3,
     );
     expect(rows.map(({ name }) => name)).toEqual(['c1', 'c2', 'c3']);
-    // The third one is down, so that whoever calls it says where.
+    // The third member is down, so every call to it logs the address that was used.
     for (const [at, member] of [first, second].entries()) {
       const lines = (await logOf(member)).slice(logged[at]?.length).split('\n');
       const former = cluster.members.map(({ address }) => address);
@@ -215,7 +215,7 @@ describe('the loss of a majority', () => {
     }
   });
 
-  it('leaves a member that takes writes, and from which the lost one can be removed', async () => {
+  it('accepts writes after the recovery, and can remove the lost member', async () => {
     await create(first, 'after the recovery');
     await first.control('cluster', 'remove', 'c3', '--force', '--yes');
     expect((await cluster.table()).map(({ name }) => name)).toEqual(['c1', 'c2']);
@@ -226,7 +226,7 @@ function logOf({ logFile }: Daemon): Promise<string> {
   return readFile(logFile, 'utf8');
 }
 
-/** `microctl cluster edit --yes` with `list` on its standard input; returns both its outputs as one. */
+/** Runs `microctl cluster edit --yes` with `list` on its standard input, and returns its combined output. */
 async function edit(member: Daemon, list: string): Promise<{ code: number; text: string }> {
   const program = join(REPOSITORY, 'dist/microctl/main.js');
   const args = [program, '--state-dir', member.stateDir, 'cluster', 'edit', '--yes'];

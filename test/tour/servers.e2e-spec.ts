@@ -1,8 +1,8 @@
-/** One way through additional servers; the others are in `test/servers`. */
+/** The basic case of an additional server. `test/servers` covers the others. */
 import { expect, it } from 'vitest';
 import { ask, isClosed, Members, shownAt } from '../servers/members.js';
 
-it('an additional server serves its controllers, and only them, with a certificate of its own', async () => {
+it('an additional server serves only its own controllers, with a dedicated certificate', async () => {
   await using members = await Members.prepare(1, ['additional-api'], (addresses) => addresses);
   const member = members.member(1);
   const { daemon } = member;

@@ -1,4 +1,4 @@
-/** One way through a rolling upgrade; what else can happen on it is in `test/upgrades`. */
+/** The basic case of a rolling upgrade. `test/upgrades` covers the others. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MicroclusterClient, type StreamedEvent } from '@microcluster/nest/client';
@@ -24,7 +24,7 @@ let cluster: TestCluster;
 let members: readonly Daemon[];
 let first: Daemon;
 let last: Daemon;
-/** Where the last member's update program writes the number of the process that has started it. */
+/** The file to which the last member's update program writes its parent's pid. */
 let updateRuns: string;
 
 beforeAll(async () => {
@@ -41,12 +41,12 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** What a member has reported of itself since its start. */
+/** The events that a member has reported since it started. */
 async function reportedBy(member: Daemon): Promise<StreamedEvent[]> {
   const client = new MicroclusterClient({ socketPath: member.socketPath });
   const events: StreamedEvent[] = [];
   try {
-    // Whoever asks for what follows an event of another process gets all that this one has kept.
+    // An event id from another process makes the daemon replay all events that it has retained.
     for await (const event of client.events({
       lastEventId: 'of-another-process',
       signal: AbortSignal.timeout(LIMIT_MS),
@@ -54,7 +54,7 @@ async function reportedBy(member: Daemon): Promise<StreamedEvent[]> {
       events.push(event);
       if (event.type === 'schema-upgraded' && event.member === member.name) return events;
     }
-    throw new Error(`the events of ${member.name} have ended: ${JSON.stringify(events)}`);
+    throw new Error(`the event stream of ${member.name} closed: ${JSON.stringify(events)}`);
   } finally {
     await client.close();
   }
@@ -62,7 +62,7 @@ async function reportedBy(member: Daemon): Promise<StreamedEvent[]> {
 
 describe(`${MEMBERS} members, upgraded one at a time`, () => {
   it(
-    'wait for the last of them, while those of the old release take every write',
+    'wait for the last member, while members on the old release accept every write',
     async () => {
       const client = new Client(members, 'rolling');
       try {

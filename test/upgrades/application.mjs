@@ -1,12 +1,13 @@
 #!/usr/bin/env node
 /**
- * An application of which each start may run another release.
+ * An application that can run as a different release at each start. Environment variables:
  *
- * `RELEASE`: number of schema updates that this release knows. `EXTENSIONS`: its API extensions, comma-separated.
- * `BREAK_UPDATE`: number of an update that fails after it has changed something. `PAUSE_UPDATE`: number of an
- * update that logs `update-paused` in mid-transaction and then takes longer than any test. `UNIQUE_UPDATE`: number of an
- * update after which no two names may differ in their case alone. `UPDATE_TRIAL`: limit of trying updates on a copy of the
- * data, milliseconds; 0 leaves it out.
+ * - `RELEASE`: the number of migrations in this release.
+ * - `EXTENSIONS`: its API extensions, comma-separated.
+ * - `BREAK_UPDATE`: the number of a migration that fails after it has made a change.
+ * - `PAUSE_UPDATE`: the number of a migration that logs `update-paused` inside its transaction and then hangs.
+ * - `UNIQUE_UPDATE`: the number of a migration that makes names unique regardless of case.
+ * - `UPDATE_TRIAL`: the timeout of the migration dry run in milliseconds. 0 skips the dry run.
  */
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -21,7 +22,7 @@ const release = Number(process.env['RELEASE'] ?? '1');
 const extensions = (process.env['EXTENSIONS'] ?? '').split(',').filter((name) => name !== '');
 const logger = new ConsoleLogger({ json: true, colors: false });
 
-/** The first update is a migration class, the others are functions; each leaves a trace that shows its order. */
+/** The first migration is a class, and the others are functions. Each inserts a row, so tests can count them. */
 class CreateEntries1 {
   name = 'CreateEntries1';
   async up(runner) {
@@ -32,7 +33,7 @@ class CreateEntries1 {
     await runner.query('INSERT INTO updates DEFAULT VALUES');
   }
   async down() {
-    throw new Error('updates are never undone');
+    throw new Error('migrations are never reverted');
   }
 }
 
@@ -58,7 +59,7 @@ function addColumn(number) {
 const updates = [CreateEntries1];
 for (let number = 2; number <= release; number += 1) updates.push(addColumn(number));
 
-/** Adding an entry twice is no error, so that a client that got no answer may ask again. */
+/** Adding an entry is idempotent, so a client can retry after a lost response. */
 class EntriesController {
   constructor(source) {
     this.source = source;

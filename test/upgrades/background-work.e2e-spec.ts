@@ -1,4 +1,6 @@
-/** An application that uses its database in start hooks and timers, from its first start to the next release. */
+/**
+ * An application that uses its database in Nest lifecycle hooks and timers, from its first start through an upgrade.
+ */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { TestCluster } from '../support/cluster.js';
@@ -23,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** What was sold for how much, and the number of sales of the opening. */
+/** The price of each seller's sales, and the number of opening sales. */
 async function soldAt(member: Daemon): Promise<{ prices: string[]; openings: number }> {
   const answer = await member.request('GET', '/1.0/sales');
   if (answer.status !== 200) throw new Error(answer.error);
@@ -42,7 +44,7 @@ async function logged(member: Daemon, text: string): Promise<void> {
   });
 }
 
-it('makes its first data once for the whole cluster', async () => {
+it('creates its initial data once for the whole cluster', async () => {
   const euros = { prices: ['opening: 5', 'release 1: 5'], openings: 1 };
   await Promise.all([first.start(), second.start()]);
   await first.bootstrap();
@@ -56,7 +58,7 @@ it('makes its first data once for the whole cluster', async () => {
   expect(await soldAt(first)).toEqual(euros);
 });
 
-it('writes nothing into the schema of the old release while it waits for the upgrade of others', async () => {
+it('writes nothing to the old schema while it waits for the other members to upgrade', async () => {
   await restartAs(second, { RELEASE: '2' });
   await logged(second, 'Database is waiting for an upgrade');
   expect((await soldAt(first)).prices).toEqual(['opening: 5', 'release 1: 5']);

@@ -1,4 +1,4 @@
-/** A client that adds entries without pause, through whichever member serves it, as behind a load balancer. */
+/** A client that adds entries continuously through any available member, like a load balancer. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Daemon } from '../support/daemon.js';
@@ -10,9 +10,9 @@ const PROGRESS_LIMIT_MS = 120_000;
 const names = z.array(z.string());
 
 export class Client {
-  /** Entries whose creation was answered with success. */
+  /** The acknowledged entries. */
   readonly acknowledged: string[] = [];
-  /** Answers that are neither a success nor say that this member does not serve now. */
+  /** Error responses other than temporary unavailability. */
   readonly failures: string[] = [];
   private stopped = false;
   private readonly done: Promise<void>;
@@ -44,7 +44,7 @@ export class Client {
     }
   }
 
-  /** Goes round the members until one takes the entry. */
+  /** Tries the members in turn until one accepts the entry. */
   private async add(name: string): Promise<boolean> {
     for (let turn = 0; !this.stopped; turn += 1) {
       const member = this.members[turn % this.members.length];
@@ -60,11 +60,11 @@ export class Client {
 }
 
 /**
- * The member is starting, stopping, waiting for an upgrade, or has no leader: another one may serve. So it may
- * where an election came between a write and its answer; adding an entry again is harmless.
+ * Whether to retry on another member. This one is starting, stopping, waiting for an upgrade or without a leader, or an
+ * election made the outcome unknown. Adding an entry is idempotent.
  */
-function isAway({ status, error }: Answer): boolean {
-  return status === 503 || error.includes('may or may not have been committed');
+function isAway({ status, code }: Answer): boolean {
+  return status === 503 || code === 'OUTCOME_UNKNOWN';
 }
 
 /** The entries that `daemon` lists. */

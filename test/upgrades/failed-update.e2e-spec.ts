@@ -1,6 +1,6 @@
 /**
- * A release with an update that the data does not allow, on one member and on all, and the way back. The cluster goes from
- * one to the next in the order of the tests.
+ * A release whose migration fails on the existing data, on one member and on all, and its rollback. Each test continues
+ * from the state of the previous one.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -52,7 +52,7 @@ async function add(member: Daemon, name: string): Promise<void> {
   if (answer.status !== 200) throw new Error(answer.error);
 }
 
-/** Installs the release on a member, whose service manager starts it again when it ends. */
+/** Installs the release on a member. It exits once, and is restarted as a service manager would. */
 async function install(member: Daemon): Promise<void> {
   await restartAs(member, NEW);
   expect(await failed(member)).toMatch(REASON);
@@ -71,7 +71,7 @@ async function startWithFailedUpdate(member: Daemon): Promise<void> {
   });
 }
 
-/** Installs the release before on all members, writes, and returns what each of them has then. */
+/** Rolls all members back to the previous release, adds an entry, and returns each member's entries. */
 async function goBack(next: string): Promise<string[][]> {
   await exchange(members, OLD);
   await Promise.all(members.map(online));
@@ -84,7 +84,7 @@ async function findingsAt(member: Daemon): Promise<z.infer<typeof findings>> {
   return findings.parse(JSON.parse((await member.tryControl('doctor', '-f', 'json')).out));
 }
 
-it('is found out before anybody is restarted', async () => {
+it('is detected by a dry run before any member restarts', async () => {
   expect(await tryUpdates(first, NEW)).toMatchObject({
     code: 1,
     err: expect.stringMatching(REASON),
@@ -124,7 +124,7 @@ it(
 );
 
 it(
-  'ends the start of each member that gets the release, and leaves the last old one a majority',
+  'fails the start of each upgraded member, and leaves the last old member with a quorum',
   async () => {
     for (const [at, member] of others.entries()) {
       await install(member);
@@ -138,7 +138,7 @@ it(
 );
 
 it(
-  'lets all members go back to the release before',
+  'lets all members roll back to the previous release',
   async () => {
     const before = await entriesOf(first);
     await install(first);
@@ -150,7 +150,7 @@ it(
 );
 
 it(
-  'lets them go back also when it was not tried, so that all had announced it',
+  'lets them roll back even without a dry run, after all have announced the new version',
   async () => {
     const before = await entriesOf(first);
     await exchange(members, { ...NEW, UPDATE_TRIAL: '0' });

@@ -1,4 +1,4 @@
-/** Members of which each start may run another release of the same application. */
+/** Members that can run a different release of the same application at each start. */
 import { spawn } from 'node:child_process';
 import { expect } from 'vitest';
 import { z } from 'zod';
@@ -7,7 +7,7 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
 
-/** How many there are in a cluster that is upgraded. */
+/** The size of the cluster in upgrade tests. */
 export const MEMBERS = Number(process.env['UPGRADE_MEMBERS'] ?? 3);
 const LIMIT_MS = 120_000;
 const PROGRAM = testProgram('test/upgrades/application');
@@ -15,12 +15,12 @@ const PROGRAM = testProgram('test/upgrades/application');
 const statuses = z.array(z.object({ name: z.string(), status: z.string() }));
 const batches = z.object({ Results: z.array(z.object({ rows: z.array(z.array(z.unknown())) })) });
 
-/** `count` members of a release that are not started. */
+/** Creates `count` members of a release without starting them. */
 export function prepare(count: number, release: string): Promise<TestCluster> {
   return TestCluster.prepare(count, { program: PROGRAM, env: { RELEASE: release } });
 }
 
-/** Makes a cluster of members that are not started, and waits until all have a role. */
+/** Starts the members, forms a cluster, and waits until all have a role. */
 export async function form(members: readonly Daemon[]): Promise<void> {
   const [first, ...joiners] = members;
   if (first === undefined) throw new Error('there are no members');
@@ -48,7 +48,7 @@ export function begin(member: Daemon, environment: Readonly<Record<string, strin
   member.spawn();
 }
 
-/** Kills members at once and starts them with other settings: what counts is that all have them then. */
+/** Kills the members at once and restarts them with other settings. */
 export async function exchange(
   members: readonly Daemon[],
   environment: Readonly<Record<string, string>>,
@@ -57,7 +57,7 @@ export async function exchange(
   for (const member of members) begin(member, environment);
 }
 
-/** What the program of a release says of its updates, given the data of a member that runs another one. */
+/** Runs a release's migration dry run on the data of a member that runs another release. */
 export function tryUpdates(
   member: Daemon,
   environment: Readonly<Record<string, string>>,
@@ -76,14 +76,14 @@ export function tryUpdates(
   });
 }
 
-/** Waits until the process ended by itself with a failure, and returns its log. */
+/** Waits until the process exits with code 1, and returns its log. */
 export async function failed(member: Daemon): Promise<string> {
   expect(await member.exit()).toEqual({ code: 1, signal: null });
   await member.gone();
   return member.log();
 }
 
-/** Waits until the member's database waits for `count` others. */
+/** Waits until the member reports that it is waiting for `count` others to upgrade. */
 export async function waiting(member: Daemon, count: number): Promise<void> {
   await eventually(`${member.name} to wait for ${count} others`, LIMIT_MS, async () => {
     const answer = await member.request('GET', '/1.0/entries');
@@ -94,7 +94,7 @@ export async function waiting(member: Daemon, count: number): Promise<void> {
   });
 }
 
-/** Waits until the start of a daemon has finished. */
+/** Waits until the daemon has finished starting. */
 export async function online(member: Daemon): Promise<void> {
   await eventually(`${member.name} to be ready`, LIMIT_MS, async () => {
     const answer = await member.request('GET', '/core/1.0/ready');
@@ -102,14 +102,14 @@ export async function online(member: Daemon): Promise<void> {
   });
 }
 
-/** The status of each member as `asked` sees it. */
+/** The status of each member, as the given member reports it. */
 export async function statusesAt(asked: Daemon): Promise<Record<string, string>> {
   const answer = await asked.request('GET', '/core/1.0/cluster');
   if (answer.status !== 200) throw new Error(answer.error);
   return Object.fromEntries(statuses.parse(answer.metadata).map((row) => [row.name, row.status]));
 }
 
-/** The updates of the application that the database has: as it recorded them, and as they left their traces. */
+/** The applied migrations: the recorded versions, and the number of rows that the migrations inserted. */
 export async function updatesAt(asked: Daemon): Promise<unknown> {
   const answer = await asked.request('POST', '/core/internal/sql', {
     query:

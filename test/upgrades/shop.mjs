@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * An application that makes its first data when Nest starts it, and works in the background. `RELEASE`: 1 counts in euros,
- * 2 in cents.
+ * An application that creates its initial data in `onModuleInit`, and writes from a timer. With `RELEASE` 1 amounts are
+ * in euros, with 2 in cents.
  */
 import { parseArgs } from 'node:util';
 import { ConsoleLogger, Controller, Get, Inject, Module } from '@nestjs/common';
@@ -13,7 +13,7 @@ const { values: flags } = parseArgs({
 });
 const release = Number(process.env['RELEASE'] ?? '1');
 const logger = new ConsoleLogger({ json: true, colors: false });
-/** Of everything that is sold here: five euros. */
+/** Every item costs five euros. */
 const PRICE = release === 1 ? 5 : 500;
 const SALE_MS = 20;
 

@@ -1,6 +1,6 @@
 /**
- * A member starts on a state directory with what the original leaves there, and nothing else (protocol.md, "State directory").
- * The data itself is that of our own member: what Go writes into it is not tried here.
+ * A member starts on a state directory that has only the files of a Go member (protocol.md, "State directory"). Our own
+ * member wrote their content, so this does not test data written by Go.
  */
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
 import { runProgram } from '../support/programs.js';
 
-/** The original's files, by directory. */
+/** The files of a Go member, by directory. */
 const KEPT = {
   '': /^(?:daemon\.yaml|(?:server|cluster)\.(?:crt|key|ca)|database|truststore|certificates)$/,
   database:
@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-it('a member takes over the state directory of the original, while the others run', async () => {
+it("a member takes over a Go member's state directory while the others run", async () => {
   const [first, second] = [cluster.member(1), cluster.member(2)];
   await first.request('POST', '/1.0/items', { name: 'anvil' });
   await second.stop();

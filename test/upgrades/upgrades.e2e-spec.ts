@@ -1,9 +1,8 @@
 /**
- * What can happen on rolling upgrades of an application, with a process for each member and a release for each process.
- * How one goes by itself is in `test/tour`.
+ * Edge cases of rolling upgrades, with each member in its own process. `test/tour` covers the basic case.
  *
- * The cluster goes from release to release in the order of the tests. `UPGRADE_MEMBERS=5 npm test -- upgrade` is the
- * longer form of both.
+ * Each test continues from the release of the previous one. `UPGRADE_MEMBERS=5 npm test -- upgrade` runs both on five
+ * members.
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -28,9 +27,9 @@ import {
 } from './releases.js';
 
 const LIMIT_MS = 120_000;
-/** Of a log: what was logged after a line must not hide it. */
+/** Read the whole log, so that later lines cannot hide the expected one. */
 const ALL_LINES = 100_000;
-/** Half the time after which members that wait look again by themselves. */
+/** Half the interval at which waiting members poll the versions. */
 const AT_ONCE_MS = 15_000;
 
 let cluster: TestCluster;
@@ -48,7 +47,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-/** Waits until any member logs it: usually the last that was started, but one that waited may be faster. */
+/** Waits until any member logs the pattern. It is usually the last one to start, but a waiting member can be faster. */
 async function logged(pattern: RegExp): Promise<void> {
   await eventually(`a member to log ${pattern.source}`, LIMIT_MS, async () => {
     const logs = await Promise.all(members.map((member) => member.log(ALL_LINES)));
@@ -56,11 +55,11 @@ async function logged(pattern: RegExp): Promise<void> {
   });
 }
 
-describe('a joiner of another release', () => {
+describe('a joining member on another release', () => {
   it.each([
     ['schema version', { RELEASE: '3' }, /schema version 6\/3.*the cluster has 6\/2/],
     ['API extensions', { RELEASE: '2', EXTENSIONS: 'more' }, /different number of extensions/],
-  ])('is refused for its %s before anything is stored', async (_what, environment, reason) => {
+  ])('is rejected for its %s before anything is stored', async (_what, environment, reason) => {
     const joiner = cluster.member(MEMBERS + 1);
     const before = await statusesAt(first);
     const issued = await first.request('POST', '/core/control/tokens', { name: joiner.name });
@@ -78,10 +77,10 @@ describe('a joiner of another release', () => {
   });
 });
 
-describe('a member that was away while the cluster went on', () => {
+describe('a member that was offline during an upgrade', () => {
   let missed: readonly string[];
 
-  it('is refused with its old release after the upgrade, and holds up nobody', async () => {
+  it('is rejected on its old release, and blocks no other member', async () => {
     await restartAs(last, { RELEASE: '3' });
     await waiting(last, MEMBERS - 1);
     await last.kill();
@@ -98,7 +97,7 @@ describe('a member that was away while the cluster went on', () => {
     await online(first);
   });
 
-  it('comes back with the release that it had announced, and has what it missed', async () => {
+  it('restarts on the release that it had announced, and catches up', async () => {
     begin(last, { RELEASE: '3' });
     await online(last);
     expect((await entriesOf(last)).filter((name) => name.startsWith('missed'))).toEqual(missed);
@@ -106,8 +105,8 @@ describe('a member that was away while the cluster went on', () => {
   });
 });
 
-describe('an update', () => {
-  it('that is cut by a power failure is made whole by the next start', async () => {
+describe('a migration', () => {
+  it('that a power failure interrupts is applied completely at the next start', async () => {
     await exchange(members, { RELEASE: '4', PAUSE_UPDATE: '4', UPDATE_TRIAL: '0' });
     await logged(/update-paused/);
     await exchange(members, { RELEASE: '4' });
@@ -115,7 +114,7 @@ describe('an update', () => {
     expect(await updatesAt(last)).toEqual(['1,2,3,4', 4]);
   });
 
-  it('that fails leaves nothing, says which it was, and can be taken back by a patch', async () => {
+  it('that fails changes nothing, is named in the error, and can be rolled back with a patch file', async () => {
     await exchange(members, { RELEASE: '5', BREAK_UPDATE: '5', UPDATE_TRIAL: '0' });
     await logged(/Failed to apply update 5: .*no such table: missing.*addColumn5/);
 
@@ -132,8 +131,8 @@ describe('an update', () => {
   });
 });
 
-describe('a lost member of the old release', () => {
-  it('is removed by force while all others wait, and they come online at once', async () => {
+describe('a lost member on the old release', () => {
+  it('is removed by force while all others wait, and they come online immediately', async () => {
     await exchange(others, { RELEASE: '5' });
     for (const member of others) await waiting(member, 1);
     const refusedWhileUp = await first.tryControl('cluster', 'remove', last.name, '--force');

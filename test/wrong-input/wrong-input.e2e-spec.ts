@@ -1,4 +1,4 @@
-/** Wrong input to every endpoint of a running member: a clear answer, and nothing changes. */
+/** Sends invalid input to every endpoint of a running member. Each must return a clear error and change nothing. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile, readdir } from 'node:fs/promises';
@@ -42,16 +42,16 @@ const withName = [
   ['POST', '/core/internal/hooks/'],
 ] as const;
 
-/** Texts that the protocol answers with 500, although the caller is wrong. */
+/** Client errors for which the protocol specifies status 500. */
 const SPECIFIED_500 =
   /^(Unable to initialize cluster|No truststore entry found|No valid hook found|No new member name given|Token expired|The source|Remote with address|Cannot |Failed )/;
 
-/** Keys that the endpoints know, so that the input gets past the first check now and then. */
+/** Keys that the endpoints know, so that some inputs pass the first validation. */
 const KEYS =
   'name address query cert key ca secret certificate servers join_token bootstrap config expire_after ' +
   'extensions cluster_members __proto__ constructor role new_member';
 const key = fc.constantFrom(...KEYS.split(' '));
-/** No text is a valid name or statement, so that nothing that is sent may be done. */
+/** None of these strings is a valid name or statement, so no request may succeed. */
 const wrongText = fc.oneof(
   fc.constantFrom('', '../../x', '1', "';--", '-a', 'a..b', '\u0000', '127.0.0.1', 'SELEC 1', '_'),
   fc.string({ unit: 'binary', maxLength: 40 }).map((value) => `_${value}`),
@@ -82,7 +82,7 @@ const body = fc.oneof(
 
 const envelope = z.object({ type: z.string(), error: z.string(), error_code: z.number() });
 
-describe('a member that is given wrong input', () => {
+describe('a member that receives invalid input', () => {
   let cluster: TestCluster;
   let member: Daemon;
 
@@ -94,7 +94,7 @@ describe('a member that is given wrong input', () => {
   });
   afterAll(() => cluster.close());
 
-  it('answers clearly, never with a defect, and changes nothing', async () => {
+  it('returns a clear error, never an internal one, and changes nothing', async () => {
     const before = await fingerprint(member);
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...withBody), body, async ([method, path], sent) => {
@@ -105,7 +105,7 @@ describe('a member that is given wrong input', () => {
     expect(await fingerprint(member)).toEqual(before);
   });
 
-  it('answers names that nobody has in the same way', async () => {
+  it('handles unknown names in the same way', async () => {
     const before = await fingerprint(member);
     const name = fc
       .oneof(wrongText, fc.constantFrom('nobody', '%2e%2e', '..%2f..', '%00', '%ff', 'a%2fb'))
@@ -120,7 +120,7 @@ describe('a member that is given wrong input', () => {
     expect(await fingerprint(member)).toEqual(before);
   });
 
-  it('refuses a body larger than it takes', async () => {
+  it('rejects an oversized body', async () => {
     const answer = await send(member, 'POST', '/core/control/tokens', ' '.repeat(5 * 1024 * 1024));
     expect(answer.status).toBe(413);
     expect(JSON.parse(answer.text)).toMatchObject({ type: 'error', error_code: 413 });
@@ -141,16 +141,16 @@ async function expectClear(
 
 function isClear(status: number, answered: string, path: string): boolean {
   const { type, error, error_code: code } = envelope.parse(JSON.parse(answered));
-  // Only what asks for nothing may succeed: a map of servers or settings without any that is known.
+  // Only a no-op may succeed: a map of servers or settings without any known key.
   if (status === 200) return path.startsWith('/core/1.0/daemon/');
   if (type !== 'error' || code !== status || error === '') return false;
   return (status >= 400 && status < 500) || SPECIFIED_500.test(error);
 }
 
-/** What must not change: every table, and every file but the engine's own. */
+/** The state that must not change: every table, and every file except the engine's. */
 async function fingerprint(member: Daemon): Promise<Record<string, string>> {
   const dump = await send(member, 'GET', '/core/control/sql', '');
-  // Heartbeats go on meanwhile.
+  // Heartbeats keep updating timestamps.
   const tables = dump.text.replaceAll(/'\d{4}-\d\d-\d\d[ T][^']*'/g, "'time'");
   const files: Record<string, string> = { tables };
   for (const directory of ['.', 'truststore', 'certificates']) {
@@ -175,14 +175,14 @@ async function send(
     method,
     path,
     timeout: LIMIT_MS,
-    // The answer may come before the body is sent.
+    // The response may arrive before the body is sent.
     agent: false,
     headers: { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(sent) },
   });
   const answered = once(outgoing, 'response');
   outgoing.end(sent);
   const [incoming] = await answered;
-  // The rest of a body that is too large may not be read any more.
+  // The server may not read the rest of an oversized body.
   outgoing.on('error', () => undefined);
   return { status: Number(incoming.statusCode), text: await text(incoming) };
 }

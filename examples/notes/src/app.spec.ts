@@ -41,8 +41,8 @@ describe('after the bootstrap', () => {
     await start(true);
     const empty = await app.inject({ method: 'POST', url: '/1.0/notes', payload: { text: '' } });
     expect(empty.statusCode).toBe(400);
-    const stranger = { listener: 'core', peer: 'stranger', url: '/1.0/notes' } as const;
-    expect((await inject(app, stranger)).statusCode).toBe(403);
+    const untrusted = { listener: 'core', peer: 'untrusted', url: '/1.0/notes' } as const;
+    expect((await inject(app, untrusted)).statusCode).toBe(403);
   });
 
   it('serves the note count to any client on the reports server', async () => {

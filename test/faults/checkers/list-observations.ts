@@ -55,7 +55,8 @@ export function observeLists(transactions: readonly ListOperation[]): ListObserv
     for (const value of seen) {
       const writer = writers.get(element(key, value));
       const outcome = writer === undefined ? undefined : transactions[writer]?.outcome;
-      if (outcome === undefined) blame(`no transaction appended ${value} to list ${key}`, seen.join());
+      if (outcome === undefined)
+        blame(`no transaction appended ${value} to list ${key}`, seen.join());
       if (outcome === 'failed')
         blame(`list ${key} holds ${value}, whose transaction failed`, seen.join());
     }

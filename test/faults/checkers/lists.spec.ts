@@ -159,7 +159,11 @@ describe('a history of lists is rejected', () => {
       /whose transaction failed/,
       [not('failed', 0, [append('x', 1)]), txn(2, 3, [[read('x'), [1]]])],
     ],
-    ['when an element was never appended', /no transaction appended/, [txn(0, 1, [[read('x'), [7]]])]],
+    [
+      'when an element was never appended',
+      /no transaction appended/,
+      [txn(0, 1, [[read('x'), [7]]])],
+    ],
     [
       'when an append is doubled',
       /twice/,

@@ -76,7 +76,11 @@ describe('a history of membership is rejected', () => {
       /out of order/,
       { hooks: hooks('c2', 'start', 'preInit', 'preJoin', 'postJoin', 'postJoin'), joins: [] },
     ],
-    ['when a witness was not notified', /not notified/, { joins: [{ member: 'c3', witnesses: ['c1'] }] }],
+    [
+      'when a witness was not notified',
+      /not notified/,
+      { joins: [{ member: 'c3', witnesses: ['c1'] }] },
+    ],
   ])('%s', (_, what, change) => {
     const { violations } = checkMembership({ ...QUIET, ...change });
     expect(violations.map((it) => it.what).join()).toMatch(what);

@@ -195,7 +195,9 @@ export class FaultCluster implements AsyncDisposable {
         await run(['mount', '-t', 'tmpfs', '-o', options, 'faults', daemon.stateDir]);
         this.mounted.push(daemon.stateDir);
       } catch (error) {
-        say(`cannot mount file systems for the full-disk fault (${error instanceof Error ? error.message : 'unknown'})`);
+        say(
+          `cannot mount file systems for the full-disk fault (${error instanceof Error ? error.message : 'unknown'})`,
+        );
         return;
       }
     }
