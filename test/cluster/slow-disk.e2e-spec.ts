@@ -28,7 +28,7 @@ it('a bootstrap survives a stall within both timeouts, and is rolled back when e
   await daemon.start();
   const [slow] = await Promise.all([found('--timeout', LONG), stall(daemon)]);
   expect(slow.err).toContain(
-    'The database was not ready within 1000 ms; look for a slow disk or members that are down, or raise the limit',
+    'The database was not ready within 1000 ms. Check for a slow disk or offline members, or raise',
   );
   await isUninitialised(daemon);
   await daemon.stop();

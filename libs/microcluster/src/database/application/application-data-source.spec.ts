@@ -1,4 +1,4 @@
-/** What of the application reaches the database, and when: on the embedded engine, with whole applications. */
+/** Tests when the application's statements reach the database, with complete applications on the embedded engine. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -73,7 +73,7 @@ afterEach(async () => {
   await rm(stateDir, { recursive: true, force: true });
 });
 
-/** The application with as many of its schema updates. */
+/** The application with the given number of migrations. */
 const release = (updates: 1 | 2, providers: (new (...args: never[]) => object)[] = []) =>
   TestApplication.create(
     { stateDir, entities: [Sale], extensionsSchema: [createSales, CountCents2].slice(0, updates) },
@@ -94,7 +94,7 @@ async function within<T>(
   }
 }
 
-/** Every way in which a program may ask. */
+/** Every way to query the database. */
 const questions: [string, (source: DataSource) => Promise<unknown>][] = [
   ['a repository', (source) => source.getRepository(Sale).count()],
   ['an active record', () => Sale.create({ amount: 500 }).save()],
@@ -108,7 +108,7 @@ const questions: [string, (source: DataSource) => Promise<unknown>][] = [
 ];
 
 describe.each(questions)('%s', (_way, ask) => {
-  it('is refused before the initialisation and after a removal', async () => {
+  it('is rejected before initialization and after removal', async () => {
     await using made = await release(1);
     await made.app.init();
     const source = made.app.get(DataSource);
@@ -126,7 +126,7 @@ describe.each(questions)('%s', (_way, ask) => {
   });
 });
 
-it('ends a transaction that is open when the member is removed', async () => {
+it('aborts an open transaction when the member is removed', async () => {
   await using made = await release(1);
   await made.app.init();
   await made.bootstrap();
@@ -140,7 +140,7 @@ it('ends a transaction that is open when the member is removed', async () => {
   await runner.release();
 });
 
-it('keeps a member that waits for an upgrade from a schema that is not its own', async () => {
+it('blocks a member that waits for an upgrade from using the old schema', async () => {
   @Injectable()
   class OpeningSale implements OnModuleInit {
     async onModuleInit(): Promise<void> {
@@ -173,7 +173,7 @@ it('keeps a member that waits for an upgrade from a schema that is not its own',
 });
 
 describe('the schema', () => {
-  it('has views where TypeORM has written the migration', async () => {
+  it('supports views from a generated TypeORM migration', async () => {
     await using made = await TestApplication.create({
       stateDir,
       entities: [Sale, LargeSale],
@@ -187,7 +187,7 @@ describe('the schema', () => {
     ]);
   });
 
-  it('is made anew for a test, and the cluster stays', async () => {
+  it("can be recreated in a test without losing the cluster's tables", async () => {
     await using made = await release(1);
     await made.app.init();
     await made.bootstrap();
@@ -202,7 +202,7 @@ describe('the schema', () => {
     expect(await source.query('SELECT * FROM schemas')).toEqual(updates);
   });
 
-  it('is changed by updates alone everywhere else', async () => {
+  it('can only be changed by migrations outside tests', async () => {
     await using made = await release(1);
     await made.app.init();
     await made.bootstrap();
@@ -220,12 +220,12 @@ describe('the schema', () => {
   });
 });
 
-it('is a data source to libraries that go by the name of its class', async () => {
+it('has the class name DataSource, which other libraries rely on', async () => {
   await using made = await release(1);
   expect(made.app.get(DataSource).constructor.name).toBe('DataSource');
 });
 
-/** Adds a second member of the same release, which is away. */
+/** Adds a second, offline member on the same release. */
 async function addMember({ app }: TestApplication): Promise<void> {
   const { certificate } = await generateKeyPair({ commonName: 'c2' });
   await app.get(DataSource).query(

@@ -1,4 +1,4 @@
-/** The data source of the application; the framework's own statements go through another one. */
+/** The application's data source. The framework runs its own statements through a separate one. */
 import {
   DqliteDataSource,
   DqliteError,
@@ -10,13 +10,13 @@ import { isTestProcess } from '../../settings/test-process.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 import type { DatabaseDoor } from './database-door.js';
 
-/** The options of a data source, but for its engine. */
+/** The options of a data source, without the engine. */
 export type DataSourceSettings = Omit<DqliteDataSourceOptions, 'engine'>;
 
 const VIEWS_AND_TABLES = `SELECT type, name FROM sqlite_master
   WHERE type IN ('view', 'table') ORDER BY type DESC`;
 
-/** As any other data source, initialised while the database is open with the schema of this release. */
+/** An ordinary data source that is initialized only while the database is open and has this release's schema. */
 export class ApplicationDataSource extends DqliteDataSource {
   private constructor(
     private readonly door: DatabaseDoor,
@@ -25,7 +25,9 @@ export class ApplicationDataSource extends DqliteDataSource {
     super({ ...settings, engine: door });
   }
 
-  /** Makes one whose repositories can be injected, and whose statements are decided about by `door` from now on. */
+  /**
+   * Creates a data source whose repositories can be injected right away. `gate` decides when its statements may run.
+   */
   static async behind(
     door: DatabaseDoor,
     settings: DataSourceSettings,
@@ -36,13 +38,13 @@ export class ApplicationDataSource extends DqliteDataSource {
     return made;
   }
 
-  /** Lets the application use the database, which is open and has the schema of this release. */
+  /** Lets the application use the database, which must be open and have this release's schema. */
   async open(): Promise<void> {
     this.door.unlock();
     if (!this.isInitialized) await this.initialize();
   }
 
-  /** Refuses what comes from now on. Idempotent. */
+  /** Rejects all further statements until the next {@link open}. Idempotent. */
   async shut(): Promise<void> {
     this.door.lock();
     if (!this.isInitialized) return;
@@ -50,13 +52,15 @@ export class ApplicationDataSource extends DqliteDataSource {
     await this.driver.connect();
   }
 
-  /** Makes the tables as the entities are, for tests alone: other members may run another release. */
+  /**
+   * Synchronizes the tables with the entities. Allowed only in tests, because other members may run another release.
+   */
   override async synchronize(dropBeforeSync = false): Promise<void> {
     refuseOutsideOfTests('synchronize()');
     await super.synchronize(dropBeforeSync);
   }
 
-  /** Drops what is the application's, for tests alone, which begin anew with it; the tables of the cluster stay. */
+  /** Drops the application's tables and views, and keeps the cluster's. Allowed only in tests. */
   override async dropDatabase(): Promise<void> {
     refuseOutsideOfTests('dropDatabase()');
     const runner = this.createQueryRunner();
@@ -77,7 +81,7 @@ export class ApplicationDataSource extends DqliteDataSource {
     }
   }
 
-  /** As in the library; the default deadline starts when the database is open. */
+  /** Waits for the gate first, so that the default deadline starts when the database is open. */
   override async retrying<T>(fn: () => Promise<T>, options: RetryCallOptions = {}): Promise<T> {
     return super.retrying(fn, await this.door.enter(options, (_engine, left) => left));
   }

@@ -1,4 +1,7 @@
-/** The application's way to the database: shut as long as that may have another schema than this release. */
+/**
+ * Controls the application's access to the database. The gate is locked while the schema may differ from this
+ * release's.
+ */
 import {
   DqliteError,
   type SqlAcquireOptions,
@@ -16,11 +19,11 @@ import { performance } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
 
-/** What the door stands between, and whom it asks. */
+/** The engine behind the gate, and the callbacks that decide which callers may pass. */
 export interface DoorDeps {
   /** The engine that the daemon has opened. */
   readonly engine: () => SqlEngine;
-  /** Whether whoever asks may pass an open door; a start hook waits until it may. */
+  /** Whether the caller may pass an unlocked gate. For a Nest lifecycle hook, it waits until the hook may pass. */
   readonly admits: (signal?: AbortSignal) => Promise<boolean>;
   /**
    * Makes background work wait until it may use the database. Resolves with a function to call when the query has
@@ -30,21 +33,19 @@ export interface DoorDeps {
     reason: string,
     signal?: AbortSignal,
   ) => Promise<(() => void) | undefined>;
-  /** The status text that says why the door is shut. */
+  /** The status message that explains why the gate is locked. */
   readonly reason: () => string;
 }
 
-/**
- * An engine that forwards, delays or rejects each statement. A forwarded statement ends with the engine behind the door.
- */
+/** An engine that forwards, delays or rejects each statement. Closing the inner engine aborts forwarded statements. */
 export class DatabaseDoor implements SqlEngine {
-  /** Whether statements get here, where it is decided about them. */
+  /** Always true, so that every statement reaches the gate. */
   readonly isOpen = true;
   private behind: SqlEngine | undefined;
 
   constructor(private readonly deps: DoorDeps) {}
 
-  /** Lets statements pass to the engine that is open now. */
+  /** Lets statements pass to the engine that is currently open. */
   unlock(): void {
     this.behind = this.deps.engine();
   }
@@ -68,8 +69,8 @@ export class DatabaseDoor implements SqlEngine {
   /**
    * Calls `use` when the caller may use the database.
    *
-   * @param use gets `options` with the part of their deadline that is left
-   * @throws DqliteError `NOT_OPEN`, MicroclusterError `UNAVAILABLE`; the error that ends the wait of a start hook
+   * @param use receives `options` with the remainder of their deadline
+   * @throws DqliteError `NOT_OPEN`, MicroclusterError `UNAVAILABLE`, or the error that ends a lifecycle hook's wait
    */
   async enter<T, Options extends SqlCallOptions>(
     options: Options | undefined,
@@ -107,7 +108,7 @@ export class DatabaseDoor implements SqlEngine {
     return this.enter(options, (engine, left) => engine.acquire(left));
   }
 
-  /** The engine is opened and closed by the daemon. */
+  /** Does nothing, because the daemon opens and closes the inner engine. */
   open(): Promise<void> {
     return Promise.resolve();
   }
@@ -121,7 +122,7 @@ export class DatabaseDoor implements SqlEngine {
     return this.behind;
   }
 
-  /** Resolves with `undefined` also when the caller's own signal or deadline ends the wait. */
+  /** Also resolves with `undefined` if the caller's signal or deadline ends the wait. */
   private async waitInBackground({ signal, deadlineMs }: SqlCallOptions = {}): Promise<
     (() => void) | undefined
   > {
@@ -136,7 +137,7 @@ export class DatabaseDoor implements SqlEngine {
     }
   }
 
-  /** The error of every data source that is not open, with the reason. */
+  /** The usual error of a data source that is not open, with the reason added. */
   private notOpen(): DqliteError {
     const reason = this.deps.reason();
     const cause = new MicroclusterError('DATABASE_NOT_OPEN', { reason });

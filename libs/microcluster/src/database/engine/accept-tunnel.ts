@@ -1,22 +1,22 @@
-/** Hands a tunnel that was granted on the Core API to the engine (protocol.md, "Database tunnel"). */
+/** Passes a tunnel that the Core API has accepted to the engine (protocol.md, "Database tunnel"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Duplex } from 'node:stream';
 import { splice } from '@microcluster/dqlite/internal';
 import type { OpenEngine } from './engine-runtime.js';
 
-/** How long reaching the local engine may take, milliseconds. */
+/** Timeout for connecting to the local engine. */
 const DIAL_LIMIT = 10_000;
 
-/** A granted tunnel. */
+/** A tunnel whose upgrade request was accepted. */
 export interface GrantedTunnel {
   readonly socket: Duplex;
-  /** Bytes that were read with the request's head. */
+  /** Bytes that were read together with the request headers. */
   readonly head: Buffer;
-  /** PEM of the caller's certificate; `undefined` on the control socket, where it needs none. */
+  /** The client's certificate as PEM. `undefined` on the control socket, which needs none. */
   readonly peerCertificate: string | undefined;
 }
 
-/** Connects the tunnel to the engine; it ends with the engine, or when the peer loses trust. */
+/** Connects the tunnel to the engine. The tunnel closes when the engine closes or the peer is no longer trusted. */
 export async function acceptTunnel(engine: OpenEngine, tunnel: GrantedTunnel): Promise<void> {
   const { socket, head, peerCertificate } = tunnel;
   if (head.length > 0) {

@@ -1,25 +1,26 @@
-/** Decides whether the machine can hold a larger database. */
+/** Decides whether the machine has enough memory for the database to grow. */
 
-/** What the database takes, and what it may take. Bytes. */
+/** The size of the database and the memory available to it, in bytes. */
 export interface MemoryUse {
-  /** What its process has, and what it could have besides. */
+  /** The memory that the database process uses, plus the memory that it could still allocate. */
   readonly reachable: number;
   readonly database: number;
-  /** Of the database, what deleted rows have left: new ones go there first. */
+  /** The free pages that deleted rows have left in the database. New rows fill these first. */
   readonly reusable: number;
 }
 
 /**
- * The database, its log of up to half of that, and the copy that a snapshot makes. While one is written the process has
- * more and the machine less, so that their sum tells, and not what is free just now.
+ * The memory that a database needs, as a multiple of its size: the database itself, a Raft log of up to half that size,
+ * and the copy for a snapshot. A snapshot temporarily moves memory from free to used, so the decision uses the sum of
+ * both.
  */
 export const TIMES_IN_MEMORY = 2.5;
-/** How much more there has to be before rows are taken again: no flapping at the edge. */
+/** Inserts resume only when the thresholds are exceeded by this factor, which prevents flapping. */
 const RELIEF = 1.1;
-/** With this much left by deleted rows, new ones make the database no larger. */
+/** With at least this much space in free pages, new rows do not make the database larger. */
 const REUSED = 1024 * 1024;
 
-/** Whether new rows are refused, after they were or were not before. */
+/** Whether to reject new rows. `before` is the previous decision. */
 export function lacksMemory(
   before: boolean,
   { reachable, database, reusable }: MemoryUse,

@@ -1,37 +1,37 @@
-/** Decides from the free space of a file system whether the database may still be written. */
+/** Decides from a file system's free space whether the database may still accept writes. */
 
-/** What a file system has. */
+/** The capacity of a file system. */
 export interface DiskSpace {
-  /** Bytes that this process may still use. */
+  /** Bytes available to this process. */
   readonly free: number;
-  /** Bytes altogether. */
+  /** Total bytes. */
   readonly size: number;
 }
 
 /**
- * - `enough`: everything goes on.
- * - `low`: no new writes are taken.
- * - `exhausted`: what others still replicate might not fit; the database may not follow them.
+ * - `enough`: normal operation.
+ * - `low`: this member rejects new writes.
+ * - `exhausted`: entries that the leader replicates might not fit, so this node must stop following.
  */
 export type SpaceState = 'enough' | 'low' | 'exhausted';
 
-/** Small file systems give a tenth at most, or nothing could ever be written on them. */
+/** The reserve is at most this share of the file system. Otherwise a small file system could never accept a write. */
 const LARGEST_SHARE = 0.1;
-/** How much more than the reserve has to be free before writes are taken again: no flapping at the edge. */
+/** Writes resume only when the free space exceeds the reserve by this factor, which prevents flapping. */
 const RELIEF = 1.25;
-/** The part of the reserve that replicated writes may use up: the rest is for what is under way until it stops. */
+/** The share of the reserve that replicated writes may use. The rest is for writes in flight until the node stops. */
 const FOLLOWED_SHARE = 0.5;
 
-/** The bytes that are kept free, given the wish of the settings. */
+/** The number of bytes to keep free, given the configured minimum. */
 export function reserveOf({ size }: DiskSpace, wished: number): number {
   return Math.min(wished, Math.floor(size * LARGEST_SHARE));
 }
 
-/** The state after `before`, now that the file system has `space`. */
+/** The state that follows `before` when the file system has `space`. */
 export function decideSpace(before: SpaceState, space: DiskSpace, wished: number): SpaceState {
   const reserve = reserveOf(space, wished);
   if (space.free < reserve * (1 - FOLLOWED_SHARE)) return 'exhausted';
   if (before === 'enough') return space.free < reserve ? 'low' : 'enough';
-  // Until there is relief, it stays what it is.
+  // Keep the previous state until the free space has passed the hysteresis.
   return space.free < reserve * RELIEF ? before : 'enough';
 }

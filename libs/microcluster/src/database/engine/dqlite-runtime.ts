@@ -1,4 +1,4 @@
-/** The replicated engine: a supervised dqlite node, its roles and its client. */
+/** The replicated engine: a supervised dqlite node, its role management and its client. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import {
   DqliteApp,
@@ -18,16 +18,16 @@ import { MemoryGuard } from './memory-guard.js';
 import type { SpaceGuard } from './space-guard.js';
 import { yieldToFullDisk } from './yield-to-full-disk.js';
 
-/** Name of the one database inside dqlite (protocol.md, "Tables"). */
+/** The name of the only database in dqlite (protocol.md, "Tables"). */
 export const DATABASE_NAME = 'db.bin';
 
-/** Heartbeats and role checks follow the rounds of the node's background loop. */
+/** Called after each round of the node's background loop, which drives heartbeats and role checks. */
 export type OnRound = (round: EngineRound) => Promise<void>;
 
 /**
- * Starts the node of this member. From here on it has `timeouts.ready` until it is ready.
+ * Starts this member's node. It must become ready within `timeouts.ready` of this call.
  *
- * @throws DqliteError when the node does not come up; MicroclusterError `UNAVAILABLE` when it takes too long
+ * @throws DqliteError if the node fails to start, or MicroclusterError `UNAVAILABLE` if it times out
  */
 export async function openDqlite(
   args: ParsedDaemonArgs,
@@ -123,21 +123,25 @@ export async function openDqlite(
   };
 }
 
-/** For `promise.catch(...)`: an operator has to know which limit it was, and that it can be raised. */
+/** A handler for `promise.catch()` that tells the operator which timeout expired and that it can be raised. */
 function tooLate(limit: AbortSignal, { timeouts }: ParsedDaemonArgs): (error: unknown) => never {
   return (error) => {
     if (!limit.aborted) throw error;
     throw new MicroclusterError(
       'UNAVAILABLE',
       {
-        reason: `The database was not ready within ${timeouts.ready} ms; look for a slow disk or members that are down, or raise the limit timeouts.ready`,
+        reason: `The database was not ready within ${timeouts.ready} ms. Check for a slow disk or offline members, or ` +
+          'raise timeouts.ready',
       },
       { cause: error },
     );
   };
 }
 
-/** A cluster of two has one voter, so the other one may have to be made a voter first (dqlite-protocol.md, "Membership"). */
+/**
+ * A cluster of two has only one voter, so the other member may need a promotion first (dqlite-protocol.md,
+ * "Membership").
+ */
 async function transferLeadership(app: DqliteApp, signal: AbortSignal): Promise<void> {
   const others = (await app.members(signal)).filter((member) => member.id !== app.id);
   const [first] = others;

@@ -1,4 +1,4 @@
-/** What the daemon needs of the engine that holds the cluster's data: replicated (dqlite) or embedded (sqlite). */
+/** The daemon's interface to the engine that stores the cluster's data: replicated (dqlite) or embedded (sqlite). */
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import type {
@@ -11,16 +11,16 @@ import type {
 } from '@microcluster/dqlite';
 import type { EngineName } from '../../settings/daemon-settings.js';
 
-/** How the engine comes up. */
+/** How the engine starts. */
 export type OpenPlan =
   | { readonly kind: 'bootstrap' }
   | { readonly kind: 'join'; readonly addresses: readonly string[] }
   | { readonly kind: 'restart' };
 
-/** What is needed to open the engine, whatever the plan. */
+/** The options for opening the engine. */
 export interface OpenOptions {
   readonly plan: OpenPlan;
-  /** This member's `ip:port`, the same that its peers dial. */
+  /** This member's `ip:port`, which its peers dial. */
   readonly address: string;
   /** The directory of the engine's files. */
   readonly directory: string;
@@ -28,73 +28,76 @@ export interface OpenOptions {
   readonly signal: AbortSignal;
 }
 
-/** What a round of the engine's background loop has found. */
+/** The result of one round of the engine's background loop. */
 export interface EngineRound {
   readonly isLeader: boolean;
-  /** Address of the leader that the round was done with. */
+  /** The address of the leader during the round. */
   readonly leader: string;
   readonly members: readonly NodeInfo[];
 }
 
-/** The replication as its leader sees it. */
+/** The Raft configuration as the leader sees it. */
 export interface EngineView {
-  /** Address of the leader; `undefined` when there is none. */
+  /** The leader's address, or `undefined` if there is no leader. */
   readonly leader: string | undefined;
   readonly members: readonly NodeInfo[];
 }
 
-/** The part of an engine that changes of membership need. */
+/** The part of an engine that membership changes need. */
 export type ReplicationMembers = Pick<
   OpenEngine,
   'leader' | 'members' | 'removeMember' | 'transferLeadership'
 >;
 
-/** One open engine. Every method but `close` rejects once it is closed. */
+/** An open engine. After `close()`, every other method rejects. */
 export interface OpenEngine {
   readonly name: EngineName;
-  /** Process id of the database process; `undefined` while there is none, and for an engine in this process. */
+  /** The id of the database process. `undefined` while none is running, and for the embedded engine. */
   readonly processId: number | undefined;
-  /** How the database process is; always `running` for an engine in this process. */
+  /** The status of the database process. Always `running` for the embedded engine. */
   readonly nodeStatus: NodeStatus;
-  /** The library in the database process; absent for an engine in this process. */
+  /** The library that the database process has loaded. Absent for the embedded engine. */
   readonly library?: LibraryProfile | undefined;
-  /** Whether the database process responds; absent for an engine in this process. */
+  /** Whether the database process is responsive. Absent for the embedded engine. */
   readonly stalls?: StallReport | undefined;
-  /** The SQL side, for the data source. */
+  /** The SQL engine for the data sources. */
   readonly sql: SqlEngine;
-  /** Resolves when the engine has found its place in the cluster; its peers must be able to reach it meanwhile. */
+  /**
+   * Resolves when the node has joined the cluster and assumed its role. Its peers must be able to reach it meanwhile.
+   */
   ready(signal: AbortSignal): Promise<void>;
-  /** Address of the current leader, `undefined` when there is none right now. */
+  /** The address of the current leader, or `undefined` if there is none. */
   leader(signal: AbortSignal): Promise<string | undefined>;
-  /** Leader and nodes at one moment; the nodes are missing while there is no leader. */
+  /** The leader and the nodes at one point in time. The list of nodes is empty while there is no leader. */
   view(signal: AbortSignal): Promise<EngineView>;
   /** The nodes with their roles. */
   members(signal: AbortSignal): Promise<readonly NodeInfo[]>;
-  /** Takes a node out of the replication, by id; one that is already gone is no error. */
+  /** Removes a node from the Raft configuration. Idempotent. */
   removeMember(id: bigint, signal: AbortSignal): Promise<void>;
   /**
-   * Makes another member the leader, giving it a vote first where nobody else has one.
-   * @throws MicroclusterError when there is nobody who could lead
+   * Transfers leadership to another member. If there is no other voter, it promotes one first.
+   *
+   * @throws MicroclusterError if there is no other member
    */
   transferLeadership(signal: AbortSignal): Promise<void>;
-  /** Where this member leads, looks now whether the members have the roles that they should have, and not only at its next round. */
+  /** If this member is the leader, adjusts the members' roles now instead of in the next round. */
   refreshRoles(): void;
-  /** Calls `listener` when the cluster has taken this member out of the replication; the engine is dead then. */
+  /** Calls `listener` when this member has been removed from the Raft configuration. The engine is then unusable. */
   onRemoved(listener: () => void): void;
-  /** Inbound TCP socket of a member that speaks our ALPN name. */
+  /** Accepts an inbound TCP connection from a member that offers our ALPN protocol. */
   acceptRaw(socket: Socket, head: Buffer): void;
-  /** Inbound, authenticated byte stream of a member. */
+  /** Accepts an inbound, authenticated stream from a member. */
   acceptStream(stream: Duplex, peerCertificate: string): void;
-  /** A stream to the local engine, for the control socket. */
+  /** Opens a stream to the local engine, for the control socket. */
   dialLocal(signal: AbortSignal): Promise<Duplex>;
-  /** Replaces keys and trusted members. */
+  /** Replaces the keys and the trusted members. */
   updateTrust(trust: TunnelTrust): Promise<void>;
   /**
-   * Has the others know this node by another failure domain, for which dqlite restarts. An engine without peers has none.
-   * A rejection leaves the old one.
+   * Changes this node's failure domain, which restarts dqlite. If the call rejects, the old domain remains. The
+   * embedded engine has no failure domain.
    */
   useFailureDomain(domain: bigint, signal: AbortSignal): Promise<void>;
-  /** Hands leadership and voter role to another member, as far as there is one. */
+  /** Transfers leadership and the voter role to another member, if there is one. */
   handover(signal: AbortSignal): Promise<void>;
   /** Stops the engine. Idempotent. */
   close(): Promise<void>;

@@ -1,14 +1,14 @@
-/** Where the data source finds the engine that the daemon has opened. */
+/** Holds the engine that the daemon has opened, for the data sources. */
 import type { SqlEngine } from '@microcluster/dqlite';
 import { observeEngine, type TransactionObserver } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
-/** Empty until the daemon is initialised; the data source asks it at each `initialize()`. */
+/** Empty until the daemon is initialized. A data source reads the slot in each `initialize()`. */
 export class EngineSlot {
   private engine: SqlEngine | undefined;
   private observer: TransactionObserver | undefined;
 
-  /** @throws MicroclusterError `NOT_INITIALISED` while it is empty */
+  /** @throws MicroclusterError `NOT_INITIALISED` while the slot is empty */
   readonly current = (): SqlEngine => {
     if (this.engine === undefined) {
       throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
@@ -21,7 +21,7 @@ export class EngineSlot {
     this.engine = engine && observer ? observeEngine(engine, observer) : engine;
   }
 
-  /** Tells `observer` of the transactions on every engine that is set from now on. */
+  /** Reports the transactions of every engine that is set from now on to `observer`. */
   observe(observer: TransactionObserver): void {
     this.observer = observer;
   }

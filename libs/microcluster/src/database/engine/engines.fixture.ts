@@ -1,4 +1,4 @@
-/** Test support: data sources on both engines, dqlite with a real node in its supervised process. */
+/** Test support: data sources on both engines. The dqlite engine runs a real node in its supervised process. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -15,14 +15,14 @@ import {
 } from '@microcluster/dqlite';
 import { freeAddress } from '@microcluster/dqlite/free-address';
 
-/** An open data source and the engine under it. */
+/** An open data source and its engine. */
 export interface OpenDatabase {
   readonly dataSource: DqliteDataSource;
   readonly engine: SqlEngine;
   close(): Promise<void>;
 }
 
-/** A way to open an empty database. */
+/** Opens an empty database on one engine. */
 export interface EngineCase {
   readonly name: 'dqlite' | 'sqlite';
   open(): Promise<OpenDatabase>;
@@ -52,7 +52,7 @@ const dqlite: EngineCase = {
   },
 };
 
-/** The engines that this machine has. */
+/** The engines that are available on this machine. */
 export const ENGINES: readonly EngineCase[] = hasLibrary() ? [sqlite, dqlite] : [sqlite];
 
 function hasLibrary(): boolean {

@@ -28,11 +28,11 @@ class CreateParents1 implements MigrationInterface {
     await runner.query('INSERT INTO children VALUES (1, 1)');
   }
   async down(): Promise<void> {
-    await Promise.reject(new Error('updates are never undone'));
+    await Promise.reject(new Error('migrations are never reverted'));
   }
 }
 
-/** Rebuilds the table that others refer to, which would delete or refuse with foreign keys on. */
+/** Rebuilds a referenced table, which would delete rows or fail with foreign keys on. */
 class RebuildParents2 extends CreateParents1 {
   override async up(runner: QueryRunner): Promise<void> {
     await runner.query('CREATE TABLE parents_new (id INTEGER PRIMARY KEY, name TEXT NOT NULL)');
@@ -74,7 +74,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
   }
   const signal = () => AbortSignal.timeout(60_000);
 
-  it('takes all updates, with migrations that rebuild tables', async () => {
+  it('applies all migrations, including those that rebuild tables', async () => {
     expect(await update([CreateParents1, RebuildParents2])).toEqual({
       internal: [1, 2, 3, 4, 5, 6],
       external: [1, 2],
@@ -85,7 +85,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
     expect(await database.dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
-  it('rolls a failing update back whole and says which it was', async () => {
+  it('rolls back a failed migration completely and names it', async () => {
     const skip = async (): Promise<void> => undefined;
     await expect(update([CreateParents1, RebuildParents2, skip, Fail4])).rejects.toMatchObject({
       kind: 'external',
@@ -226,7 +226,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
   it.each([
     ['took', 'after'],
     ['did not take', 'before'],
-  ])('runs a global patch once whose commit %s effect before a crash', async (_what, moment) => {
+  ])('runs a global patch exactly once if its commit %s effect before a crash', async (_what, moment) => {
     const file = path.join(directory, 'patch.global.sql');
     await database.dataSource.query('CREATE TABLE runs (patch TEXT)');
     await writeFile(file, `INSERT INTO runs VALUES ('p') -- without an end`);
@@ -298,11 +298,11 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
       'BEGIN; ROLLBACK',
     ]) {
       await writeFile(file, text);
-      await expect(patch()).rejects.toThrow('one transaction, so leave out BEGIN, COMMIT');
+      await expect(patch()).rejects.toThrow('one transaction, so remove BEGIN, COMMIT');
     }
     await rm(file);
 
-    // As a crash between putting the file aside and the end of the commit leaves it.
+    // The state after a crash between renaming the file and the end of the commit.
     await writeFile(`${file}.applying`, `UPDATE parents SET name = 'z'`);
     await expect(patch()).rejects.toThrow(
       /patch\.global\.sql\.applying: .*interrupted.*delete it, or rename it to patch\.global\.sql$/,
@@ -311,7 +311,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
   });
 
   it.runIf(name === 'dqlite')(
-    'shows cells as their declared types say, and columns of one name apart',
+    'formats cells by their declared types, and keeps columns with the same name separate',
     async () => {
       const { Results } = await runSqlBatch(
         database.engine,

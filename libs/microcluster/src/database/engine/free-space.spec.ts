@@ -10,7 +10,7 @@ import { guardedEngine } from './guarded-engine.js';
 import { SpaceGuard } from './space-guard.js';
 
 const MIB = 1024 * 1024;
-describe('the decision', () => {
+describe('decideSpace', () => {
   it.each([
     ['enough', 64, 'enough'],
     ['enough', 63, 'low'],
@@ -28,7 +28,7 @@ describe('the decision', () => {
     expect(decideSpace(before, space, 64 * MIB)).toBe(expected);
   });
 
-  it('takes at most a tenth of a small file system', () => {
+  it('reserves at most a tenth of a small file system', () => {
     expect(reserveOf({ free: 0, size: 100 * MIB }, 64 * MIB)).toBe(10 * MIB);
   });
 });
@@ -70,7 +70,7 @@ describe('an engine on a disk that fills up', () => {
     await expect.poll(() => timesLow).toBe(1);
   };
 
-  it('refuses writes of every kind with the directory and the way out, and goes on reading', async () => {
+  it('rejects every kind of write with the directory and a remedy, and still serves reads', async () => {
     await insert();
     const connection = await engine.acquire();
     await filled();
@@ -88,7 +88,7 @@ describe('an engine on a disk that fills up', () => {
     await connection.release();
   });
 
-  it('lets a transaction end that has begun', async () => {
+  it('lets an open transaction finish', async () => {
     const connection = await engine.acquire();
     await connection.begin('immediate');
     await connection.run('INSERT INTO t VALUES (2)');
@@ -99,7 +99,7 @@ describe('an engine on a disk that fills up', () => {
     expect((await engine.run('SELECT v FROM t')).rows).toEqual([[2], [3]]);
   });
 
-  it('takes writes again by itself when there is space', async () => {
+  it('accepts writes again automatically when space is freed', async () => {
     await filled();
     await expect(insert()).rejects.toMatchObject({ code: 'DISK_FULL' });
     free = 1_000 * MIB;
@@ -108,7 +108,7 @@ describe('an engine on a disk that fills up', () => {
 });
 
 describe.skipIf(process.getuid?.() !== 0)('a real file system of 32 MiB', () => {
-  it('is noticed to be full, and to have space again', async () => {
+  it('is detected as full, and then as having space again', async () => {
     const directory = await mkdtemp(path.join(tmpdir(), 'space-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=32m', 'tmpfs', directory]);
     const guard = new SpaceGuard({

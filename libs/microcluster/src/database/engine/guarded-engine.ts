@@ -1,6 +1,6 @@
 /**
- * An SQL engine that takes no new writes while the disk is nearly full, where what has begun may end, and no new rows
- * while the database must not grow.
+ * An SQL engine that rejects new writes while the disk is nearly full, and new rows while memory is low. A transaction
+ * that began before the disk filled up may finish.
  */
 import type {
   SqlAcquireOptions,
@@ -15,22 +15,22 @@ import type {
 import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
 
-/** What is asked before each write. */
+/** Checked before each write. */
 export interface WriteGate {
-  /** @throws when nothing may be written now */
+  /** @throws if writes are currently not allowed */
   requireSpace(): void;
 }
 
-/** What is asked before each statement that adds rows. */
+/** Checked before each statement that inserts rows. */
 export interface GrowthGate {
   readonly isShort: boolean;
-  /** @throws when the database must not grow now */
+  /** @throws if the database currently must not grow */
   requireMemory(): void;
 }
 
 const ENDLESS: GrowthGate = { isShort: false, requireMemory: () => undefined };
 
-/** `engine`, with `gate` in front of what writes, and `growth` in front of what adds rows. */
+/** Wraps `engine`, so that writes must pass `gate`, and inserts must also pass `growth`. */
 export function guardedEngine(
   engine: SqlEngine,
   gate: WriteGate,
@@ -87,7 +87,7 @@ class GuardedConnection extends ForwardingConnection {
   }
 }
 
-/** @throws when a gate does not let the statement pass; a transaction that has begun may end */
+/** @throws if a gate rejects the statement. Statements in an open transaction skip the disk check. */
 function requireRoomFor(
   sql: string,
   options: SqlRunOptions | undefined,
@@ -101,7 +101,7 @@ function requireRoomFor(
     growth.requireMemory();
 }
 
-/** Statements that add to the log; everything else, such as PRAGMA, passes. */
+/** Whether the statement appends to the Raft log. A PRAGMA, for example, does not. */
 function isWrite(sql: string): boolean {
   const { kind, writes } = classify(sql);
   return kind === 'write' || kind === 'ddl' || (kind === 'begin' && writes);
@@ -109,7 +109,10 @@ function isWrite(sql: string): boolean {
 
 const INSERTING = /\b(?:INSERT|REPLACE)\b(?:\s+OR\s+\w+)?\s+INTO\s+["'`[]?(\w+)/i;
 
-/** Whether an application's table gets rows. The cluster has few, and a larger member must be able to join. */
+/**
+ * Whether the statement inserts into an application table. The cluster's tables are exempt: they are small, and a
+ * member with more memory must be able to join.
+ */
 function addsRows(sql: string): boolean {
   if (classify(sql).kind !== 'write') return false;
   const table = INSERTING.exec(sql)?.[1];

@@ -1,4 +1,4 @@
-/** What an operator is told about the library in the database process, in the log and by the doctor. */
+/** Describes the library in the database process, for the log and the doctor. */
 import type { LibraryProfile } from '@microcluster/dqlite';
 
 /** For example `libdqlite 1.18.7 (pinned)`. */

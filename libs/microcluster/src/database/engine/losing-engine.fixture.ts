@@ -1,4 +1,4 @@
-/** Test support: a database that loses its leader at a statement of one's choice. */
+/** Test support: a database that loses its leader at a chosen statement. */
 import { DqliteError, type SqlCallOptions, type SqlConnection } from '@microcluster/dqlite';
 import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 
@@ -6,13 +6,13 @@ const lost = () => new DqliteError('LEADERSHIP_LOST', { address: 'a:1' });
 const killed = () => new DqliteError('CLOSED', { what: 'The process that was killed' });
 const unknown = () => new DqliteError('OUTCOME_UNKNOWN', { address: 'a:1', reason: 'it was cut' });
 
-/** Loses the leader at one statement, and with it the connection that this was sent on. */
+/** Loses the leader, and the connection, at one statement. */
 export class LosingEngine extends ForwardingEngine {
-  /** Statements sent so far, those that begin and end transactions included. */
+  /** The number of statements sent so far, including BEGIN and COMMIT. */
   sent = 0;
-  /** Which of them meets the loss. */
+  /** The number of the statement at which the leader is lost. */
   losesAt = Infinity;
-  /** From which of them on nothing is sent any more, as when the process is killed. */
+  /** The number of the first statement that is never sent, as if the process had been killed. */
   diesAt = Infinity;
 
   override async acquire(options?: SqlCallOptions): Promise<SqlConnection> {
@@ -40,7 +40,7 @@ class LosingConnection extends ForwardingConnection {
     return super.begin(...how);
   }
 
-  /** It was committed all the same, and nobody is told. */
+  /** The commit takes effect, but the caller gets an unknown outcome. */
   override async commit(options?: SqlCallOptions): Promise<void> {
     const isLosing = this.isLosing();
     await super.commit(options);

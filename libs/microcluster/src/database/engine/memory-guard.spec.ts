@@ -12,13 +12,13 @@ const MIB = 1024 * 1024;
 const silent = { log: () => undefined, error: () => undefined };
 
 it.each([
-  ['a gigabyte with 2.5', false, 2560, 1024, 0, false],
-  ['a gigabyte with less', false, 2559, 1024, 0, true],
-  ['a gigabyte that was refused, with little more', true, 2600, 1024, 0, true],
-  ['a gigabyte that was refused, with a tenth more', true, 2817, 1024, 0, false],
-  ['a gigabyte from which rows were deleted', true, 2000, 1024, 2, false],
+  ['1 GiB with 2.5 GiB of memory', false, 2560, 1024, 0, false],
+  ['1 GiB with less memory', false, 2559, 1024, 0, true],
+  ['1 GiB with slightly more memory', true, 2600, 1024, 0, true],
+  ['1 GiB with 10% more memory', true, 2817, 1024, 0, false],
+  ['1 GiB with free pages', true, 2000, 1024, 2, false],
   ['a small database on a small machine that is full', false, 30, 10, 0, false],
-])('%s: refused before %s', (_what, before, reachable, database, reusable, expected) => {
+])('%s (previously rejecting: %s)', (_what, before, reachable, database, reusable, expected) => {
   const use = {
     reachable: reachable * MIB,
     database: database * MIB,
@@ -27,7 +27,7 @@ it.each([
   expect(lacksMemory(before, use)).toBe(expected);
 });
 
-it('knows the memory of a process and its machine', async () => {
+it('reads the memory of a process and its machine', async () => {
   const { used, available } = await processMemory(process.pid);
   expect(used).toBeGreaterThan(10 * MIB);
   expect(used).toBeLessThan(totalmem());
@@ -35,7 +35,7 @@ it('knows the memory of a process and its machine', async () => {
   expect(available).toBeLessThanOrEqual(totalmem());
 });
 
-describe('a database that outgrows the memory', () => {
+describe('a database that outgrows the available memory', () => {
   let directory: string;
   let engine: SqlEngine;
   let guard: MemoryGuard;
@@ -66,7 +66,7 @@ describe('a database that outgrows the memory', () => {
 
   const insert = () => engine.run('INSERT INTO items (body) VALUES (zeroblob(10))');
 
-  it('gets no more rows, alone or in a transaction, but all else goes on', async () => {
+  it('rejects inserts inside and outside transactions, and allows all other statements', async () => {
     await insert();
     available = MIB;
     await expect.poll(() => guard.isShort).toBe(true);
@@ -88,7 +88,7 @@ describe('a database that outgrows the memory', () => {
     expect((await engine.run('SELECT count(*) FROM items')).rows).toEqual([[2]]);
   });
 
-  it('takes rows again in the place of deleted ones, or with more memory', async () => {
+  it('accepts inserts again after rows are deleted or memory is added', async () => {
     available = MIB;
     await expect.poll(() => guard.isShort).toBe(true);
     await engine.run('DELETE FROM items');

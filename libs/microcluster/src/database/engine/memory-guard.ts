@@ -1,4 +1,4 @@
-/** Refuses new rows before the database has outgrown the memory of this member, which would end its process. */
+/** Rejects new rows before the database outgrows this member's memory, which would get the database process killed. */
 import type { LoggerService } from '@nestjs/common';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { lacksMemory, TIMES_IN_MEMORY, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
 
-/** A look reads some small files; only where memory is short, the database is asked as well. Milliseconds. */
+/** Each poll reads a few small files. It queries the database only if memory is low. */
 const INTERVAL = 1000;
 const STATEMENT_LIMIT = 5000;
 const MEBIBYTE = 1024 * 1024;
@@ -14,7 +14,7 @@ const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
 
 export interface MemoryGuardDeps {
-  /** The database process, while there is one. */
+  /** The id of the database process, if one is running. */
   readonly processId: () => number | undefined;
   readonly sql: Pick<SqlExecutor, 'run'>;
   readonly logger: Pick<LoggerService, 'log' | 'error'>;
@@ -22,7 +22,7 @@ export interface MemoryGuardDeps {
   readonly read?: (pid: number) => Promise<ProcessMemory>;
 }
 
-/** Runs from its making to {@link close}. */
+/** Polls from its construction until {@link close}. */
 export class MemoryGuard {
   private use: MemoryUse | undefined;
   private timer: NodeJS.Timeout | undefined;
@@ -33,7 +33,7 @@ export class MemoryGuard {
     this.running = this.look();
   }
 
-  /** Whether new rows are refused now. */
+  /** Whether new rows are currently rejected. */
   get isShort(): boolean {
     return this.use !== undefined;
   }
@@ -50,7 +50,7 @@ export class MemoryGuard {
     });
   }
 
-  /** Ends watching. Idempotent. */
+  /** Stops polling. Idempotent. */
   async close(): Promise<void> {
     this.closing.abort();
     clearTimeout(this.timer);
@@ -64,7 +64,7 @@ export class MemoryGuard {
       if (isShort !== this.isShort) this.tell(isShort, use);
       this.use = isShort ? use : undefined;
     } catch {
-      // The process has just ended, or there is no leader: it stays as it was until the next look.
+      // The process has just exited, or there is no leader. Keep the current state until the next poll.
     }
     if (this.closing.signal.aborted) return;
     this.timer = setTimeout(() => {
@@ -72,14 +72,14 @@ export class MemoryGuard {
     }, this.deps.intervalMs ?? INTERVAL).unref();
   }
 
-  /** Undefined where there is no doubt. */
+  /** Returns `undefined` if no process is running, or if there is clearly enough memory. */
   private async measure(): Promise<MemoryUse | undefined> {
     const { processId, sql, read = processMemory } = this.deps;
     const pid = processId();
     if (pid === undefined) return undefined;
     const { used, available } = await read(pid);
     const reachable = used + available;
-    // The process has the whole database in memory, and more.
+    // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
     if (!this.isShort && reachable >= used * TIMES_IN_MEMORY) return undefined;
     const { signal } = this.closing;
     const { rows } = await sql.run(SIZES, [], { signal, deadlineMs: STATEMENT_LIMIT });

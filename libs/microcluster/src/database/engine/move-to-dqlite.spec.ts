@@ -1,4 +1,4 @@
-/** From the embedded engine to dqlite, interrupted at every point that leaves something on the disk. */
+/** Moves a member from the embedded engine to dqlite, with an interruption at every step that leaves files behind. */
 import { cp, mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -44,7 +44,7 @@ async function copyOf(from: string): Promise<string> {
 
 const move = (directory: string) => moveToDqlite({ directory, address: ADDRESS, signal });
 
-/** The engine as a start opens it whose settings name none. */
+/** Opens the engine as a restart does when no engine is configured. */
 async function restart(directory: string): Promise<OpenEngine> {
   const logger = new ConsoleLogger({ logLevels: [] });
   const args = parseDaemonArgs({ stateDir: directory, version: '1', logger }, {});
@@ -61,7 +61,7 @@ async function restart(directory: string): Promise<OpenEngine> {
   return openEngine(args, options, () => Promise.resolve());
 }
 
-/** What the member has after its move. */
+/** The member's state after the move. */
 async function outcome(directory: string): Promise<unknown> {
   const engine = await recordedEngine(directory);
   const node = await openSolitaryNode(directory, ADDRESS);
@@ -89,7 +89,7 @@ describe('a member on the embedded engine', () => {
     await kept.close();
   });
 
-  it('is moved by whatever start comes next once the copy is complete', async () => {
+  it('completes the move on any start once the copy is complete', async () => {
     const directory = await copyOf(original);
     await move(directory);
     const staging = path.join(directory, 'moving-to-dqlite');
@@ -102,7 +102,7 @@ describe('a member on the embedded engine', () => {
     expect(await outcome(directory)).toEqual(MOVED);
   });
 
-  it('is not given an empty database when its own is missing', async () => {
+  it('does not create an empty database if its file is missing', async () => {
     const directory = await copyOf(original);
     await rm(path.join(directory, 'embedded.db'));
     await expect(restart(directory)).rejects.toThrow(
@@ -110,7 +110,7 @@ describe('a member on the embedded engine', () => {
     );
   });
 
-  it('starts the copy over when it was interrupted within', async () => {
+  it('restarts an interrupted copy', async () => {
     const directory = await copyOf(original);
     await mkdir(path.join(directory, 'moving-to-dqlite'));
     await writeFile(path.join(directory, 'moving-to-dqlite', 'metadata1'), 'half');
@@ -118,10 +118,10 @@ describe('a member on the embedded engine', () => {
     expect(await outcome(directory)).toEqual(MOVED);
   });
 
-  it('goes on where it was interrupted while the files were exchanged', async () => {
+  it('resumes a move that was interrupted while renaming the files', async () => {
     const moved = await copyOf(original);
     await move(moved);
-    // As after a crash between two renames.
+    // The state after a crash between two renames.
     const staging = path.join(moved, 'moving-to-dqlite');
     await mkdir(staging);
     await writeFile(path.join(staging, 'complete'), ADDRESS);

@@ -1,4 +1,4 @@
-/** Moves a member from the embedded engine to dqlite with all its data, in steps that a crash leaves to be repeated. */
+/** Moves a member and its data from the embedded engine to dqlite. Every step can be repeated after a crash. */
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { SqliteEngine, type SqlConnection, type SqlEngine } from '@microcluster/dqlite';
@@ -12,33 +12,33 @@ import { recordEngine } from './recorded-engine.js';
 import { openSolitaryNode } from './solitary-node.js';
 import { EMBEDDED_FILE } from './sqlite-runtime.js';
 
-/** Where the new node is made, beside the data that it is made from. */
+/** The subdirectory of the database directory in which the new node is built. */
 const STAGING = 'moving-to-dqlite';
-/** In the staging folder: the copy is complete and was checked. Holds the address of the node. */
+/** A marker file in the staging directory: the copy is complete and verified. It contains the node's address. */
 const COMPLETE = 'complete';
-/** What the original is called afterwards. */
+/** The name of the embedded database after the move. */
 export const ORIGINAL_FILE = 'embedded.db.before-dqlite';
 
-/** What has to be known of the member. */
+/** The member to move. */
 export interface MoveOptions {
   /** The database directory, which holds the embedded database. */
   readonly directory: string;
-  /** This member's `ip:port`, by which its node will be known. */
+  /** This member's `ip:port`, which becomes the node's address. */
   readonly address: string;
   readonly signal: AbortSignal;
 }
 
-/** Whether a move was interrupted when it could not be taken back any more: it has to be completed. */
+/** Whether a move was interrupted after its commit point, so that it must be completed. */
 export function isMoveDecided(directory: string): Promise<boolean> {
   return isPresent(path.join(directory, STAGING, COMPLETE));
 }
 
 /**
- * Makes the member a cluster of one on dqlite. The embedded database is only read, and kept as
- * {@link ORIGINAL_FILE}. Until the copy is complete a crash leaves the member on the embedded engine;
- * afterwards the next call completes the move.
+ * Turns the member into a single-node dqlite cluster. The embedded database is only read, and is kept as
+ * {@link ORIGINAL_FILE}. A crash before the copy is complete leaves the member on the embedded engine. After a later
+ * crash, the next call completes the move.
  *
- * @throws MicroclusterError `FAILED` when the copy is not what the original is; nothing has changed then
+ * @throws MicroclusterError `FAILED` if the copy differs from the original. Nothing has changed in that case.
  */
 export async function moveToDqlite(options: MoveOptions): Promise<void> {
   const { directory, address } = options;
@@ -52,7 +52,7 @@ export async function moveToDqlite(options: MoveOptions): Promise<void> {
   await finishMove(directory, staging);
 }
 
-/** Every step can be repeated; the note on the engine comes last, and with it the move is done. */
+/** Every step is idempotent. Recording the new engine comes last, and completes the move. */
 async function finishMove(directory: string, staging: string): Promise<void> {
   for (const name of await readdir(staging)) {
     if (name === COMPLETE || name === 'node.lock') continue;
@@ -86,7 +86,7 @@ async function copyInto(staging: string, options: MoveOptions): Promise<void> {
   }
 }
 
-/** Copies everything in one transaction on each side, and compares the two before it commits. */
+/** Copies everything in one transaction on each side, and compares the two databases before it commits. */
 async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal): Promise<void> {
   const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
   const from = await original.acquire({ signal });
@@ -101,7 +101,7 @@ async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal)
   }
 }
 
-/** Both sides, record by record. */
+/** Checks the integrity of the copy, and compares the row counts of all tables. */
 async function requireEqual(
   from: SqlConnection,
   to: SqlConnection,
@@ -109,10 +109,10 @@ async function requireEqual(
 ): Promise<void> {
   const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
   const { rows } = await to.run('PRAGMA integrity_check', [], options);
-  if (String(rows[0]?.[0]) !== 'ok') throw differs(`it is not intact: ${String(rows[0]?.[0])}`);
+  if (String(rows[0]?.[0]) !== 'ok') throw differs(`it failed the integrity check: ${String(rows[0]?.[0])}`);
   const [expected, found] = [await countsOf(from, signal), await countsOf(to, signal)];
   for (const [table, count] of expected) {
-    if (found.get(table) !== count) throw differs(`the table "${table}" has other rows`);
+    if (found.get(table) !== count) throw differs(`the table "${table}" has a different number of rows`);
   }
 }
 
@@ -132,6 +132,7 @@ async function countsOf(
 }
 
 function differs(detail: string): MicroclusterError {
-  const reason = `The copy of the embedded database on dqlite cannot be used, since ${detail}; the member was left as it was`;
+  const reason = `The embedded database could not be moved to dqlite, because the copy is invalid: ${detail}. The member was ` +
+    'not changed';
   return new MicroclusterError('FAILED', { reason });
 }

@@ -1,4 +1,4 @@
-/** Which engine a member gets: the one that was asked for, or the recorded one, never another. */
+/** A member gets the configured engine or the recorded one, and never another. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -40,11 +40,11 @@ const record = (text: string) => writeFile(path.join(directory, 'engine'), text)
 const noRound = () => Promise.resolve();
 
 describe('the recorded engine', () => {
-  it('is none in a directory that was never used, or that the original made', async () => {
+  it("is undefined in an unused directory or a Go member's directory", async () => {
     expect(await recordedEngine(directory)).toBeUndefined();
   });
 
-  it('is written when an engine is opened, and followed when nothing is asked for', async () => {
+  it('is written when an engine is opened, and used when none is configured', async () => {
     const first = await openEngine(settings('sqlite'), options(), noRound);
     await first.sql.open();
     await first.close();
@@ -54,7 +54,7 @@ describe('the recorded engine', () => {
     expect(second.name).toBe('sqlite');
   });
 
-  it.each(['', 'postgres', 'sqlite dqlite'])('is refused when it reads %j', async (text) => {
+  it.each(['', 'postgres', 'sqlite dqlite'])('is rejected if the file contains %j', async (text) => {
     await record(text);
     await expect(recordedEngine(directory)).rejects.toMatchObject({
       code: 'STATE_FILE_UNREADABLE',
@@ -64,7 +64,7 @@ describe('the recorded engine', () => {
   it.each([
     ['sqlite', 'dqlite'],
     ['dqlite', 'sqlite'],
-  ] as const)('%s refuses to be opened as %s and stays', async (recorded, wanted) => {
+  ] as const)('%s cannot be opened as %s, and stays recorded', async (recorded, wanted) => {
     await record(recorded);
     await expect(openEngine(settings(wanted), options(), noRound)).rejects.toMatchObject({
       code: 'ENGINE_MISMATCH',
@@ -75,7 +75,7 @@ describe('the recorded engine', () => {
 
 describe('peers', () => {
   it.each([
-    ['asked for', 'sqlite', undefined],
+    ['configured', 'sqlite', undefined],
     ['recorded', undefined, 'sqlite'],
   ] as const)('are impossible with sqlite %s', async (_how, wanted, recorded) => {
     if (recorded !== undefined) await record(recorded);

@@ -1,4 +1,4 @@
-/** Chooses the engine of a member: explicitly, recorded at bootstrap, and never changed silently. */
+/** Chooses a member's engine. The choice is explicit, is recorded at bootstrap, and never changes silently. */
 import { inRootContext } from '@microcluster/dqlite/root-context';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
@@ -11,10 +11,10 @@ import { SpaceGuard } from './space-guard.js';
 import { openSqlite } from './sqlite-runtime.js';
 
 /**
- * Opens the engine that the settings name, or else the one that the directory was made with, or else dqlite.
- * A member on the embedded engine whose settings name dqlite is moved there with its data.
+ * Opens the configured engine. The default is the directory's recorded engine, or else dqlite. If dqlite is configured
+ * for a member on the embedded engine, its data is moved to dqlite first.
  *
- * @throws MicroclusterError `ENGINE_MISMATCH` when the settings name another engine than the recorded one
+ * @throws MicroclusterError `ENGINE_MISMATCH` if the configured engine differs from the recorded one
  */
 export function openEngine(
   args: ParsedDaemonArgs,
@@ -40,7 +40,8 @@ async function open(
     });
   }
   if (recorded === undefined) {
-    // Before the first data: a crash in between must not leave sqlite's data to be taken for dqlite's.
+    // Record the engine before it writes any data. Otherwise a crash could leave embedded data that is taken for
+    // dqlite's.
     await recordEngine(options.directory, name);
   }
   const { minimumFreeBytes, logger } = args;
@@ -51,13 +52,13 @@ async function open(
       : openSqlite(args, options, onRound, guard);
   } catch (error) {
     await guard.close();
-    // Of the causes that a node which does not start may have, this one can be told.
+    // If the disk is full, report that as the reason why the node did not start.
     guard.requireSpace(error);
     throw error;
   }
 }
 
-/** The recorded engine, after a move that is wished for, or that was interrupted when the copy was complete. */
+/** Returns the recorded engine, after completing a move to dqlite that is configured or was already committed. */
 async function settledEngine(
   { engine, logger }: ParsedDaemonArgs,
   options: OpenOptions,
@@ -73,9 +74,9 @@ async function settledEngine(
 }
 
 /**
- * Makes sure that this member may have peers, before any of them is asked for something.
+ * Checks that this member can have peers. Call it before contacting any of them.
  *
- * @throws MicroclusterError `ENGINE_CANNOT_JOIN` when its engine is the embedded one
+ * @throws MicroclusterError `ENGINE_CANNOT_JOIN` if the member uses the embedded engine
  */
 export async function requireReplication(
   args: Pick<ParsedDaemonArgs, 'engine'>,

@@ -1,8 +1,8 @@
-/** The memory of a process, and what its machine or container has left for it (Linux). */
+/** Reads the memory use of a process, and the memory that its machine or container has left (Linux only). */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Bytes. */
+/** In bytes. */
 export interface ProcessMemory {
   readonly used: number;
   readonly available: number;
@@ -11,7 +11,7 @@ export interface ProcessMemory {
 const KIB = 1024;
 const CGROUPS = '/sys/fs/cgroup';
 
-/** @throws an error of the system when there is no such process */
+/** @throws a system error if the process does not exist */
 export async function processMemory(pid: number): Promise<ProcessMemory> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   const machine = await readFile('/proc/meminfo', 'utf8');
@@ -23,7 +23,10 @@ export async function processMemory(pid: number): Promise<ProcessMemory> {
   };
 }
 
-/** The least that a limit on the way up leaves. Version 1 has the controller in its line, version 2 has none. */
+/**
+ * The smallest remaining allowance of the process's cgroup and its ancestors. A cgroup v1 line names its controller,
+ * and a v2 line does not.
+ */
 async function leftInGroups(groups: string): Promise<number> {
   let least = Infinity;
   for (const line of groups.split('\n')) {
@@ -39,20 +42,20 @@ async function leftInGroups(groups: string): Promise<number> {
   return least;
 }
 
-/** What the kernel keeps of files there counts as used, but it gives that back before it ends anybody. */
+/** The inactive page cache counts as usage, but the kernel reclaims it before it kills a process. */
 async function leftIn(directory: string, isSecond: boolean): Promise<number> {
   const [limit, usage, cache] = isSecond
     ? ['memory.max', 'memory.current', 'inactive_file']
     : ['memory.limit_in_bytes', 'memory.usage_in_bytes', 'total_inactive_file'];
   try {
     const most = Number(await readFile(path.join(directory, limit), 'utf8'));
-    // "max" is no number.
+    // The value "max" means no limit.
     if (Number.isNaN(most)) return Infinity;
     const used = Number(await readFile(path.join(directory, usage), 'utf8'));
     const kept = fieldOf(await readFile(path.join(directory, 'memory.stat'), 'utf8'), cache);
     return Math.max(0, most - used + kept);
   } catch {
-    // The root has no limit, and a container may not see where it is.
+    // The root cgroup has no limit, and a container may not be able to see its own cgroup.
     return Infinity;
   }
 }

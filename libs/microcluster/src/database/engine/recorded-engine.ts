@@ -1,10 +1,10 @@
-/** The note in a database directory that says which engine's data is there. */
+/** The file in a database directory that records which engine's data the directory holds. */
 import { z } from 'zod';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile, textFormat } from '../../state/state-file.js';
 
-/** How much of a note that makes no sense is shown, characters. */
+/** How many characters of an invalid file the error message quotes. */
 const SHOWN = 40;
 
 const file = new StateFile<EngineName>({
@@ -23,12 +23,12 @@ const file = new StateFile<EngineName>({
   },
 });
 
-/** Writes the note. */
+/** Records the directory's engine. */
 export async function recordEngine(directory: string, name: EngineName): Promise<void> {
   await file.write(directory, name);
 }
 
-/** What the directory was made with; a directory of the original has no such file and is dqlite's. */
+/** The directory's engine. A Go member's directory has no such file, and belongs to dqlite. */
 export async function recordedEngine(directory: string): Promise<EngineName | undefined> {
   return file.read(directory);
 }

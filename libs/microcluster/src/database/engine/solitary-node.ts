@@ -1,4 +1,4 @@
-/** A database node without a network: the one member of its cluster, for work on a directory that no daemon uses. */
+/** A single-node cluster without networking, for working on a directory that no daemon is using. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import {
   DqliteApp,
@@ -10,32 +10,34 @@ import {
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { DATABASE_NAME } from './dqlite-runtime.js';
 
-/** How long the node may take until it leads, milliseconds. */
+/** How long the node may take to become the leader. */
 const READY_LIMIT = 60_000;
-/** It has nobody whose delay an election would have to wait for, milliseconds. */
+/** The node has no peers, so its election need not allow for network latency. */
 const LATENCY = 10;
 
 /** An open node and its database. */
 export interface SolitaryNode {
   readonly sql: SqlEngine;
   close(): Promise<void>;
-  /** Ends the node at once, whatever it is doing; for one whose files nobody needs. {@link close} is still to be called. */
+  /**
+   * Kills the node immediately, which is safe only if its files are no longer needed. You must still call
+   * {@link close}.
+   */
   abandon(): void;
 }
 
 /**
- * Opens the node of `directory`, or a new one that founds a cluster. Its Raft configuration must have no
- * other voter.
+ * Opens the node in `directory`, or bootstraps a new one. Its Raft configuration must have no other voter.
  *
- * @param address what the node is known by; nothing is opened there
- * @throws DqliteError when the node does not come up
+ * @param address the node's address in its Raft configuration. Nothing listens on it.
+ * @throws DqliteError if the node fails to start
  */
 export async function openSolitaryNode(
   directory: string,
   address: string,
   signal?: AbortSignal,
 ): Promise<SolitaryNode> {
-  // Nobody will ever see it, but a node has one.
+  // The transport requires a certificate, although it is never presented.
   const keyPair = await generateKeyPair({ commonName: 'nobody' });
   const host = new DqliteProcess();
   const dial: Dial = (_address, limit) => host.dialLocal(limit);

@@ -1,25 +1,25 @@
-/** Watches the free space of the database's file system, and refuses writes before there is none. */
+/** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { statfs } from 'node:fs/promises';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';
 
-/** A look costs one system call of some microseconds, milliseconds. */
+/** Each poll is one system call of a few microseconds. */
 const INTERVAL = 250;
 const MEBIBYTE = 1024 * 1024;
 
 export interface SpaceGuardDeps {
   /** The database directory. */
   readonly directory: string;
-  /** Bytes to keep free; 0 switches the guard off. */
+  /** Bytes to keep free. 0 disables the guard. */
   readonly minimumFreeBytes: number;
   readonly logger: Pick<LoggerService, 'log' | 'error'>;
   readonly intervalMs?: number;
   readonly read?: (directory: string) => Promise<DiskSpace>;
 }
 
-/** Runs from its making to {@link close}. */
+/** Polls from its construction until {@link close}. */
 export class SpaceGuard {
   private state: SpaceState = 'enough';
   private space: DiskSpace = { free: Infinity, size: Infinity };
@@ -34,12 +34,12 @@ export class SpaceGuard {
     this.running = deps.minimumFreeBytes > 0 ? this.look() : Promise.resolve();
   }
 
-  /** Calls `listener` when the space has become low, once each time. */
+  /** Calls `listener` each time the space becomes low. */
   onLow(listener: () => void): void {
     this.lowListeners.add(listener);
   }
 
-  /** Calls `listener` at each look that finds the space exhausted. */
+  /** Calls `listener` on every poll that finds the space exhausted. */
   onExhausted(listener: () => void): void {
     this.exhaustedListeners.add(listener);
   }
@@ -50,7 +50,7 @@ export class SpaceGuard {
   }
 
   /**
-   * @param cause what went wrong, where something has
+   * @param cause an error that the full disk may have caused
    * @throws MicroclusterError `DISK_FULL` while the space is low
    */
   requireSpace(cause?: unknown): void {
@@ -61,7 +61,7 @@ export class SpaceGuard {
     throw new MicroclusterError('DISK_FULL', { directory, free, minimum }, { cause });
   }
 
-  /** Ends watching. Idempotent. */
+  /** Stops polling. Idempotent. */
   async close(): Promise<void> {
     this.closed = true;
     clearTimeout(this.timer);
@@ -76,7 +76,7 @@ export class SpaceGuard {
       if (next !== this.state) this.enter(next);
       if (next === 'exhausted') call(this.exhaustedListeners);
     } catch (error) {
-      // A directory that cannot be looked at says so elsewhere; nobody is refused for that.
+      // An unreadable directory causes its own errors elsewhere, so this is no reason to reject writes.
       logger.error({ event: 'free-space-unknown', directory, error });
     }
     if (this.closed) return;

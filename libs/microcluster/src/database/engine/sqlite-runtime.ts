@@ -1,4 +1,4 @@
-/** The embedded engine: one SQLite file, for a member that has no peers. It never pretends to replicate. */
+/** The embedded engine: one SQLite file without replication, for a member that has no peers. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { SqliteEngine, type NodeInfo } from '@microcluster/dqlite';
@@ -13,11 +13,13 @@ import type { SpaceGuard } from './space-guard.js';
 /** The database file in the database directory. */
 export const EMBEDDED_FILE = 'embedded.db';
 
-/** Identifier of the only member, the one that the bootstrap node has everywhere (dqlite-protocol.md, "Files of a node"). */
+/**
+ * The id of the only member. The bootstrap node of every cluster has this id (dqlite-protocol.md, "Files of a node").
+ */
 const BOOTSTRAP_ID = 3_297_041_220_608_546_238n;
 
 /**
- * Makes sure that a member's database file is there: SQLite would make a new one, and whoever opens it go on without data.
+ * Checks that the member's database file exists. SQLite would silently create an empty one.
  *
  * @throws MicroclusterError `STATE_FILE_UNREADABLE`
  */
@@ -28,7 +30,7 @@ export function requireEmbeddedFile(directory: string): void {
   throw new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason });
 }
 
-/** Opens the database file below `options.directory` and reports rounds as the leader of a cluster of one. */
+/** Opens the database file in `options.directory`, and reports rounds as the leader of a single-member cluster. */
 export function openSqlite(
   args: Pick<ParsedDaemonArgs, 'heartbeatIntervalMs' | 'timeouts' | 'poolSize'>,
   options: OpenOptions,

@@ -1,4 +1,7 @@
-/** Who leads, who follows and who is stopped when a disk fills up; `test/faults/short.e2e-spec.ts` does it to real nodes. */
+/**
+ * Tests leadership transfer and suspension on a full disk. `test/faults/short.e2e-spec.ts` does the same with real
+ * nodes.
+ */
 import type { NodeInfo } from '@microcluster/dqlite';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
@@ -45,14 +48,14 @@ beforeEach(() => {
 });
 
 describe('a node whose disk fills up', () => {
-  it('gives up leading while there is room, and following before there is none', async () => {
+  it('transfers leadership when space is low, and stops following before it runs out', async () => {
     look.low();
     await expect.poll(() => happened).toEqual(['transfer']);
     look.exhausted();
     await expect.poll(() => happened).toEqual(['transfer', 'suspend']);
   });
 
-  it('is stopped once, however often the disk is looked at, and goes on when there is space', async () => {
+  it('is suspended once despite repeated polls, and resumes when there is space', async () => {
     leader = members[2];
     for (let times = 0; times < 3; times += 1) look.exhausted();
     await expect.poll(() => happened).toEqual(['suspend']);
@@ -64,7 +67,7 @@ describe('a node whose disk fills up', () => {
     await expect.poll(() => happened).toEqual(['suspend', 'resume', 'suspend']);
   });
 
-  it('is not stopped when there is space again before it was', async () => {
+  it('is not suspended if space is freed first', async () => {
     leader = members[2];
     look.exhausted();
     look.regained();
@@ -72,7 +75,7 @@ describe('a node whose disk fills up', () => {
     expect(happened).toEqual([]);
   });
 
-  it('is stopped too while nobody leads, since somebody may at any moment', async () => {
+  it('is also suspended while there is no leader, because one may be elected at any moment', async () => {
     leader = undefined;
     look.exhausted();
     await expect.poll(() => happened).toEqual(['suspend']);
@@ -81,7 +84,7 @@ describe('a node whose disk fills up', () => {
   it.each([
     ['the only one', () => [node(1n)]],
     ['the only voter', () => [node(1n), node(2n, 'spare')]],
-  ])('goes on as %s, and is stopped as soon as another one leads', async (_what, cluster) => {
+  ])('keeps running as %s, and is suspended once another node leads', async (_what, cluster) => {
     members = cluster();
     look.low();
     look.exhausted();

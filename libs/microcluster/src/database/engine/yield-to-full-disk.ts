@@ -1,8 +1,8 @@
 /**
- * What a node does when its disk fills up: it gives up leading, and then following, before a write of it can fail.
+ * Handles a disk that is filling up. Before a write can fail, the node transfers leadership, and then stops following.
  *
- * A follower whose write has failed goes on with the next one that fits: libdqlite then has a log with a hole, and
- * takes later entries for those that are missing after its next start. A stopped node only lags behind.
+ * After a failed write, a libdqlite follower continues with the next entry that fits. Its log then has a gap, and after
+ * a restart it mistakes later entries for the missing ones. A stopped node merely lags behind.
  */
 import type { LoggerService } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -14,13 +14,13 @@ export interface YieldDeps {
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
   readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
   readonly logger: Pick<LoggerService, 'log' | 'warn' | 'error'>;
-  /** How long a hand-over may take, milliseconds. */
+  /** Timeout of a leadership transfer. */
   readonly handoverMs: number;
 }
 
 /**
- * Follows the guard for as long as it looks. A leader without another voter goes on: it alone takes back what it cannot
- * write, and nobody else could serve reads.
+ * Reacts to the guard's events until the guard is closed. A leader that is the only voter keeps running: it rolls back
+ * a write that fails, and no other member could serve reads.
  */
 export function yieldToFullDisk(deps: YieldDeps): void {
   const { guard, host, logger } = deps;
@@ -29,7 +29,7 @@ export function yieldToFullDisk(deps: YieldDeps): void {
   let running: Promise<void> | undefined;
   const stopFollowing = async (): Promise<void> => {
     const isLeading = await handOverLeadership(deps);
-    // There may be space again by now.
+    // Space may have been freed during the transfer.
     if (isLeading || !isExhausted) return;
     isSuspended = true;
     host.suspend();
@@ -52,7 +52,7 @@ export function yieldToFullDisk(deps: YieldDeps): void {
   });
 }
 
-/** @returns whether this node leads all the same; never rejects */
+/** @returns whether this node is still the leader. Never rejects. */
 async function handOverLeadership({ app, logger, handoverMs }: YieldDeps): Promise<boolean> {
   const limit = timeLimit(handoverMs);
   try {

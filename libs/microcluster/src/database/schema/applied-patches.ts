@@ -1,27 +1,32 @@
-/** Remembers which patches were applied, in the transaction that applies them: a crash at the commit leaves no doubt. */
+/**
+ * Records each patch in the transaction that applies it, so that its outcome is known after a crash during the commit.
+ */
 import type { SqlSession } from '../sql/sql-session.js';
 
-/** Ours alone, made with its first row, and may be missing. */
+/** Go members do not use this table. It is created with its first row, so it may be missing. */
 const CREATE = `CREATE TABLE IF NOT EXISTS core_patches (id TEXT PRIMARY KEY NOT NULL, applied INTEGER NOT NULL)`;
 const MARK = /\n-- patch ([0-9a-f-]{36})\n$/;
 
-/** The same statements with `id` at their end, for {@link markOf}. */
+/** Appends `id` to the statements as a comment, which {@link markOf} reads. */
 export function withMark(text: string, id: string): string {
   return `${text}\n-- patch ${id}\n`;
 }
 
-/** The last identifier that the statements were given; `undefined` for those of an earlier release. */
+/** The id that was appended last, or `undefined` for a file that an earlier release left. */
 export function markOf(text: string): string | undefined {
   return MARK.exec(text)?.[1];
 }
 
-/** Notes the patch, in the transaction that it is applied in. @throws whatever the database does where it was given up */
+/**
+ * Records the patch. Call it in the transaction that applies the patch. @throws a constraint error if
+ * {@link wasApplied} has already claimed the id
+ */
 export async function noteApplied(session: SqlSession, id: string): Promise<void> {
   await session.execute(CREATE);
   await session.execute('INSERT INTO core_patches (id, applied) VALUES (?, 1)', [id]);
 }
 
-/** Whether the transaction that noted the patch was committed. If not, it never will be: its identifier is taken. */
+/** Whether the transaction that recorded the patch has committed. If not, this claims the id, so that it never can. */
 export function wasApplied(session: SqlSession, id: string): Promise<boolean> {
   return session.transaction(async () => {
     await session.execute(CREATE);

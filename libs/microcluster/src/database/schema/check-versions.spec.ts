@@ -77,7 +77,7 @@ describe('API extensions', () => {
     const check = checkExtensions(['a', 'c'], [member('b', { extensions: ['a', 'b', 'c'] })]);
     expect(check).toMatchObject({
       message: expect.stringContaining(
-        'please upgrade: this release lacks "b", or has it in another place than b; names are only ever added',
+        'please upgrade: this release lacks "b", or lists it in a different position than b. Only append names',
       ),
     });
   });
@@ -85,10 +85,10 @@ describe('API extensions', () => {
 
 describe('a half-joined member', () => {
   it.each<[string, Partial<MemberRelease>, boolean]>([
-    ['is pending and was never heard of', HALF_JOINED, true],
-    ['is none any more once it wrote a heartbeat', { role: 'PENDING' }, false],
-    ['is none with a role', { heartbeat: zeroTime() }, false],
-    ['is not the founder, who waits for its first round', { ...HALF_JOINED, id: 1 }, false],
+    ['is pending and has no heartbeat', HALF_JOINED, true],
+    ['has fully joined once it has a heartbeat', { role: 'PENDING' }, false],
+    ['has fully joined if it has a role', { heartbeat: zeroTime() }, false],
+    ['is never the bootstrap member, even before its first round', { ...HALF_JOINED, id: 1 }, false],
   ])('%s', (_what, differences, expected) => {
     expect(isHalfJoined(member('b', differences))).toBe(expected);
   });
@@ -100,10 +100,10 @@ describe('a member that has announced a newer release', () => {
   const newer = member('new', { schemaExternal: 3, extensions: ['a', 'b', 'c'] });
 
   it.each<[string, { internal: number; external: number }, Partial<MemberRelease>, string[]]>([
-    ['does not count while the database has our schema', OWN, {}, ['me', 'old']],
-    ['counts after the updates', { internal: 6, external: 3 }, {}, ['me', 'old', 'new']],
-    ['counts before our own updates', { internal: 6, external: 1 }, {}, ['me', 'old', 'new']],
-    ['counts for a joiner under way', OWN, HALF_JOINED, ['me', 'old', 'new']],
+    ['is ignored while the database has the local schema', OWN, {}, ['me', 'old']],
+    ['counts after the migrations', { internal: 6, external: 3 }, {}, ['me', 'old', 'new']],
+    ['counts before the local migrations', { internal: 6, external: 1 }, {}, ['me', 'old', 'new']],
+    ['counts for a member that is still joining', OWN, HALF_JOINED, ['me', 'old', 'new']],
   ])('%s', (_what, schema, self, expected) => {
     const counting = membersThatCount(own, schema, [member('me', self), older, newer]);
     expect(counting.map(({ name }) => name)).toEqual(expected);
@@ -113,18 +113,18 @@ describe('a member that has announced a newer release', () => {
 describe('a release', () => {
   const own = { versions: OWN, extensions: ['a', 'b'] };
 
-  it('waits for schema versions first, whatever the extensions of those that are behind', () => {
+  it('waits for schema versions first, regardless of the extensions of older members', () => {
     const old = member('b', { schemaExternal: 1, extensions: ['a', 'b', 'dropped'] });
     expect(checkRelease('schema', own, [old])).toEqual({ kind: 'wait', blockedBy: ['b'] });
   });
 
-  it('is refused before the updates when it would be refused for its extensions after them', () => {
+  it('is rejected before the migrations if its extensions would be rejected after them', () => {
     const newer = member('b', { extensions: ['a', 'b', 'c'] });
     expect(checkRelease('schema', own, [newer]).kind).toBe('behind');
     expect(checkRelease('extensions', own, [newer]).kind).toBe('behind');
   });
 
-  it('does not wait for extensions before the updates, one of which may store them', () => {
+  it('does not wait for extensions before the migrations, because one of those may store them', () => {
     const older = member('b', { extensions: undefined });
     expect(checkRelease('schema', own, [older]).kind).toBe('proceed');
     expect(checkRelease('extensions', own, [older])).toEqual({ kind: 'wait', blockedBy: ['b'] });

@@ -1,51 +1,55 @@
-/** Decides at each start whether this member may go on, must wait for others, or is itself too old (protocol.md, "Schema versions"). */
+/**
+ * Decides at each start whether this member may proceed, must wait for others, or is too old (protocol.md, "Schema
+ * versions").
+ */
 import { compareExtensions } from '../../protocol/extensions.js';
 import { isZeroTime } from '../../protocol/time.js';
 import { PENDING } from '../tables/members-table.js';
 import type { SchemaVersions } from '../tables/schema-versions.js';
 
-/** What a row of the member table says about a member's release. */
+/** A member's release, as recorded in its row of the member table. */
 export interface MemberRelease {
-  /** Row id; the founder of the cluster has the first one, and ids are never used again. */
+  /** The row id. The member that bootstrapped the cluster has id 1, and ids are never reused. */
   readonly id: number;
   readonly name: string;
   /** The role column. */
   readonly role: string;
-  /** Time of the last answered heartbeat, the zero time before the first. */
+  /** The time of the last successful heartbeat, or the zero time before the first. */
   readonly heartbeat: Date;
   readonly schemaInternal: number;
   readonly schemaExternal: number;
-  /** `undefined` for a member that stored no list. */
+  /** `undefined` if the member has stored no list. */
   readonly extensions: readonly string[] | undefined;
 }
 
-/** A release: what the code of a member knows. */
+/** The schema versions and API extensions that a member's code supports. */
 export interface Release {
   readonly versions: SchemaVersions;
-  /** The extension registry, internal names included. */
+  /** All API extensions, including the internal ones. */
   readonly extensions: readonly string[];
 }
 
-/** What the comparison with the other members calls for. */
+/** The result of comparing this member's release with those of the other members. */
 export type VersionCheck =
-  /** All members have what we have. */
+  /** All members run the same release. */
   | { readonly kind: 'proceed' }
   /** The named members have not been upgraded yet. */
   | { readonly kind: 'wait'; readonly blockedBy: readonly string[] }
-  /** The named members are newer than this one; its start fails with `message`. */
+  /** The named members are newer than this one, so its start fails with `message`. */
   | { readonly kind: 'behind'; readonly newer: readonly string[]; readonly message: string };
 
-/** `schema`: before the updates are applied. `extensions`: after them. */
+/** The `schema` phase comes before the migrations are applied, and the `extensions` phase after them. */
 export type UpgradePhase = 'schema' | 'extensions';
 
 const FOUNDER_ID = 1;
 
 /**
- * Compares our release with everybody's, in one of the two phases of a start. Schema versions alone decide
- * whether to wait before the updates; but one that would be refused for its extensions after them is refused
- * before, so that it leaves no trace that others would wait for.
+ * Compares this member's release with all members' releases, in one of the two phases of a start.
  *
- * @param members all rows; our own and half-joined ones do no harm.
+ * Before the migrations, only schema versions can make the member wait. However, a member whose extensions would be
+ * rejected after the migrations is rejected before them, so that it stores no version that others would wait for.
+ *
+ * @param members all rows. This member's own row and half-joined rows do not affect the result.
  */
 export function checkRelease(
   phase: UpgradePhase,
@@ -59,12 +63,14 @@ export function checkRelease(
 }
 
 /**
- * The members whose releases count for ours. Where the database has exactly our schema, those that have announced a
- * newer one do not: they wait, or have given up, and work with nothing until everybody has announced it. So a member can
- * go back to its release, or start it again, until the updates are applied.
+ * The members whose releases matter to this member.
  *
- * @param schema what the database has
- * @param members all rows; a joiner under way is waited for by nobody, so that for it all of them count
+ * If the database has exactly this member's schema, members that have announced a newer schema are ignored. They are
+ * waiting or have given up, and do not use the database until all members have announced that schema. A member can
+ * therefore roll back to its release, or restart it, until the migrations are applied.
+ *
+ * @param schema the versions of the database
+ * @param members all rows. If this member is still joining, no member waits for it, so all of them matter.
  */
 export function membersThatCount(
   own: Release & { readonly name: string },
@@ -81,16 +87,16 @@ export function membersThatCount(
   );
 }
 
-/** Whether a release has updates that another lacks. */
+/** Whether `release` has migrations that `other` lacks. */
 export function isNewer(release: SchemaVersions, other: SchemaVersions): boolean {
   return release.internal > other.internal || release.external > other.external;
 }
 
 /**
- * Compares schema versions. One member with a greater version, of either kind, decides for `behind`, even
- * when others lag.
+ * Compares schema versions. If any member has a higher version of either kind, the result is `behind`, even if others
+ * lag.
  *
- * @param own the numbers of updates that this code knows.
+ * @param own the number of migrations of each kind that this release has
  */
 export function checkVersions(
   own: SchemaVersions,
@@ -105,10 +111,10 @@ export function checkVersions(
 }
 
 /**
- * Compares API extensions: a member with none or fewer is waited for; one with more, or with as many but
- * others, is ahead of us.
+ * Compares API extensions. This member waits for a member that has none or fewer. It is behind a member that has more,
+ * or the same number but different ones.
  *
- * @param own this daemon's registry.
+ * @param own this daemon's extensions
  */
 export function checkExtensions(
   own: readonly string[],
@@ -121,17 +127,18 @@ export function checkExtensions(
     `This node's API extensions are behind, please upgrade`,
   );
   if (check.kind !== 'behind') return check;
-  // A newer release may have dropped one, which no upgrade would mend.
+  // This release may be newer and have dropped an extension, which an upgrade would not fix.
   const theirs = members.find(({ name }) => name === check.newer[0])?.extensions ?? [];
   const lacking = theirs.find((name, index) => own[index] !== name);
-  const message = `${check.message}: this release lacks "${lacking}", or has it in another place than ${check.newer.join(', ')}; names are only ever added to apiExtensions, at the end`;
+  const message = `${check.message}: this release lacks "${lacking}", or lists it in a different position than ` +
+    `${check.newer.join(', ')}. Only append names to apiExtensions; never remove or reorder them`;
   return { ...check, message };
 }
 
 /**
- * Whether a row belongs to a joiner that is under way, or that died. Its role alone does not tell: one whose
- * join is complete has written a heartbeat, but keeps the role until a round gives it another. The founder
- * joined nobody.
+ * Whether a row belongs to a member that is still joining, or that crashed while joining. The role alone is not enough:
+ * a member that has finished joining has written a heartbeat, but stays `PENDING` until the next heartbeat round. The
+ * member that bootstrapped the cluster never joined.
  */
 export function isHalfJoined({
   id,
@@ -147,7 +154,7 @@ function decide(
   isOlder: (member: MemberRelease) => boolean,
   message: string,
 ): VersionCheck {
-  // Upstream compares with lower case `pending` and so lets a half-joined member block an upgrade for ever.
+  // Go members compare the role with lowercase `pending`, so a half-joined member blocks their upgrades forever.
   const settled = members.filter((member) => !isHalfJoined(member));
   const newer = settled.filter(isNewer).map((member) => member.name);
   if (newer.length > 0) return { kind: 'behind', newer, message };

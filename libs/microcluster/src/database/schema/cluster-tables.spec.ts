@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => session.close());
 
-it('knows every table that the framework makes, also those that come with their first row', async () => {
+it('registers every framework table, including those that are created on first use', async () => {
   const tokens = new TokensTable(session);
   const now = new Date();
   await tokens.issue({ name: 'a', secret: 's', expiresAt: undefined, anyName: true }, now);
@@ -49,7 +49,7 @@ it.each([
   'SELECT 1; drop table if exists "core_cluster_members";',
   'DROP TABLE main.core_token_records',
   'ALTER TABLE core_cluster_members RENAME TO old',
-])('refuses %s, by which the cluster would be lost', (sql) => {
+])('rejects %s, which would break the cluster', (sql) => {
   expect(() => refuseLostTables(sql)).toThrow('no member would start again');
 });
 
@@ -58,6 +58,6 @@ it.each([
   'ALTER TABLE items ADD COLUMN member REFERENCES core_cluster_members (id)',
   "INSERT INTO notes VALUES ('DROP TABLE schemas')",
   'DROP TABLE',
-])('lets %s through', (sql) => {
+])('allows %s', (sql) => {
   expect(() => refuseLostTables(sql)).not.toThrow();
 });

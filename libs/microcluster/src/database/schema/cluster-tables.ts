@@ -7,11 +7,11 @@ import { TABLE_REGISTRY } from './table-registry.js';
 const MEMBERS = 'core_cluster_members';
 
 /**
- * The tables of the cluster that `object` works on or watches, as its statement names them; lower case.
+ * The cluster tables that the SQL of `object` refers to, in lowercase.
  *
- * Tables work on no other one, whatever the actions of their foreign keys do: that happens to their own rows. As
- * applications refer to members, a foreign key to those is none of it; one to any other would keep its rows from being
- * deleted. A table that is made of a query has read what that names.
+ * An ordinary table cannot change other tables, because its foreign key actions affect only its own rows. A foreign key
+ * to the member table is allowed, because applications refer to members. A foreign key to any other cluster table
+ * counts, because it could block deletes there. For `CREATE TABLE ... AS SELECT`, every table in the query counts.
  */
 export function clusterTablesIn({ type, sql }: Pick<SchemaObject, 'type' | 'sql'>): string[] {
   const tokens = splitStatements(sql).flatMap((statement) => statement.tokens);
@@ -26,32 +26,32 @@ export function clusterTablesIn({ type, sql }: Pick<SchemaObject, 'type' | 'sql'
 }
 
 /**
- * Makes sure that nobody who clears a database takes the cluster's own tables with the others: without them no member starts
- * again, and whatever they held is gone.
+ * Keeps an operator who clears a database from also dropping the cluster's tables. Their data would be lost, and no
+ * member could start again.
  *
- * @param text statements that an operator has written
- * @throws InvalidValueError naming the first statement that drops or alters one
+ * @param text statements written by an operator
+ * @throws InvalidValueError for the first statement that drops or alters such a table
  */
 export function refuseLostTables(text: string): void {
   for (const statement of splitStatements(text)) refuseLostTable(statement);
 }
 
-/** As {@link refuseLostTables}, for one statement. */
+/** Like {@link refuseLostTables}, for one statement. */
 export function refuseLostTable({ tokens }: StatementText): void {
   const [verb, kind, ...rest] = tokens.filter(
     ({ text: word }) => word !== 'IF' && word !== 'EXISTS',
   );
   if (kind?.text !== 'TABLE' || !['DROP', 'ALTER'].includes(verb?.text ?? '')) return;
-  // `main.schemas` is `schemas`.
+  // Skip the qualifier in a name such as `main.schemas`.
   const token = rest[1]?.text === '.' ? rest[2] : rest[0];
   const name = token && nameOf(token);
   if (name === undefined || !TABLE_REGISTRY.isFrameworkTable(name)) return;
   throw new InvalidValueError(
-    `${verb?.text} TABLE ${name} would break the cluster, whose own table that is, and no member would start again; nothing was changed`,
+    `${verb?.text} TABLE ${name} would break the cluster, and no member would start again; nothing was changed`,
   );
 }
 
-/** What the token may name; SQLite takes a string for a name where only a name can be. */
+/** The name that the token could represent. SQLite accepts a string literal wherever only a name is valid. */
 function nameOf({ kind, text }: SqlToken): string | undefined {
   if (kind === 'word' || kind === 'quoted') return text.toLowerCase();
   return kind === 'string' ? text.slice(1, -1).toLowerCase() : undefined;

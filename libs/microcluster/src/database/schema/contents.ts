@@ -1,19 +1,19 @@
-/** A database taken apart into records that can be stored and put together again, on either engine. */
+/** The records that describe a database. They can be stored, and written to a new database on either engine. */
 import { sqlTokens } from '@microcluster/dqlite/internal';
 import type { StoredValue } from '../sql/table-rows.js';
 
-/** An object of the schema. */
+/** A table, index, trigger or view. */
 export interface SchemaObject {
   readonly kind: 'object';
   readonly type: 'table' | 'index' | 'trigger' | 'view';
   readonly name: string;
-  /** The table that it belongs to; a table's own name. */
+  /** The table that the object belongs to. For a table, its own name. */
   readonly table: string;
-  /** The statement that makes it. */
+  /** The CREATE statement. */
   readonly sql: string;
 }
 
-/** Rows of a table that came before. */
+/** Rows of a table whose definition came in an earlier record. */
 export interface TableValues {
   readonly kind: 'values';
   readonly table: string;
@@ -22,22 +22,25 @@ export interface TableValues {
   readonly rows: readonly (readonly StoredValue[])[];
 }
 
-/** Rows as text, as dumps and the first backups have them; also those with more columns than can be read as values. */
+/** Rows as SQL text. Used by dumps, by text backups, and for tables with too many columns to read as values. */
 export interface TableRows {
   readonly kind: 'rows';
   readonly table: string;
   readonly columns: readonly string[];
   /** Whether `columns` includes an alias of the rowid, so that an INSERT must name its columns. */
   readonly hasImplicitRowid?: boolean;
-  /** Each as it stands in an INSERT, `(1,'a')`: nothing but literals, since they become part of a statement. */
+  /**
+   * Each row as the tuple of an INSERT, such as `(1,'a')`. It must contain only literals, because it becomes part of a
+   * statement.
+   */
   readonly rows: readonly string[];
 }
 
-/** Where the AUTOINCREMENT keys of a table are. */
+/** The AUTOINCREMENT counter of a table. */
 export interface TableCounter {
   readonly kind: 'counter';
   readonly table: string;
-  /** Digits: it may be beyond 2^53. */
+  /** In decimal digits, because the value can exceed 2^53. */
   readonly value: string;
 }
 
@@ -52,7 +55,7 @@ export interface HeaderField {
 
 export type ContentsRecord = SchemaObject | TableValues | TableRows | TableCounter | HeaderField;
 
-/** SQLite's own table of the counters behind AUTOINCREMENT; it has no statement that makes it. */
+/** SQLite's internal table of AUTOINCREMENT counters. No statement creates it explicitly. */
 export const SEQUENCES = 'sqlite_sequence';
 
 /** Whether SQLite keeps a counter for this table in {@link SEQUENCES}. */

@@ -88,7 +88,7 @@ describe('a fresh database', () => {
     ]);
   });
 
-  it('records six internal rows and one per update of the application, in unix seconds', async () => {
+  it('records six internal versions and one per application migration, in Unix seconds', async () => {
     const external = [
       (executor: FixtureSession) =>
         executor.execute('CREATE TABLE a (id INTEGER)').then(() => undefined),
@@ -117,7 +117,7 @@ describe('a fresh database', () => {
   });
 });
 
-describe('a database from before update 2', () => {
+describe('a database from before migration 2', () => {
   beforeEach(async () => {
     const statements = [
       'CREATE TABLE schemas (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, version INTEGER NOT NULL, updated_at DATETIME NOT NULL, UNIQUE (version))',
@@ -141,7 +141,7 @@ describe('a database from before update 2', () => {
     await Promise.resolve();
   }
 
-  it('reads the joint version as one internal update and the rest external', async () => {
+  it('reads the joint version as one internal migration and the rest as external', async () => {
     expect(await readSchemaVersions(session)).toEqual({ internal: 1, external: 2 });
   });
 
@@ -186,7 +186,7 @@ describe('a database from before update 2', () => {
     ]);
   });
 
-  it('takes over what upgraded members wrote into the side table, and drops it with its triggers', async () => {
+  it('merges the side table of upgraded members, and drops it with its triggers', async () => {
     for (const statement of [
       'CREATE TABLE internal_cluster_members_new (id INTEGER PRIMARY KEY, name TEXT, address TEXT, certificate TEXT, schema_internal INTEGER, schema_external INTEGER, heartbeat DATETIME, role TEXT)',
       `INSERT INTO internal_cluster_members_new SELECT id, name, address, certificate, 1, schema - 1, heartbeat, role FROM internal_cluster_members`,

@@ -1,25 +1,25 @@
-/** The framework's own schema updates: how the tables of version 6 came to be (protocol.md, "Tables"). */
+/** The framework's internal migrations, which build schema version 6 (protocol.md, "Tables"). */
 import { encodeExtensionsCell } from '../../protocol/extensions-cell.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import { createSchemas } from '../tables/schema-versions.js';
 import { createSplitMembers } from '../tables/split-members.js';
 
-/** What an internal update may depend on besides the database. */
+/** The inputs of an internal migration, other than the database. */
 export interface InternalUpdateContext {
-  /** The extension list of the running daemon, internal ones first. */
+  /** The running daemon's API extensions, internal ones first. */
   readonly extensions: readonly string[];
 }
 
-/** One internal update; runs inside the transaction that applies them all. */
+/** An internal migration. All of them run in one transaction. */
 export type InternalUpdate = (
   executor: SqlExecutor,
   context: InternalUpdateContext,
 ) => Promise<void>;
 
 /**
- * The updates in order; the number of an update is its index plus one. Append only: every database
- * records which of them it has. Each runs with foreign keys off, and leaves the legacy behaviour of
- * ALTER TABLE off.
+ * The migrations in order. A migration's version is its index plus one. Only append to this list, because every
+ * database records which versions it has. Each migration runs with foreign keys off, and must leave
+ * `legacy_alter_table` off.
  */
 export const INTERNAL_UPDATES: readonly InternalUpdate[] = [
   createFirstTables,
@@ -30,7 +30,7 @@ export const INTERNAL_UPDATES: readonly InternalUpdate[] = [
   addTokenExpiry,
 ];
 
-/** The internal schema version of this code. */
+/** The internal schema version of this release. */
 export const INTERNAL_VERSION: number = INTERNAL_UPDATES.length;
 
 async function createFirstTables(
@@ -67,7 +67,7 @@ async function createFirstTables(
   UNIQUE (certificate)
 )`,
   );
-  // A fresh database needs the column `type` before the first version row is written.
+  // A new database needs the `type` column before the first version row is written.
   await splitSchemaVersions(executor, context);
 }
 
@@ -88,8 +88,8 @@ async function splitSchemaVersions(
 }
 
 /**
- * While a cluster from before this update is upgraded, its upgraded members keep a side table with the
- * split versions, fed by two triggers; what they wrote there about themselves wins.
+ * While a cluster is upgraded to this migration, the upgraded members keep the split versions in a side table, which
+ * two triggers maintain. The versions in the side table take precedence.
  */
 async function adoptSideTable(executor: SqlExecutor): Promise<void> {
   await executor.execute('DROP TRIGGER IF EXISTS internal_cluster_member_added');
@@ -104,7 +104,7 @@ async function adoptSideTable(executor: SqlExecutor): Promise<void> {
   await executor.execute('DROP TABLE internal_cluster_members_new');
 }
 
-/** Puts `from` in the place of `to`, keeps the AUTOINCREMENT counter, and leaves references to `to` alone. */
+/** Replaces table `to` with table `from`. Keeps the AUTOINCREMENT counter, and does not rewrite references to `to`. */
 async function swapTable(executor: SqlExecutor, from: string, to: string): Promise<void> {
   const [counter] = await executor.query('SELECT seq FROM sqlite_sequence WHERE name = ?', [to]);
   await executor.execute(`DROP TABLE ${to}`);
@@ -125,7 +125,7 @@ async function addExtensionsColumn(executor: SqlExecutor): Promise<void> {
   );
 }
 
-/** Every member gets the list of the daemon that updates first, so that the cluster waits only once. */
+/** Gives every member the extensions of the daemon that migrates first, so that the cluster waits only once. */
 async function storeOwnExtensions(
   executor: SqlExecutor,
   context: InternalUpdateContext,
@@ -135,7 +135,7 @@ async function storeOwnExtensions(
   ]);
 }
 
-/** Foreign keys, triggers and views of the embedder follow the new names. */
+/** The application's foreign keys, triggers and views follow the new names. */
 async function renameToCorePrefix(executor: SqlExecutor): Promise<void> {
   await executor.execute('ALTER TABLE internal_cluster_members RENAME TO core_cluster_members');
   await executor.execute('ALTER TABLE internal_token_records RENAME TO core_token_records');

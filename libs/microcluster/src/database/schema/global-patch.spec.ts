@@ -1,4 +1,4 @@
-/** A commit of `patch.global.sql` to which there was no answer; what else it does is in `engines.spec.ts`. */
+/** Tests a commit of `patch.global.sql` that gets no response. `engines.spec.ts` covers the other cases. */
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -9,8 +9,8 @@ import { applyGlobalPatch, hasGlobalPatch } from './global-patch.js';
 const OF_RECOVERY = `UPDATE core_cluster_members SET address = '10.0.0.1:1' WHERE name = 'c1';\n`;
 
 it.each([
-  ['stays in its place, to be run again, where a recovery wrote it', OF_RECOVERY, ''],
-  ['is put aside where an operator did', `${OF_RECOVERY}DELETE FROM notes;\n`, '.applying'],
+  ['keeps the patch of a recovery in place, so that it runs again', OF_RECOVERY, ''],
+  ['renames the patch of an operator', `${OF_RECOVERY}DELETE FROM notes;\n`, '.applying'],
 ])('%s', async (_what, text, suffix) => {
   const directory = await mkdtemp(path.join(tmpdir(), 'patch-'));
   onTestFinished(() => rm(directory, { recursive: true }));
@@ -21,10 +21,10 @@ it.each([
     execute: () => Promise.resolve({ affected: 1 }),
     async transaction(work) {
       await work();
-      throw new Error('nobody answered the commit');
+      throw new Error('the commit got no response');
     },
   };
-  await expect(applyGlobalPatch(session, file)).rejects.toThrow('nobody answered the commit');
+  await expect(applyGlobalPatch(session, file)).rejects.toThrow('the commit got no response');
   expect(await readdir(directory)).toEqual([`patch.global.sql${suffix}`]);
   expect(await hasGlobalPatch(file)).toBe(true);
 });

@@ -1,4 +1,7 @@
-/** Runs `patch.global.sql`, a file of statements that an operator or a recovery leaves for the next start (protocol.md, "State directory"). */
+/**
+ * Runs `patch.global.sql`, a file of statements that an operator or a recovery leaves for the next start (protocol.md,
+ * "State directory").
+ */
 import { randomUUID } from 'node:crypto';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,11 +17,11 @@ import { writtenStatements, type SqlStatement } from '../sql/sql-splitter.js';
 import { markOf, noteApplied, wasApplied, withMark } from './applied-patches.js';
 import { refuseLostTables } from './cluster-tables.js';
 
-/** Gives a member one value, and gives it the same one the next time. */
+/** The statements that a recovery writes. They are idempotent, because each sets one value of one member. */
 const OF_RECOVERY =
   /^\s*UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*'\s*;?\s*$/;
 
-/** Whether there are statements at `file` that {@link applyGlobalPatch} has not run yet, or may not have. */
+/** Whether `file` has statements that {@link applyGlobalPatch} has not run yet, or whose outcome is unknown. */
 export async function hasGlobalPatch(file: string): Promise<boolean> {
   return (await isPresent(file)) || (await isPresent(asideOf(file)));
 }
@@ -28,16 +31,18 @@ function asideOf(file: string): string {
 }
 
 /**
- * Runs the statements of `file`, if it exists, in one transaction. Just before the commit the file is put
- * aside with a mark, which the transaction notes, and deleted after it: whatever happens in between, the next call finds out
- * whether they took effect, and runs them if not. What a recovery has left may be run twice, so that it stays in its place
- * until it is done.
+ * Runs the statements in `file` exactly once, in one transaction, if the file exists.
  *
- * @param file path of `patch.global.sql`; what is put aside has the suffix `.applying`.
- * @returns whether there was a file.
- * @throws Error `Failed to execute queries from <file>: …`; nothing was changed then and the file is still
- *   there, unless the commit itself failed: then it stays aside. One without a mark, as an earlier release has left it, stays
- *   there until an operator has looked, and so does one beside which there is a new file.
+ * The transaction records a random id. Just before the commit, the file gets that id and the suffix `.applying`, and
+ * after the commit it is deleted. If the process crashes in between, the next call looks up the id, and runs the
+ * statements again unless they took effect. The statements of a recovery are idempotent, so that file stays in place
+ * until it has been applied.
+ *
+ * @param file the path of `patch.global.sql`
+ * @returns whether there was a file
+ * @throws Error `Failed to execute queries from <file>: …`. Nothing has changed, and the file is still in place, unless
+ * the commit itself failed, which leaves the `.applying` file. The operator must resolve an `.applying` file that has
+ * no id (from an earlier release), or that exists alongside a new patch file.
  */
 export async function applyGlobalPatch(session: SqlSession, file: string): Promise<boolean> {
   const aside = asideOf(file);
@@ -65,7 +70,7 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
   } catch (cause) {
     const detail = errorMessage(cause);
     const hint = isAside
-      ? ` (the commit failed; the next start finds out whether it took effect, by ${aside})`
+      ? ` (the commit failed; the next start uses ${aside} to check whether it took effect)`
       : '';
     throw new Error(`Failed to execute queries from ${file}: ${detail}${hint}`, { cause });
   }
@@ -74,15 +79,16 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
 }
 
 /**
- * Ends a commit that was interrupted: what it did not do is to be run again.
+ * Resolves an interrupted commit. If the patch did not take effect, this restores its file, so that it runs again.
  *
- * @returns whether the statements have taken effect
+ * @returns whether the statements took effect
  */
 async function settle(session: SqlSession, file: string, aside: string): Promise<boolean> {
   const id = markOf((await readIfPresent(aside)) ?? '');
   if (id === undefined || (await isPresent(file))) {
     throw new Error(
-      `Failed to execute queries from ${aside}: an earlier start was interrupted while it committed them; look whether they took effect, then delete it, or rename it to ${path.basename(file)}`,
+      `Failed to execute queries from ${aside}: an earlier start was interrupted while committing them. Check ` +
+        `whether they took effect, then delete it, or rename it to ${path.basename(file)}`,
     );
   }
   const isApplied = await wasApplied(session, id);
@@ -95,9 +101,9 @@ async function settle(session: SqlSession, file: string, aside: string): Promise
 }
 
 /**
- * Leaves out a transaction around all statements, as dumps have it, since the patch is one already.
+ * Removes a transaction that encloses all statements, as in a dump, because the patch already runs in one.
  *
- * @throws Error for any other use of transactions
+ * @throws Error for any other transaction control statement
  */
 function withoutTransaction(statements: readonly SqlStatement[]): readonly SqlStatement[] {
   const controls = statements.filter(isTransactionControl);
@@ -112,7 +118,8 @@ function withoutTransaction(statements: readonly SqlStatement[]): readonly SqlSt
     end?.opening[0] !== 'ROLLBACK';
   if (isAround) return statements.filter((statement) => !isTransactionControl(statement));
   throw new Error(
-    'all of it runs in one transaction, so leave out BEGIN, COMMIT and ROLLBACK; what must not take effect together belongs in patches of its own',
+    'the whole file runs in one transaction, so remove BEGIN, COMMIT and ROLLBACK. Put statements that need ' +
+      'separate transactions into separate patches',
   );
 }
 

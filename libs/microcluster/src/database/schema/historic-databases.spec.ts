@@ -1,4 +1,4 @@
-/** Databases as every earlier release of the framework and of an application left them: all end as a fresh one. */
+/** Databases from every earlier framework and application version must migrate to the same schema as a new one. */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ExternalUpdate, SqlExecutor } from '../../settings/schema-update.js';
@@ -18,7 +18,7 @@ class CreateItems1 implements MigrationInterface {
     await runner.query(`INSERT INTO items VALUES (1, 'first')`);
   }
   async down(): Promise<void> {
-    await Promise.reject(new Error('updates are never undone'));
+    await Promise.reject(new Error('migrations are never reverted'));
   }
 }
 
@@ -40,7 +40,7 @@ class RebuildItems3 extends CreateItems1 {
 
 const EXTERNAL: readonly ExternalUpdate[] = [CreateItems1, addNotes2, RebuildItems3];
 
-/** As made before update 2, which was the first to count both kinds of updates apart. */
+/** The schema before migration 2, which was the first to count internal and external migrations separately. */
 const BEFORE_UPDATE_2 = [
   'CREATE TABLE schemas (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, version INTEGER NOT NULL, updated_at DATETIME NOT NULL, UNIQUE (version))',
   'CREATE TABLE internal_token_records (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, name TEXT NOT NULL, secret TEXT NOT NULL, UNIQUE (name), UNIQUE (secret))',
@@ -48,7 +48,7 @@ const BEFORE_UPDATE_2 = [
   'INSERT INTO schemas (version, updated_at) VALUES (1, 0)',
 ];
 
-/** Everything that a schema promises: columns, constraints, indices and references of each table, and its versions. */
+/** Describes a schema: the columns, constraints, indexes and foreign keys of each table, and the versions. */
 async function factsOf(executor: SqlExecutor): Promise<unknown> {
   const tables = await executor.query(
     `SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite_%' ORDER BY name`,
@@ -86,7 +86,7 @@ async function factsOf(executor: SqlExecutor): Promise<unknown> {
   };
 }
 
-/** A database in which `internal` updates of the framework and `external` ones of the application have run. */
+/** Builds a database that has `internal` framework migrations and `external` application migrations. */
 async function makeHistoric(
   session: SqlSession,
   internal: number,
@@ -147,14 +147,14 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   afterEach(() => historic.close());
 
   const internals = Array.from({ length: INTERNAL_VERSION }, (_, at) => at + 1);
-  it.each(internals)('a database at internal version %i ends as a fresh one', async (internal) => {
+  it.each(internals)('migrates a database at internal version %i to the schema of a new one', async (internal) => {
     const external = internal % (EXTERNAL.length + 1);
     const past = (session: SqlSession) => makeHistoric(session, internal, external);
     expect(await upgraded(historic, past)).toEqual(expected);
   });
 
   it.each(EXTERNAL.map((_, at) => at))(
-    'a database from before update 2 with %i updates of its application ends as a fresh one',
+    'migrates a database from before migration 2, with %i application migrations, to the schema of a new one',
     async (external) => {
       const past = (session: SqlSession) => makeJoint(session, external);
       expect(await upgraded(historic, past)).toEqual(expected);

@@ -27,7 +27,7 @@ beforeEach(async () => {
 });
 
 it.each(['DELETE FROM schemas', 'DROP TABLE schemas'])(
-  'knows the updates again after %s, and applies those alone that are missing',
+  'restores the versions after %s, and applies only the missing migrations',
   async (accident) => {
     await update(2);
     await database.dataSource.transaction(async (manager) => {
@@ -48,7 +48,7 @@ it.each(['DELETE FROM schemas', 'DROP TABLE schemas'])(
   },
 );
 
-it('leaves a database alone that has no updates yet', async () => {
+it('does not change a database that has no migrations yet', async () => {
   expect(await refill()).toBeUndefined();
   expect(await update(1)).toMatchObject({ external: [1] });
 });

@@ -1,4 +1,4 @@
-/** Brings back which updates a database has, where somebody has deleted that from the table `schemas`. */
+/** Restores the record of applied migrations if it was deleted from the table `schemas`. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import {
@@ -19,10 +19,11 @@ const lowest = z.object({
 });
 
 /**
- * Fills the table anew by what the members ran last: an update is applied once all of them have it. Else each would apply
- * the first one again at its next start, and fail. To be called before this member writes its release into its row.
+ * Refills the table from the lowest versions in the member table, because a migration is applied once all members have
+ * it. Otherwise every member would rerun the first migration at its next start, and fail. Call this before this member
+ * writes its release to its row.
  *
- * @returns what was written; `undefined` where nothing was lost
+ * @returns the versions that were restored, or `undefined` if none were lost
  */
 export async function refillVersions(
   executor: SqlExecutor,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { readAhead } from './read-ahead.js';
 
-/** Notes what becomes of it. */
+/** A source that records its progress in `notes`. */
 async function* counted(notes: string[], last: number, failure?: Error) {
   try {
     for (let item = 1; item <= last; item += 1) {
@@ -15,7 +15,7 @@ async function* counted(notes: string[], last: number, failure?: Error) {
 }
 
 describe('readAhead', () => {
-  it('has the next item made while one is worked on, and no more', async () => {
+  it('fetches exactly one item ahead', async () => {
     const notes: string[] = [];
     for await (const item of readAhead(counted(notes, 3))) {
       await Promise.resolve();
@@ -24,13 +24,13 @@ describe('readAhead', () => {
     expect(notes).toEqual(['made 1', 'made 2', 'took 1', 'made 3', 'took 2', 'ended', 'took 3']);
   });
 
-  it('ends the source when the loop is left', async () => {
+  it('closes the source when the loop exits', async () => {
     const notes: string[] = [];
     for await (const item of readAhead(counted(notes, 9))) if (item === 2) break;
     expect(notes).toEqual(['made 1', 'made 2', 'made 3', 'ended']);
   });
 
-  it('fails behind the items that came before', async () => {
+  it("throws the source's error after the preceding items", async () => {
     const failure = new Error('the source broke');
     const taken: number[] = [];
     const read = async () => {

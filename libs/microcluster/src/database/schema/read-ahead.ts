@@ -1,9 +1,9 @@
-/** Has the next item fetched while the one before it is being worked on. */
+/** Prefetches the next item while the current one is being processed. */
 
 /**
- * The items of `source`, one ahead of whoever reads them. Leaving the loop ends `source`, after the item that it is at.
+ * Yields the items of `source`, fetching one item ahead. Leaving the loop closes `source` after the pending item.
  *
- * @throws what `source` does, when its turn comes
+ * @throws the error of `source`, after all items that preceded it
  */
 export async function* readAhead<Item>(
   source: AsyncIterable<Item>,
@@ -11,7 +11,7 @@ export async function* readAhead<Item>(
   const items = source[Symbol.asyncIterator]();
   const fetch = (): Promise<IteratorResult<Item, unknown>> => {
     const next = items.next();
-    // It is met when it is awaited, which may be later, or never.
+    // Prevent an unhandled rejection, because this promise is awaited later, or never.
     next.catch(() => undefined);
     return next;
   };

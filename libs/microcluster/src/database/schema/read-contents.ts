@@ -1,4 +1,4 @@
-/** Takes a database apart within one transaction, which sees one state of it however long it takes. */
+/** Reads a database as records, in one transaction, which sees a single snapshot however long it takes. */
 import { StoredText } from '@microcluster/dqlite';
 import { z } from 'zod';
 import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
@@ -21,9 +21,11 @@ import {
 } from './contents.js';
 import { isVirtualTable, withShadowTablesInOrder } from './virtual-tables.js';
 
-/** Rows travel in records of about this many bytes: few enough to hold, enough for few statements. */
+/**
+ * The approximate size of a record of rows: small enough to hold in memory, and large enough to need few statements.
+ */
 const RECORD_BYTES = 512 * 1024;
-/** What a value takes that is neither text nor blob. */
+/** The assumed size of a value that is neither text nor a blob. */
 const VALUE_BYTES = 8;
 
 const objectRow = z.tuple([
@@ -34,10 +36,10 @@ const objectRow = z.tuple([
 ]);
 
 /**
- * Yields each object of the schema in the order of its creation, each table followed by its rows with their rowids,
- * then the AUTOINCREMENT counters and the header fields. Every copy of a database is made from these records.
+ * Yields each schema object in creation order, with each table followed by its rows and their rowids. The AUTOINCREMENT
+ * counters and the header fields come last. Every copy of a database is built from these records.
  *
- * @param connection its transaction, which the caller has begun, is what is read
+ * @param connection a connection on which the caller has begun a transaction
  */
 export function readContents(
   connection: AnyConnection,
@@ -46,7 +48,7 @@ export function readContents(
   return readRecords(connection, options, (selection) => readRows(connection, selection, options));
 }
 
-/** As {@link readContents}, with all rows as SQL literals. */
+/** Like {@link readContents}, but yields all rows as SQL literals. */
 export function readContentsAsLiterals(
   connection: AnyConnection,
   options: CallLimits,
@@ -63,7 +65,7 @@ async function* readRecords<Rows>(
 ): AsyncGenerator<SchemaObject | Rows | TableCounter | HeaderField, void, undefined> {
   for (const object of await schemaObjects(connection, options)) {
     yield object;
-    // The rows of a virtual table are those of its shadow tables.
+    // A virtual table keeps its rows in its shadow tables.
     if (object.type !== 'table' || isVirtualTable(object)) continue;
     yield* rowsOf(await selectWholeTable(connection, object.name, options));
   }
@@ -81,7 +83,7 @@ export async function selectWholeTable(
   return { table, columns: copiedColumns(shape), rowid: shape.rowid };
 }
 
-/** The objects that have a statement, in the order of their creation. */
+/** The objects that have a CREATE statement, in creation order. */
 export async function schemaObjects(
   connection: AnyConnection,
   options: CallLimits,
@@ -99,7 +101,7 @@ export async function schemaObjects(
   return withShadowTablesInOrder(objects);
 }
 
-/** Whether the database counts AUTOINCREMENT keys. */
+/** Whether the database has the table of AUTOINCREMENT counters. */
 export async function hasSequences(
   connection: AnyConnection,
   options: CallLimits,
@@ -174,7 +176,7 @@ function bytesOf(row: readonly StoredValue[]): number {
   return size;
 }
 
-/** The AUTOINCREMENT counters. SQLite reads a counter as an integer, whichever class an UPDATE has stored it in. */
+/** The AUTOINCREMENT counters. SQLite reads a counter as an integer, whatever storage class an UPDATE has given it. */
 export async function readCounters(
   connection: AnyConnection,
   options: CallLimits,

@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => session.close());
 
-/** What a member does at its start: it tells what it runs, and learns whether it may go on. */
+/** Does what a member does at its start: stores its release, and checks whether it may proceed. */
 async function start(name: string) {
   const members = await exchangeReleases(session, {
     name,
@@ -54,7 +54,7 @@ async function expectUpgrade(): Promise<void> {
 }
 
 describe.each([2, 3, 4, 5, 6])('a cluster at internal version %i', (version) => {
-  it('waits for its last member, then goes on', async () => {
+  it('waits for its last member, then proceeds', async () => {
     for (const [index, update] of INTERNAL_UPDATES.slice(0, Math.min(version, 4)).entries()) {
       await update(session, TARGET);
       await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
@@ -79,7 +79,7 @@ describe.each([2, 3, 4, 5, 6])('a cluster at internal version %i', (version) => 
   });
 });
 
-describe('a cluster from before update 2', () => {
+describe('a cluster from before migration 2', () => {
   beforeEach(async () => {
     for (const sql of [
       'CREATE TABLE schemas (id INTEGER PRIMARY KEY AUTOINCREMENT NOT NULL, version INTEGER NOT NULL, updated_at DATETIME NOT NULL, UNIQUE (version))',
@@ -92,14 +92,14 @@ describe('a cluster from before update 2', () => {
     await insertMembers('schema', '1');
   });
 
-  it('waits for its last member, then goes on', async () => {
+  it('waits for its last member, then proceeds', async () => {
     await expectUpgrade();
     expect(
       await session.query(`SELECT name FROM sqlite_master WHERE name LIKE 'internal_%'`),
     ).toEqual([]);
   });
 
-  it('learns of joins and removals that old members make meanwhile', async () => {
+  it('tracks joins and removals by members on the old release', async () => {
     await start('a');
     await session.execute(`DELETE FROM internal_cluster_members WHERE name = 'b'`);
     await session.execute(
@@ -111,7 +111,7 @@ describe('a cluster from before update 2', () => {
   });
 });
 
-it('fails the start of a member whose row is gone', async () => {
+it('fails the start of a member whose row was deleted', async () => {
   await applySchemaUpdates(session, TARGET);
 
   await expect(start('a')).rejects.toThrow(/Updated 0 rows instead of 1/);

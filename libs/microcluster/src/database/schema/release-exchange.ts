@@ -1,4 +1,7 @@
-/** Writes which release this member runs, and reads what the others run, in a database of any age (protocol.md, "Schema versions"). */
+/**
+ * Stores this member's release and reads the other members' releases, on any schema version (protocol.md, "Schema
+ * versions").
+ */
 import { z } from 'zod';
 import { decodeExtensionsCell } from '../../protocol/extensions-cell.js';
 import { zeroTime } from '../../protocol/time.js';
@@ -10,18 +13,19 @@ import type { SchemaVersions } from '../tables/schema-versions.js';
 import { createSplitMembers, SPLIT_MEMBER_COLUMNS } from '../tables/split-members.js';
 import type { MemberRelease, Release } from './check-versions.js';
 
-/** What this member runs. */
+/** The release that this member runs. */
 export interface OwnRelease extends Release {
   readonly name: string;
 }
 
 /**
- * Stores our own release in our row and reads every member's, for `checkRelease`. When that finds us behind,
- * the caller must roll back: others would wait for the version that we stored.
- * Before update 5 the table has another name; before update 3 it has no extensions; before update 2 it
- * cannot hold split versions, so that a side table does (update 2 takes it over).
+ * Stores this member's release in its row, and reads all members' releases for `checkRelease`. If that check finds this
+ * member behind, the caller must roll back, or other members would wait for the stored version.
  *
- * @throws MicroclusterError when our row is gone: this member was removed while it was down.
+ * Older schemas differ. Before migration 5, the table has another name. Before migration 3, it has no extensions.
+ * Before migration 2, it cannot hold split versions, so a side table holds them until migration 2 merges it.
+ *
+ * @throws MicroclusterError if this member has no row, because it was removed while it was offline
  */
 export async function exchangeReleases(
   executor: SqlExecutor,
@@ -40,9 +44,9 @@ export async function exchangeReleases(
 }
 
 /**
- * The versions in our own row.
+ * The versions in the row of the member called `name`.
  *
- * @returns `undefined` when there is no such row, or the database is too old to tell the two versions apart
+ * @returns `undefined` if there is no such row, or if the schema is too old to separate the two versions
  */
 export async function storedVersions(
   executor: SqlExecutor,
@@ -89,7 +93,7 @@ const releaseRow = z
       row.api_extensions === undefined ? undefined : decodeExtensionsCell(row.api_extensions),
   }));
 
-/** Extensions are only read here: update 4 gives all members the same, so that the cluster waits once. */
+/** Only reads the extensions. Migration 4 gives all members the same list, so that the cluster waits only once. */
 async function exchange(
   executor: SqlExecutor,
   own: OwnRelease,
@@ -108,7 +112,10 @@ async function exchange(
   return rows.map((row) => releaseRow.parse(row));
 }
 
-/** Members of the old release keep writing the old table; two triggers carry their joins and removals over. */
+/**
+ * Members on the old release keep writing to the old table. Two triggers copy their joins and removals to the side
+ * table.
+ */
 async function createSideTable(executor: SqlExecutor): Promise<void> {
   if ((await columnsOf(executor, SIDE_TABLE)).size > 0) return;
   await createSplitMembers(executor, SIDE_TABLE);

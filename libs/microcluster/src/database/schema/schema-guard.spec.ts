@@ -1,4 +1,4 @@
-/** The guard on both engines, with updates as any implementation applies them. */
+/** Tests the guard on both engines, with migrations applied as any member applies them. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { zeroTime } from '../../protocol/time.js';
 import type { SchemaUpdate } from '../../settings/schema-update.js';
@@ -29,16 +29,16 @@ describe.each(ENGINES)('a guarded schema on $name', ({ open }) => {
   beforeAll(async () => {
     database = await open();
     await update(1);
-    await addMember('founder', 1, zeroTime());
+    await addMember('first', 1, zeroTime());
     await addMember('second', 2, new Date());
-    // Twice, as by two members that go back.
+    // Twice, as if two members rolled back.
     for (let time = 0; time < 2; time += 1) {
       await database.dataSource.transaction((manager) => guardSchema(executorOf(manager)));
     }
   });
   afterAll(() => database.close());
 
-  it('is not updated while a member works with it, and says so', async () => {
+  it('rejects a migration while a member still uses the schema, and reports why', async () => {
     const failure: unknown = await update(2).catch((error: unknown) => error);
     expect(failure).toMatchObject({
       message: expect.stringContaining('a member has gone back to an older release'),
@@ -50,7 +50,7 @@ describe.each(ENGINES)('a guarded schema on $name', ({ open }) => {
     expect(rows).toEqual([]);
   });
 
-  it('is updated once all have announced it, whatever a joiner under way has', async () => {
+  it('is migrated once all members have announced the version, ignoring a member that is still joining', async () => {
     await database.engine.run('UPDATE core_cluster_members SET schema_external = 2');
     await addMember('joiner', 1, zeroTime());
     expect(await update(2)).toEqual({ internal: [], external: [2] });

@@ -1,18 +1,19 @@
-/** Keeps a schema that members work with from being updated, by whichever implementation is about to do it. */
+/** Prevents any member, including a Go member, from migrating a schema that another member still uses. */
 import { zeroTime } from '../../protocol/time.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
 import { encodeTime } from '../sql/sql-time.js';
 
 const NAME = 'core_schema_guard';
-/** What an update fails with; members recognise it, and operators of the original read it. */
+/** The error of a blocked migration. It is stored in the trigger and matched by other members, so do not change it. */
 const REFUSAL = 'a member has gone back to an older release, and works with the present schema';
 
 /**
- * From now on, an update is refused that a member has not announced. Whoever takes its announcement back needs it:
- * another member may have seen it, and be about to update. The trigger stays, as it stops nothing that all have announced.
+ * Installs a trigger that rejects a migration unless all members have announced it. A member needs this when it
+ * withdraws its announcement, because another member may have seen the announcement and be about to migrate. The
+ * trigger can stay, because it never blocks a migration that all members have announced.
  *
- * The column `role` would tell a half-joined member more exactly, but later versions of the original drop it.
+ * The `role` column would identify half-joined members more precisely, but later versions of Microcluster drop it.
  */
 export async function guardSchema(executor: SqlExecutor): Promise<void> {
   await executor.execute(
@@ -24,7 +25,7 @@ export async function guardSchema(executor: SqlExecutor): Promise<void> {
   );
 }
 
-/** For a copy of the database, which nobody works with. */
+/** Removes the trigger from a copy of the database, which no member uses. */
 export async function removeSchemaGuard(
   connection: AnyConnection,
   options: CallLimits,
@@ -32,7 +33,7 @@ export async function removeSchemaGuard(
   await connection.run(`DROP TRIGGER IF EXISTS ${NAME}`, [], options);
 }
 
-/** Whether an update failed because a member has gone back to its release meanwhile. */
+/** Whether a migration failed because a member has rolled back to its previous release. */
 export function isRefusedByGuard(error: unknown): boolean {
   for (let current = error; current instanceof Error; current = current.cause) {
     if (current.message.includes(REFUSAL)) return true;

@@ -1,4 +1,7 @@
-/** Brings a database to this code's schema: the framework's updates first, the application's after them (protocol.md, "Schema versions"). */
+/**
+ * Migrates a database to this release's schema: first the framework's migrations, then the application's (protocol.md,
+ * "Schema versions").
+ */
 import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { MigrationInterface } from 'typeorm';
@@ -14,17 +17,17 @@ import { INTERNAL_UPDATES } from './core-schema.js';
 import { SchemaUpdateError } from './schema-update-error.js';
 import { misplacedUpdate, noteUpdates } from './update-order.js';
 
-/** What {@link applySchemaUpdates} brings a database to. */
+/** The schema that {@link applySchemaUpdates} migrates to. */
 export interface SchemaTarget {
-  /** The daemon's extension registry, internal names included. */
+  /** The daemon's API extensions, including the internal ones. */
   readonly extensions: readonly string[];
-  /** The application's updates in order; number n is the n-th. */
+  /** The application's migrations in order. Version n is the nth entry. */
   readonly external: readonly ExternalUpdate[];
-  /** Time recorded with each applied update. Default: now. */
+  /** The time to record with each applied migration. Default: now. */
   readonly now?: Date;
 }
 
-/** Which updates {@link applySchemaUpdates} has run, by number. */
+/** The versions of the migrations that {@link applySchemaUpdates} has run. */
 export interface AppliedUpdates {
   readonly internal: readonly number[];
   readonly external: readonly number[];
@@ -32,20 +35,20 @@ export interface AppliedUpdates {
 
 interface Update {
   readonly label: string;
-  /** Of a migration, as TypeORM calls it. */
+  /** The name of a TypeORM migration. */
   readonly name?: string;
   run(session: SqlSession): Promise<void>;
 }
 
 /**
- * Applies all missing updates: the internal ones in one transaction, then the external ones in another,
- * each recorded in the table `schemas`. Foreign keys are not enforced meanwhile, so that tables can be
- * rebuilt; rows that an external update leaves without their parents make it fail.
+ * Applies all missing migrations: the internal ones in one transaction, then the external ones in another. Each is
+ * recorded in the table `schemas`. Foreign keys are not enforced meanwhile, so that tables can be rebuilt, but an
+ * external migration fails if it leaves orphaned rows.
  *
- * @param session the connection to work on; no transaction may be open on it.
- * @returns the numbers of the updates that were missing.
- * @throws SchemaUpdateError naming the update that failed, or when the database is newer than this code;
- *   the transaction it happened in is rolled back whole.
+ * @param session a connection without an open transaction
+ * @returns the versions of the migrations that were applied
+ * @throws SchemaUpdateError if a migration fails, or if the database is newer than this release. The whole transaction
+ * is rolled back.
  */
 export async function applySchemaUpdates(
   session: SqlSession,
@@ -89,7 +92,7 @@ async function applyMissing(
       }
       await recordSchemaVersion(session, kind, version, now);
     }
-    // Where nothing was missing, it is the list that the data was made by, perhaps before there were notes.
+    // If no migration was missing, record the whole list: the database may predate the table of migration names.
     if (kind === 'external') await noteUpdates(session, names, missing.length === 0 ? 0 : have);
     return missing.map((_update, index) => have + index + 1);
   });

@@ -33,7 +33,7 @@ function dump(schemaOnly = false): Promise<string> {
   return dumpDatabase(engine, { schemaOnly, signal: timeLimit(60_000) });
 }
 
-/** Feeds `input` to SQLite's own shell; rejects when it complains. */
+/** Feeds `input` to the `sqlite3` shell. Rejects if the shell reports an error. */
 function shell(database: string, input: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = execFile('sqlite3', ['-bail', database], (error, stdout, stderr) => {
@@ -44,7 +44,7 @@ function shell(database: string, input: string): Promise<string> {
   });
 }
 
-/** Loads the dump with the shell; returns schema and rows of every table of the copy, and of the source. */
+/** Loads the dump with the shell, and returns the schema and rows of both the copy and the source. */
 async function loadedAndSource(): Promise<[unknown, unknown]> {
   const text = await dump();
   const copy = path.join(directory, 'copy.db');
@@ -115,7 +115,7 @@ describe('the core tables', () => {
     expect(loaded).toEqual(source);
   });
 
-  it('show as schema only on demand', async () => {
+  it('are dumped without rows if schemaOnly is set', async () => {
     await applySchemaUpdates(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
 
     const text = await dump(true);
@@ -127,7 +127,7 @@ describe('the core tables', () => {
   });
 });
 
-describe('a dump loads back to the same', () => {
+describe('a dump loads back unchanged', () => {
   it.each<[string, string[]]>([
     ['an empty database', []],
     ['rows without AUTOINCREMENT', ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1), (2)']],
@@ -256,7 +256,7 @@ describe('a dump loads back to the same', () => {
   });
 });
 
-it('is one snapshot', async () => {
+it('dumps from a single snapshot', async () => {
   await run(
     'PRAGMA journal_mode = WAL',
     'CREATE TABLE a (x)',

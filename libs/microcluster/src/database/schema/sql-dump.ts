@@ -1,4 +1,4 @@
-/** The database as SQL text that SQLite's own shell can load (protocol.md, "SQL"). */
+/** Dumps the database as SQL that the `sqlite3` shell can load (protocol.md, "SQL"). */
 import { sqlTokens } from '@microcluster/dqlite/internal';
 import { withConnection, type ConnectionSource } from '../sql/any-connection.js';
 import { mapTextLiterals, quoteName, quoteText, wrapLineEnds } from '../sql/sql-literals.js';
@@ -12,7 +12,7 @@ import {
 import { readContentsAsLiterals, schemaObjects } from './read-contents.js';
 import { isVirtualTable } from './virtual-tables.js';
 
-/** What is dumped. */
+/** What to dump. */
 export interface DumpOptions {
   /** Only the schema, without rows. */
   readonly schemaOnly: boolean;
@@ -20,12 +20,11 @@ export interface DumpOptions {
 }
 
 /**
- * Dumps every object in the order of its creation, each table followed by its rows, from one snapshot.
- * Virtual tables are entered into the schema table directly, as the shell does, since their content comes
- * with the tables they are made of.
+ * Dumps every object in creation order from one snapshot, with each table followed by its rows. Like the shell, it
+ * inserts virtual tables directly into the schema table, because their shadow tables hold their contents.
  *
- * @returns the text, each line ended by a newline (statements may span several).
- * @throws the database's error.
+ * @returns the SQL, with a newline after each statement. A statement may span several lines.
+ * @throws the database's error
  */
 export async function dumpDatabase(
   engine: ConnectionSource,

@@ -1,4 +1,4 @@
-/** The one record of who owns each table, and of what backup and restore do with it. */
+/** The single definition of who owns each table, and of how backup and restore treat it. */
 import { foldName } from '../sql/sql-literals.js';
 
 /** The owner of a table, and how it is backed up and restored. */

@@ -5,7 +5,7 @@ import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
 import { applySchemaUpdates } from './schema-updates.js';
 
-/** A migration that makes a table; TypeORM calls it by its `name`. */
+/** A migration that creates a table. TypeORM identifies it by its `name`. */
 function migration(name: string, table: string): ExternalUpdate {
   return class {
     readonly name = name;
@@ -34,26 +34,26 @@ beforeEach(async () => {
   await update(Notes, Authors);
 });
 
-it('refuses a migration that was put between those that have run, and would never run', async () => {
+it('rejects a migration inserted between applied ones, which would never run', async () => {
   await expect(update(Notes, Tags, Authors)).rejects.toThrow(
-    /^Failed to apply update 2: the database has CreateAuthors1800000000000 as update 2, and this release has CreateTags1750000000000 there; put new updates at the end/,
+    /^Failed to apply update 2: the database has CreateAuthors1800000000000 as migration 2, but this release has CreateTags1750000000000\. Append new migrations/,
   );
   expect(await update(Notes, Authors, Tags)).toMatchObject({ external: [3] });
 });
 
-it('refuses the data of another application with as many updates', async () => {
+it('rejects the data of another application with the same number of migrations', async () => {
   await expect(update(Tags, Authors)).rejects.toThrow(
-    'unless this is the state directory of another application',
+    'that this is not the state directory of another application',
   );
 });
 
-it('takes a migration that was renamed, or is a function now, for the same', async () => {
+it('accepts a migration that was renamed or replaced by a function', async () => {
   const renamed = migration('AddNotes1700000000000', 'notes');
   await expect(update(renamed, async () => undefined)).resolves.toMatchObject({ external: [] });
 });
 
-it('learns the order of data that is older than its notes', async () => {
+it('records the order for a database that predates the table of migration names', async () => {
   await database.engine.run('DROP TABLE core_schema_updates');
   await update(Notes, Authors);
-  await expect(update(Notes, Tags, Authors)).rejects.toThrow('put new updates at the end');
+  await expect(update(Notes, Tags, Authors)).rejects.toThrow('Append new migrations');
 });

@@ -1,20 +1,20 @@
 /**
- * Remembers which migration was which update. Versions are numbers in a list, so that a list in another order, or that of
- * another application, would pass for the same: an update would run twice, or never.
+ * Records the name of the migration at each version. Versions are only positions in a list. Without the names, a
+ * reordered list or another application's list would be accepted, and a migration would run twice or never.
  */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-/** Ours alone, made with its first row, and may be missing. */
+/** Go members do not use this table. It is created with its first row, so it may be missing. */
 const TABLE = 'core_schema_updates';
 const rowSchema = z.object({ version: z.coerce.number(), name: z.string() });
 
-/** TypeORM's migrations end with the time of their making, which stays when one is renamed; functions have none. */
+/** A TypeORM migration's name ends with a timestamp, which survives renaming. A migration function has none. */
 function stampOf(name: string | undefined): string | undefined {
   return /\d{13}$/.exec(name ?? '')?.[0];
 }
 
-/** The name of the first update, by which an application is known; `undefined` where that is a function. */
+/** The name of the first migration, which identifies the application. `undefined` if that migration is a function. */
 export async function firstUpdate(
   executor: Pick<SqlExecutor, 'query'>,
 ): Promise<string | undefined> {
@@ -24,17 +24,17 @@ export async function firstUpdate(
   return rows.map((row) => rowSchema.parse(row))[0]?.name;
 }
 
-/** Whether two names are those of different migrations. One that has no time in its name may be any. */
+/** Whether two names belong to different migrations. A name without a timestamp matches any other. */
 export function areDifferent(one: string | undefined, other: string | undefined): boolean {
   const [stamp, otherStamp] = [stampOf(one), stampOf(other)];
   return stamp !== undefined && otherStamp !== undefined && stamp !== otherStamp;
 }
 
 /**
- * Finds the first update that the database has and that is another one in this release.
+ * Finds the first applied migration that differs from this release's migration of the same version.
  *
- * @param names of the release's updates, in order
- * @param have how many of them the database has
+ * @param names the names of this release's migrations, in order
+ * @param have how many migrations the database has
  */
 export async function misplacedUpdate(
   executor: SqlExecutor,
@@ -55,15 +55,17 @@ export async function misplacedUpdate(
     });
   if (found === undefined) return undefined;
   const { name, version } = found;
-  const reason = `the database has ${name} as update ${version}, and this release has ${names[version - 1]} there; put new updates at the end of the list, and leave those before as they are, unless this is the state directory of another application`;
+  const reason = `the database has ${name} as migration ${version}, but this release has ${names[version - 1]}. Append new ` +
+    'migrations to the list, and do not reorder existing ones. Also check that this is not the state directory ' +
+    'of another application';
   return { version, reason };
 }
 
 /**
- * Notes which update each migration is.
+ * Records the name of each migration.
  *
- * @param names of all updates, in order
- * @param from how many of them are known already
+ * @param names the names of all migrations, in order
+ * @param from how many of them are already recorded
  */
 export async function noteUpdates(
   executor: SqlExecutor,
@@ -77,7 +79,7 @@ export async function noteUpdates(
   await executor.execute(
     `CREATE TABLE IF NOT EXISTS ${TABLE} (version INTEGER PRIMARY KEY NOT NULL, name TEXT NOT NULL)`,
   );
-  // Replaced where a backup was restored that lacked the update; a start that finds all as it is writes nothing.
+  // Replace a row if a restored backup lacked that migration. If all rows are up to date, this writes nothing.
   await executor.execute(
     `INSERT OR REPLACE INTO ${TABLE} (version, name)
        SELECT json_extract(value, '$.version') AS v, json_extract(value, '$.name') AS n FROM json_each(?)

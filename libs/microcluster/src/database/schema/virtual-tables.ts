@@ -20,7 +20,7 @@ export function isVirtualTable({ sql }: SchemaObject): boolean {
   return /^CREATE VIRTUAL TABLE\b/i.test(sql);
 }
 
-/** The shadow tables of `table` among `objects`; none unless it is a virtual table. */
+/** The shadow tables of `table` among `objects`. Empty unless it is a virtual table. */
 export function shadowTablesOf(
   table: SchemaObject,
   objects: readonly SchemaObject[],
@@ -29,7 +29,7 @@ export function shadowTablesOf(
   const words = [...sqlTokens(table.sql)].map(({ text }) => foldName(text));
   // SQLite stores the statement as CREATE VIRTUAL TABLE name USING module.
   const suffixes = SHADOW_SUFFIXES.get(words[5] ?? '') ?? [];
-  // With a content option, a table with that suffix is the application's own.
+  // If the table has a content option, a table with that suffix belongs to the application.
   const hasContentOption = words.some((word, at) => word === 'content' && words[at + 1] === '=');
   const names = suffixes
     .filter((suffix) => suffix !== 'content' || !hasContentOption)
@@ -38,7 +38,7 @@ export function shadowTablesOf(
 }
 
 /**
- * Moves each shadow table directly behind its virtual table, which creates it. VACUUM reorders a schema so that shadow
+ * Moves each shadow table directly after its virtual table, which creates it. VACUUM reorders a schema so that shadow
  * tables come first.
  */
 export function withShadowTablesInOrder(objects: readonly SchemaObject[]): SchemaObject[] {

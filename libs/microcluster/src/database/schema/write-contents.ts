@@ -1,4 +1,4 @@
-/** Puts a database together from its records, within a transaction of the caller. */
+/** Builds a database from its records, in the caller's transaction. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
 import { foldName, quoteName } from '../sql/sql-literals.js';
@@ -17,21 +17,21 @@ import {
 import { hasSequences, schemaObjects } from './read-contents.js';
 import { isVirtualTable } from './virtual-tables.js';
 
-/** Every dqlite server takes them. */
+/** A number of parameters that every dqlite server accepts. */
 const USUAL_PARAMETERS = 250;
 
-/** What was written. */
+/** How many tables and rows were written. */
 export interface WrittenContents {
   readonly tables: number;
   readonly rows: number;
 }
 
 /**
- * Makes the objects and rows of `records`, tables first; indexes, triggers and views come last, so that no
- * trigger fires for rows that were there before. Foreign keys must not be enforced on the connection.
+ * Creates the objects and rows in `records`. Tables come first. Indexes, triggers and views come last, so that no
+ * trigger fires for the copied rows. Foreign keys must be off on the connection.
  *
- * @param isWanted leaves out everything that belongs to a table, by the table's name
- * @throws MicroclusterError `BAD_REQUEST` for a record that no database yields; the database's own errors
+ * @param isWanted receives a table's name, and returns false to skip everything that belongs to that table
+ * @throws MicroclusterError `BAD_REQUEST` for a record that no database could have produced, or the database's error
  */
 export async function writeContents(
   connection: AnyConnection,
@@ -61,14 +61,14 @@ export async function writeContents(
   return { tables: tables.length, rows };
 }
 
-/** Drops every table that is `isWanted`, with what belongs to it, and every view. */
+/** Drops every table and view that `isWanted` accepts, including their indexes and triggers. */
 export async function dropContents(
   connection: AnyConnection,
   isWanted: (table: string) => boolean,
   options: CallLimits,
 ): Promise<void> {
   const objects = (await schemaObjects(connection, options)).filter(({ table }) => isWanted(table));
-  // Views first, as they may name tables; virtual tables take the tables that they are made of with them.
+  // Drop views first, because they may refer to tables. Dropping a virtual table also drops its shadow tables.
   const order = [
     ...objects.filter(({ type }) => type === 'view'),
     ...objects.filter(isVirtualTable),
@@ -95,7 +95,7 @@ async function tableNames(connection: AnyConnection, options: CallLimits): Promi
   return new Set(objects.filter(({ type }) => type === 'table').map(({ name }) => foldName(name)));
 }
 
-/** A shadow table exists already, because its virtual table has created it. Its initial rows are deleted. */
+/** A shadow table already exists, because its virtual table has created it. Its initial rows are deleted. */
 async function createTable(
   connection: AnyConnection,
   table: SchemaObject,
@@ -119,9 +119,9 @@ async function create(
   const [word, ...rest] = statements[0]?.opening ?? [];
   const isOne = statements.length === 1 && word === 'CREATE' && rest.includes(type.toUpperCase());
   if (isOne) await connection.run(sql, [], options);
-  // What is wanted was decided by the names in the record, which the statement need not keep to.
+  // `isWanted` saw only the names in the record, so verify that the statement created exactly that object.
   if (!isOne || !(await isPresent(connection, object, options))) {
-    const reason = `The statement of the ${type} "${name}" does not make one`;
+    const reason = `The statement for the ${type} "${name}" does not create that object`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
 }
@@ -139,7 +139,7 @@ async function isPresent(
   return Number(rows[0]?.[0]) === 1;
 }
 
-/** In statements of few different lengths, so that each is prepared once. */
+/** Uses only a few different statement lengths, so that prepared statements are reused. */
 async function insertValues(
   connection: AnyConnection,
   { table, columns, rows }: TableValues,
@@ -175,7 +175,8 @@ async function insertLiterals(
 }
 
 /**
- * Sets `counters`, and deletes the other counters of `tables`: inserting rows creates one even where the original had none.
+ * Sets `counters`, and deletes the other counters of `tables`. Inserting rows creates a counter even if the original
+ * had none.
  */
 export async function replaceCounters(
   connection: AnyConnection,

@@ -1,28 +1,28 @@
-/** A connection to any database: one of an engine, or one to a file that is a backup. */
+/** A connection to any database: either to an engine, or to a backup file. */
 import type { SqlParameter } from '@microcluster/dqlite';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-/** Limits of one call. */
+/** The signal and deadline of one call. */
 export interface CallLimits {
   readonly signal?: AbortSignal;
-  /** Milliseconds after which the call is given up. Default: the engine's. */
+  /** The timeout of the call. Default: the engine's. */
   readonly deadlineMs?: number;
 }
 
-/** The outcome of one statement. */
+/** The result of one statement. */
 export interface AnyResult {
-  /** Names of the result columns; may be empty when there are no rows. */
+  /** The names of the result columns. May be empty if there are no rows. */
   readonly columns: readonly string[];
   readonly rows: readonly (readonly unknown[])[];
   readonly rowsAffected: number;
 }
 
-/** What is bound to a statement. */
+/** A value that can be bound to a statement. */
 export type BoundValue = Exclude<SqlParameter, boolean | Date>;
 
 /** A connection that belongs to one caller until it is released. */
 export interface AnyConnection {
-  /** How many parameters it likes to be given at once; where it does not say, as many as every dqlite server takes. */
+  /** The preferred number of parameters per statement. Default: a number that every dqlite server accepts. */
   readonly usualParameters?: number;
   run(sql: string, parameters?: readonly BoundValue[], options?: CallLimits): Promise<AnyResult>;
   stream(
@@ -33,16 +33,16 @@ export interface AnyConnection {
   begin(mode: 'immediate' | 'deferred', options?: CallLimits): Promise<void>;
   commit(options?: CallLimits): Promise<void>;
   rollback(options?: CallLimits): Promise<void>;
-  /** Rolls an open transaction back; with `error` the connection is not used again. */
+  /** Rolls back any open transaction. If `error` is given, the connection is not reused. */
   release(error?: Error): Promise<void>;
 }
 
-/** What lends connections, as every engine does. */
+/** A source of connections, such as an engine. */
 export interface ConnectionSource {
   acquire(options?: CallLimits): Promise<AnyConnection>;
 }
 
-/** Lends a connection of `engine` to `work`, and takes it back on every path. */
+/** Runs `work` with a connection from `engine`, and always releases it. */
 export async function withConnection<T>(
   engine: ConnectionSource,
   signal: AbortSignal,
@@ -56,7 +56,7 @@ export async function withConnection<T>(
   }
 }
 
-/** Statements with rows by column name. */
+/** An executor that returns rows as objects keyed by column name. */
 export function executorOn(
   connection: AnyConnection,
   options: CallLimits,

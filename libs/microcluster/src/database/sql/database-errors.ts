@@ -1,43 +1,43 @@
-/** The errors of the core tables, with the texts that members of every make know (protocol.md, "Join token"). */
+/** The errors of the core tables. Their messages are compatible with Go members (protocol.md, "Join token"). */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';
 
-/** Another row has the name, the address or the certificate already: 409. */
+/** 409: another row already has this name, address or certificate. */
 export function memberExists(column: 'name' | 'address' | 'certificate'): MicroclusterError {
   const reason = `This "core_cluster_members" entry already exists (same ${column})`;
   if (column === 'certificate') return specificError('CERTIFICATE_TAKEN', reason);
   return new MicroclusterError('CONFLICT', { reason });
 }
 
-/** No such member row: 404. */
+/** 404: the member has no row. */
 export function memberNotFound(): MicroclusterError {
   return new MicroclusterError('RECORD_NOT_FOUND', { what: 'CoreClusterMember' });
 }
 
-/** The row of this member is gone, so it was removed while it was down: the start fails. */
+/** This member has no row, because it was removed while it was offline. Its start fails. */
 export function ownRowMissing(name: string): MicroclusterError {
   const reason = `Failed to update schema version when joining cluster: Updated 0 rows instead of 1 (member "${name}" is not in the member table)`;
   return new MicroclusterError('FAILED', { reason });
 }
 
-/** A token of that name exists: 409. */
+/** 409: a token with this name exists. */
 export function tokenExists(name: string): MicroclusterError {
   const reason = `A token for "${name}" exists already, revoke it first: UNIQUE constraint failed: core_token_records.name`;
   return new MicroclusterError('CONFLICT', { reason });
 }
 
-/** The token's time is over: 403. */
+/** 403: the token has expired. */
 export function tokenExpired(): MicroclusterError {
   return new MicroclusterError('FORBIDDEN', { reason: 'Token expired' });
 }
 
-/** Another joiner has presented the token and is still on its way: 409. */
+/** 409: another member has presented the token and is still joining. */
 export function tokenInUse(name: string): MicroclusterError {
-  const reason = `The token for "${name}" is being used by another join; wait until it ends, or issue a new token`;
+  const reason = `The token for "${name}" is being used by another join. Wait for that join to finish, or issue a new token`;
   return new MicroclusterError('CONFLICT', { reason });
 }
 
-/** No such token, or spent: 404. */
+/** 404: the token does not exist, or is spent. */
 export function tokenNotFound(): MicroclusterError {
   return new MicroclusterError(
     'RECORD_NOT_FOUND',

@@ -1,12 +1,12 @@
-/** An engine for work that becomes a part of a transaction which somebody else has begun, and ends. */
+/** An engine whose statements join a transaction that the caller begins and ends. */
 import type { SqlConnection, SqlEngine } from '@microcluster/dqlite';
 import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 
 /**
- * Everything that is done on the engine is done in the open transaction of `connection`. Its own transactions end
- * without effect: one that fails must make the caller roll back.
+ * Returns an engine that runs every statement in the open transaction of `connection`. Its own BEGIN, COMMIT and
+ * ROLLBACK do nothing, so the caller must roll back if a transaction on it fails.
  *
- * @param engine the one that `connection` belongs to
+ * @param engine the engine that `connection` belongs to
  */
 export function engineWithin(engine: SqlEngine, connection: SqlConnection): SqlEngine {
   return new EngineWithin(engine, new PartOfTransaction(connection));

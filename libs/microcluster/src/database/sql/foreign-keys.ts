@@ -1,17 +1,17 @@
-/** Switches the enforcement of foreign keys off around schema updates, without letting orphans through. */
+/** Disables foreign key enforcement during migrations, and detects the orphaned rows that they leave. */
 import type { SqlSession } from './sql-session.js';
 
-/** What the work under {@link withoutForeignKeys} may use. */
+/** Passed to the callback of {@link withoutForeignKeys}. */
 export interface UnenforcedScope {
-  /** Runs `work` and rejects when it leaves rows without their parents that had them, or none, before. */
+  /** Runs `work`, and rejects if it introduces foreign key violations. Existing violations are ignored. */
   guarded(work: () => Promise<void>): Promise<void>;
 }
 
 /**
- * Runs `work` with foreign keys off on `session` and restores the setting on every path. The setting has
- * no effect inside a transaction, so none may be open.
+ * Runs `work` with foreign keys off on `session`, and always restores the setting. The session must have no open
+ * transaction, because SQLite ignores the setting inside one.
  *
- * @throws Error when the session ignores the setting, or `work`'s own error.
+ * @throws Error if the session ignores the setting, or the error of `work`
  */
 export async function withoutForeignKeys<T>(
   session: SqlSession,
@@ -22,7 +22,7 @@ export async function withoutForeignKeys<T>(
   try {
     if (await readSetting(session)) {
       throw new Error(
-        'Foreign keys stay enforced on this connection; close its open transaction first',
+        'Cannot disable foreign keys on this connection. End its open transaction first',
       );
     }
     return await work({ guarded: (update) => guarded(session, update) });

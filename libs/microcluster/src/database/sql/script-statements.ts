@@ -7,14 +7,14 @@ import { refuseHiddenLines } from './sql-splitter.js';
 const MAX_STATEMENT_LENGTH = 16 * 1024 * 1024;
 
 export interface ScriptStatement extends StatementText {
-  /** The line on which it starts, from 1. */
+  /** The line on which the statement starts, counted from 1. */
   readonly line: number;
 }
 
 /**
- * The statements of the text that `chunks` make up, wherever the chunks are cut.
+ * Yields the statements of the script in `chunks`, regardless of where the chunk boundaries fall.
  *
- * @throws InvalidValueError for a statement that is too long, and as {@link refuseHiddenLines}
+ * @throws InvalidValueError if a statement is too long, or as {@link refuseHiddenLines} does
  */
 export async function* scriptStatements(
   chunks: AsyncIterable<string>,

@@ -27,7 +27,7 @@ async function names(): Promise<unknown[]> {
 }
 
 describe('results', () => {
-  it('are one per statement, as the protocol shapes them', async () => {
+  it("are one per statement, in the protocol's format", async () => {
     expect(
       await batch(
         `INSERT INTO t (name) VALUES ('a;b'), ('c'); SELECT id, name FROM t ORDER BY id; SELECT 1 WHERE 0`,
@@ -63,7 +63,7 @@ describe('results', () => {
     expect(await names()).toEqual(['a']);
   });
 
-  it('hold long integers exactly and blobs as texts', async () => {
+  it('hold large integers exactly, and blobs as strings', async () => {
     await batch(`INSERT INTO t (id, data) VALUES (9007199254740993, X'616263')`);
 
     const [result] = (await batch('SELECT id, data FROM t')) ?? [];
@@ -87,7 +87,7 @@ describe('results', () => {
 });
 
 describe('transactions', () => {
-  it('commit each statement on its own, so that earlier ones stay when a later one fails', async () => {
+  it('commit each statement separately, so that earlier ones remain if a later one fails', async () => {
     await expect(
       batch(`INSERT INTO t (name) VALUES ('a'); INSERT INTO t (name) VALUES ('a'); SELECT 1`),
     ).rejects.toThrow(
@@ -96,7 +96,7 @@ describe('transactions', () => {
     expect(await names()).toEqual(['a']);
   });
 
-  it('undo everything on demand', async () => {
+  it('roll back the whole batch if the transaction option is set', async () => {
     await expect(batch(`INSERT INTO t (name) VALUES ('a'); SELECT broken`, true)).rejects.toThrow(
       /statement 2 of 2/,
     );
@@ -118,7 +118,7 @@ describe('transactions', () => {
     expect(await names()).toEqual(['b']);
   });
 
-  it('know savepoints', async () => {
+  it('support savepoints', async () => {
     await batch(
       `BEGIN; INSERT INTO t (name) VALUES ('a'); SAVEPOINT s; INSERT INTO t (name) VALUES ('b'); ROLLBACK TO s; RELEASE s; COMMIT`,
     );
@@ -131,14 +131,14 @@ describe('transactions', () => {
     ['COMMIT', /cannot commit - no transaction is active/],
     ['ROLLBACK', /cannot rollback - no transaction is active/],
     ['SAVEPOINT s', /a savepoint needs an open transaction/],
-  ])('are refused with status 400 when they do not fit: %s', async (query, message) => {
+  ])('are rejected with status 400 if they are invalid: %s', async (query, message) => {
     await expect(batch(query)).rejects.toMatchObject({
       status: 400,
       message: expect.stringMatching(message),
     });
   });
 
-  it('leave no lock behind when a query is refused', async () => {
+  it('leave no lock behind when a query is rejected', async () => {
     await expect(batch('BEGIN; SELECT 1')).rejects.toThrow(/open/);
 
     await batch(`INSERT INTO t (name) VALUES ('a')`);
@@ -160,7 +160,7 @@ describe('errors', () => {
     await expect(batch('')).rejects.toMatchObject({ status: 400, message: 'No query provided' });
   });
 
-  it('are 400 for what SQLite cannot read, and name the kind of statement', async () => {
+  it('are 400 for invalid SQL, and name the kind of statement', async () => {
     await expect(batch('SELECT broken')).rejects.toMatchObject({
       status: 400,
       message: expect.stringMatching(/^Failed to execute query: .*no such column: broken/),
@@ -171,7 +171,7 @@ describe('errors', () => {
     });
   });
 
-  it('end a query whose caller has gone', async () => {
+  it('include the abort of a query by its caller', async () => {
     const caller = new AbortController();
     const endless = runSqlBatch(
       engine,

@@ -11,23 +11,23 @@ import {
 } from './any-connection.js';
 import { writtenStatements, type SqlStatement } from './sql-splitter.js';
 
-/** How a batch is run. */
+/** The options of a batch. */
 export interface SqlBatchOptions {
-  /** Ends the batch; what has not been committed by then is rolled back. */
+  /** Aborts the batch. Uncommitted statements are rolled back. */
   readonly signal: AbortSignal;
-  /** Run everything in one transaction, which the batch may then not end itself. Default `false`. */
+  /** Runs all statements in one transaction, which they must not end themselves. Default `false`. */
   readonly transaction?: boolean;
 }
 
 /**
- * Runs a text of statements, one after another on one connection. Each statement is a transaction of its
- * own, unless the text says `BEGIN` and `COMMIT`, or `options.transaction` asks for a single one. When one
- * fails, an open transaction is rolled back; statements that were committed before stay so.
+ * Runs the statements in `query` in order on one connection. Each statement commits separately, unless the query has
+ * `BEGIN` and `COMMIT` or `options.transaction` is set. If a statement fails, the open transaction is rolled back, and
+ * earlier commits remain.
  *
- * @returns one result per statement, `null` for a text of separators and comments only.
- * @throws MicroclusterError 400 for an empty text, for SQL that SQLite refuses, and for a text that leaves
- *   its transaction open; other failures of the database keep their status. The text begins with
- *   `Failed to execute query` for statements that return rows, `Failed to exec query` for others.
+ * @returns one result per statement, or `null` if the query has only separators and comments
+ * @throws MicroclusterError 400 for an empty query, for SQL that SQLite rejects, and for a query that leaves its
+ * transaction open. Other database errors keep their status. The message starts with `Failed to execute query` for a
+ * statement that returns rows, and with `Failed to exec query` otherwise.
  */
 export async function runSqlBatch(
   engine: ConnectionSource,
@@ -59,7 +59,7 @@ export class BatchRun {
   hasCommitted = false;
   private inTransaction = false;
 
-  /** @param single whether all statements are one transaction */
+  /** @param single whether all statements run in one transaction */
   constructor(
     private readonly connection: AnyConnection,
     private readonly limits: CallLimits,
@@ -70,7 +70,7 @@ export class BatchRun {
     if (this.single) await this.connection.begin('immediate', this.limits);
   }
 
-  /** @param position where the statement is, for its error */
+  /** @param position the statement's position in the batch, for the error message */
   async run(statement: SqlStatement, position: string): Promise<SqlResult> {
     try {
       return await this.step(statement);
@@ -161,7 +161,7 @@ function failed(statement: SqlStatement, cause: unknown, which: string): Error {
   const verb = statement.returnsRows ? 'execute' : 'exec';
   const detail = errorMessage(cause);
   const reason = `Failed to ${verb} query: ${detail} (${which})`;
-  // What SQLite itself refuses is the sender's mistake; everything else keeps the status of its cause.
+  // An error from SQLite itself is the client's mistake. Any other error keeps the status of its cause.
   const isMistake =
     cause instanceof Error &&
     'code' in cause &&
@@ -176,8 +176,8 @@ function badRequest(reason: string): MicroclusterError {
 }
 
 /**
- * A cell of a result as JSON shows it (protocol.md, "SQL"): numbers (`bigint` beyond 2^53), texts, booleans and null stay; times become RFC 3339, blobs texts, and the
- * infinities, which JSON lacks, the texts `+Inf` and `-Inf`.
+ * Converts a result cell for JSON (protocol.md, "SQL"). Numbers (`bigint` beyond 2^53), strings, booleans and null are
+ * unchanged. Times become RFC 3339, and blobs become strings. JSON has no infinities, so they become `+Inf` and `-Inf`.
  */
 export function jsonCell(cell: unknown): unknown {
   if (cell instanceof Date) return formatTime(cell);

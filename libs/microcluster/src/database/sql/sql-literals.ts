@@ -1,4 +1,4 @@
-/** Values and names as SQL text that loads back to the same. */
+/** Formats values and names as SQL that loads back unchanged. */
 import { sqlTokens } from '@microcluster/dqlite/internal';
 
 /** Names that must be quoted. */
@@ -15,12 +15,12 @@ const SQL_KEYWORDS: ReadonlySet<string> = new Set(
   VACUUM VALUES VIEW VIRTUAL WHEN WHERE WINDOW WITH WITHOUT WITHIN`.split(/\s+/),
 );
 
-/** A text as a literal. */
+/** Formats a string as an SQL literal. */
 export function quoteText(text: string): string {
   return wrapLineEnds(`'${text.replaceAll("'", "''")}'`);
 }
 
-/** A name, in double quotes where SQLite needs them. */
+/** Double-quotes a name if SQLite requires it. */
 export function quoteName(name: string): string {
   const isPlain = /^[A-Za-z_]\w*$/.test(name) && !SQL_KEYWORDS.has(name.toUpperCase());
   return isPlain ? name : quoteAlways(name);
@@ -31,26 +31,26 @@ export function foldName(name: string): string {
   return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-/** A name in double quotes. */
+/** Double-quotes a name. */
 export function quoteAlways(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }
 
-/** 2^300: multiplying and dividing by it is exact, and SQLite of any age reads this text as exactly it. */
+/** 2^300. Multiplying and dividing by it is exact, and every SQLite version parses this literal exactly. */
 const SCALE = '2.037035976334486e+90';
 
-/** The greatest number below infinity. */
+/** The largest finite number. */
 const GREATEST = '1.7976931348623157e308';
 
 /**
- * An SQL expression for the literal of a column's value. SQLite's `quote` does most of it, except that
+ * An SQL expression that formats a column's value as a literal. It uses SQLite's `quote()`, and works around three
+ * problems:
  *
- * - it cuts texts at a zero character;
- * - it has no literal for infinities;
- * - older versions, the one that loads the dump perhaps, misread some numbers below 1e-290; they become quotients.
+ * - `quote()` truncates text at a NUL character.
+ * - `quote()` has no literal for infinities.
+ * - Older versions, which may load the dump, misread some numbers below 1e-290. These are written as quotients.
  *
- * Being an expression, the result has no declared type, so that the wire carries every value as it is
- * (dqlite-protocol.md, "Values").
+ * An expression has no declared type, so the wire protocol sends its value unchanged (dqlite-protocol.md, "Values").
  */
 export function cellLiteralSql(column: string): string {
   const cell = quoteAlways(column);
@@ -67,7 +67,7 @@ export function cellLiteralSql(column: string): string {
     ELSE quote(${cell}) END`;
 }
 
-/** Replaces each text literal in `sql`, given with its quotes, by what `replace` returns for it. */
+/** Replaces each string literal in `sql` with the result of `replace`, which receives the literal with its quotes. */
 export function mapTextLiterals(sql: string, replace: (literal: string) => string): string {
   let result = '';
   let copied = 0;
@@ -80,8 +80,8 @@ export function mapTextLiterals(sql: string, replace: (literal: string) => strin
 }
 
 /**
- * Keeps a literal on one line: its line feeds and carriage returns are written as escapes that the text does
- * not contain otherwise, and put back by `replace`. Literals other than texts are returned as they are.
+ * Keeps a string literal on one line. Line feeds and carriage returns become escape sequences that do not otherwise
+ * occur in the string, and SQL's `replace()` restores them. Other literals are returned unchanged.
  */
 export function wrapLineEnds(literal: string): string {
   return wrapCharacter(wrapCharacter(literal, '\n', 'n', 10), '\r', 'r', 13);

@@ -1,17 +1,17 @@
-/** The little that this folder asks of a database besides statements: a pinned connection, a transaction. */
+/** A pinned connection that can run transactions. */
 import type { QueryRunner } from 'typeorm';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /**
- * One connection. Statements outside of {@link transaction} are committed one by one; settings
- * (`PRAGMA`) made there hold for the transactions that follow on the same session.
+ * One connection. Statements outside {@link transaction} commit individually. A `PRAGMA` that is set outside a
+ * transaction applies to the session's later transactions.
  */
 export interface SqlSession extends SqlExecutor {
-  /** The same connection as TypeORM migrations want it; absent where no TypeORM is involved. */
+  /** The same connection as a query runner, for TypeORM migrations. Absent if the session does not use TypeORM. */
   readonly queryRunner?: QueryRunner;
-  /** Runs `work` in an immediate transaction: committed when it resolves, rolled back when it rejects. */
+  /** Runs `work` in an immediate transaction. Commits if `work` resolves, and rolls back if it rejects. */
   transaction<T>(work: () => Promise<T>): Promise<T>;
 }
 
-/** Lends a session to `work` and takes it back on every path. */
+/** Runs `work` with a session, and always releases it. */
 export type WithSession = <T>(work: (session: SqlSession) => Promise<T>) => Promise<T>;

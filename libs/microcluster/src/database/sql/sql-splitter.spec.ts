@@ -26,7 +26,7 @@ describe('splitting', () => {
     ],
     ['an open comment', 'select 1 /* open; select 2', ['select 1']],
     ['an open literal', "select 'open; select 2", ["select 'open; select 2"]],
-    ['a dash that is no comment', 'select 1 - -1; select 2', ['select 1 - -1', 'select 2']],
+    ['a dash that is not a comment', 'select 1 - -1; select 2', ['select 1 - -1', 'select 2']],
     [
       'a transaction',
       'BEGIN; insert into t values(1); END;',
@@ -48,14 +48,14 @@ describe('splitting', () => {
     expect(texts(`select 1; ${trigger};\nselect 2;`)).toEqual(['select 1', trigger, 'select 2']);
   });
 
-  it('does not take other CREATE statements for triggers', () => {
+  it('does not mistake other CREATE statements for triggers', () => {
     expect(
       texts('CREATE TABLE trigger_begin (a); CREATE VIEW v AS SELECT 1; SELECT 2'),
     ).toHaveLength(3);
     expect(texts('CREATE TRIGGER broken; SELECT 2')).toHaveLength(2);
   });
 
-  it('finds the same statements whatever stands between them', () => {
+  it('finds the same statements with any separators and comments between them', () => {
     const statement = fc.constantFrom(
       "select ';'",
       'select "a;b"',
@@ -73,7 +73,7 @@ describe('splitting', () => {
     );
   });
 
-  it('survives any text, and loses none of its words', () => {
+  it('accepts any input, and returns only substrings of it', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...`a;'"[]\`-/*\n ()`) }), (text) => {
         for (const statement of texts(text)) expect(text).toContain(statement);
@@ -105,13 +105,13 @@ describe('statements that return rows', () => {
   });
 });
 
-describe('a text that somebody has written', () => {
+describe('SQL written by an operator', () => {
   it.each([
     '-- first data\rINSERT INTO a VALUES (1);\rINSERT INTO a VALUES (2);\r',
     'SELECT 1; -- one\rSELECT 2',
     'SELECT 1, -- one\r2;\nSELECT 3',
-  ])('is refused where a comment hides what follows it: %j', (text) => {
-    expect(() => writtenStatements(text)).toThrow('line ends of Unix');
+  ])('is rejected if a comment hides the following lines: %j', (text) => {
+    expect(() => writtenStatements(text)).toThrow('Unix line endings');
   });
 
   it.each([
@@ -119,7 +119,7 @@ describe('a text that somebody has written', () => {
     ["INSERT INTO a VALUES ('-- \ra')", 1],
     ['SELECT 1;\rSELECT 2;\r', 2],
     ['SELECT 1 -- one\r', 1],
-  ])('is split where none does: %j', (text, count) => {
+  ])('is split if no comment hides a line: %j', (text, count) => {
     expect(writtenStatements(text)).toHaveLength(count);
   });
 });

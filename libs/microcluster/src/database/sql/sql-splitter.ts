@@ -1,4 +1,4 @@
-/** The statements of a text of SQL, and what running each takes (protocol.md, "SQL"). */
+/** Splits SQL into statements, and determines how to run each (protocol.md, "SQL"). */
 import {
   splitStatements as split,
   sqlTokens,
@@ -9,17 +9,17 @@ import { InvalidValueError } from '../../errors/invalid-value-error.js';
 
 /** One statement of a batch. */
 export interface SqlStatement {
-  /** Its text, without the semicolon and without comments before and after it. */
+  /** The statement, without the semicolon and without leading and trailing comments. */
   readonly sql: string;
-  /** Its first words in upper case, at most three: `CREATE TEMP TRIGGER`. */
+  /** Up to three leading words in uppercase, such as `CREATE TEMP TRIGGER`. */
   readonly opening: readonly string[];
-  /** Whether it returns rows, judged by its text. */
+  /** Whether the statement returns rows, judging by its SQL. */
   readonly returnsRows: boolean;
 }
 
 /**
- * Splits at semicolons outside of literals, quoted identifiers, comments and trigger bodies. Parts that
- * contain nothing but white space and comments are dropped.
+ * Splits at semicolons outside literals, quoted identifiers, comments and trigger bodies. Drops parts that contain only
+ * whitespace and comments.
  */
 export function splitStatements(text: string): SqlStatement[] {
   return split(text).map(describeStatement);
@@ -30,24 +30,28 @@ export function describeStatement({ sql, tokens }: StatementText): SqlStatement 
 }
 
 /**
- * As {@link splitStatements}, for a text that somebody has written.
+ * Like {@link splitStatements}, for SQL written by an operator.
  *
- * @throws InvalidValueError as {@link refuseHiddenLines}
+ * @throws InvalidValueError as {@link refuseHiddenLines} does
  */
 export function writtenStatements(text: string): SqlStatement[] {
   refuseHiddenLines(text);
   return splitStatements(text);
 }
 
-/** @throws InvalidValueError when lines end as on old Macs: to SQLite, all that follows a comment belongs to it */
+/**
+ * @throws InvalidValueError if a line comment ends with a lone carriage return. SQLite would treat the following lines
+ * as part of the comment.
+ */
 export function refuseHiddenLines(text: string): void {
   if (!hidesLines(text)) return;
   throw new InvalidValueError(
-    'lines of the SQL end as on old Macs, so that a comment hides those after it; save it with the line ends of Unix',
+    'the SQL has carriage returns (CR) as line endings, so a comment hides the lines after it. Save it with ' +
+      'Unix line endings',
   );
 }
 
-/** Whether a comment goes on after the end of a line. Comments are between the tokens. */
+/** Whether a line comment continues past a lone carriage return. Comments are in the gaps between tokens. */
 function hidesLines(text: string): boolean {
   if (!/\r[^\r\n]/.test(text)) return false;
   const hides = (from: number, to: number) => /--[^\n]*\r[^\r\n]/.test(text.slice(from, to));

@@ -16,7 +16,7 @@ describe('writing a time', () => {
     expect(encodeTime(zeroTime())).toBe('0001-01-01 00:00:00+00:00');
   });
 
-  it('refuses what the text cannot hold', () => {
+  it('rejects times that the format cannot represent', () => {
     expect(() => encodeTime(new Date(Number.NaN))).toThrow(RangeError);
     expect(() => encodeTime(new Date(8.64e15))).toThrow(RangeError);
   });
@@ -38,7 +38,7 @@ describe('reading a time', () => {
   });
 
   it.each([null, undefined, ''])(
-    'takes %j for SQL NULL, which the wire turns into an empty text',
+    'reads %j as SQL NULL, which the wire protocol sends as an empty string',
     (cell) => {
       expect(decodeTime(cell)).toBeUndefined();
     },
@@ -51,16 +51,16 @@ describe('reading a time', () => {
     Buffer.from('x'),
     Number.NaN,
     '2024-13-45',
-  ])('refuses %s', (cell) => {
+  ])('rejects %s', (cell) => {
     expect(() => decodeTime(cell)).toThrow(TypeError);
   });
 
-  it('knows the zero time', () => {
+  it('recognizes the zero time', () => {
     const zero = decodeTime('0001-01-01 00:00:00+00:00');
     expect(zero !== undefined && isZeroTime(zero)).toBe(true);
   });
 
-  it('returns what was written, for every time of the years 0 to 9999', () => {
+  it('round-trips every time in the years 0 to 9999', () => {
     const years = {
       min: new Date('0000-01-01T00:00:00Z'),
       max: new Date('9999-12-31T23:59:59.999Z'),

@@ -1,14 +1,14 @@
-/** Times in DATETIME columns as Go's driver writes and reads them (protocol.md, "Tables"). */
+/** Encodes and decodes DATETIME columns as Go's driver does (protocol.md, "Tables"). */
 
 /**
- * The text bound for a time: `YYYY-MM-DD hh:mm:ss[.fff]+00:00`, without trailing zeros of the fraction.
+ * Formats a time as `YYYY-MM-DD hh:mm:ss[.fff]+00:00`, without trailing zeros in the fraction.
  *
- * @throws RangeError for an invalid date or a year outside 0 to 9999, which the text cannot hold.
+ * @throws RangeError for an invalid date, or a year outside 0 to 9999, which the format cannot represent
  */
 export function encodeTime(time: Date): string {
   const iso = time.toISOString();
   if (!/^\d{4}-/.test(iso)) {
-    throw new RangeError(`The time ${iso} is outside the years 0000 to 9999; use a nearer one`);
+    throw new RangeError(`The time ${iso} is outside the supported years 0000 to 9999`);
   }
   const fraction = iso.slice(20, 23).replace(/0+$/, '');
   return `${iso.slice(0, 10)} ${iso.slice(11, 19)}${fraction === '' ? '' : `.${fraction}`}+00:00`;
@@ -18,18 +18,18 @@ const TEXT =
   /^(\d{4}-\d{2}-\d{2})(?:[ T](\d{2}:\d{2})(?::(\d{2})(?:\.(\d{1,9})\d*)?)?)?\s*(Z|[+-]\d{2}:?\d{2})?$/;
 
 /**
- * Reads a DATETIME cell, however it arrives: a `Date`, Go's text (with or without seconds, fraction and
- * offset, zone-less meaning UTC), unix seconds as an integer, or `null`/`''` for SQL NULL, which the wire
- * turns into an empty text. Digits below a millisecond are dropped.
+ * Parses a DATETIME cell. It accepts a `Date`, Unix seconds as an integer, and Go's format, in which seconds, fraction
+ * and offset are optional and the default zone is UTC. SQL NULL arrives as `null`, or as `''` over the wire protocol.
+ * Digits below a millisecond are dropped.
  *
- * @returns the time, or `undefined` for NULL.
- * @throws TypeError when the cell holds anything else.
+ * @returns the time, or `undefined` for NULL
+ * @throws TypeError for any other value
  */
 export function decodeTime(cell: unknown): Date | undefined {
   if (cell === null || cell === undefined || cell === '') return undefined;
   const time = parse(cell);
   if (time === undefined || Number.isNaN(time.getTime())) {
-    throw new TypeError(`A time column holds ${describe(cell)}, which is no time`);
+    throw new TypeError(`A time column holds ${describe(cell)}, which is not a valid time`);
   }
   return time;
 }

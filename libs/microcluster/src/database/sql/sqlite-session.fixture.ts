@@ -3,7 +3,7 @@ import sqlite3 from 'sqlite3';
 import type { SqlInput, SqlRow } from '../../settings/schema-update.js';
 import type { SqlSession } from './sql-session.js';
 
-/** A session on a database file of its own (default: in memory), plus `close`. */
+/** A session on its own database file (default: in memory) that can be closed. */
 export interface FixtureSession extends SqlSession {
   close(): Promise<void>;
 }

@@ -19,20 +19,20 @@ export interface RowsQuery<Item> {
   readonly convert: (row: Row) => Item;
 }
 
-/** A value of its own class: a text is no blob, and 1.0 is not 1. */
+/** A value that keeps its storage class: text differs from a blob, and 1.0 differs from 1. */
 export type StoredValue = null | number | bigint | Buffer | StoredText | StoredReal;
 
-/** dqlite has room for the names of about 500 columns (dqlite-protocol.md, "Results"). */
+/** A dqlite response has room for about 500 column names (dqlite-protocol.md, "Results"). */
 const MOST_VALUES = 400;
-/** The classes of so many columns fit an integer of 53 bits, by two bits each. */
+/** The storage classes of this many columns fit into a 53-bit integer, at two bits each. */
 const CLASSES = 26;
 const TEXT = 1;
 const REAL = 2;
 
 /**
- * Texts travel as their bytes: the wire would end them at a zero character, and nobody has to make strings of them.
+ * Reads text as bytes. The wire protocol would truncate it at a NUL character, and a copy does not need to decode it.
  *
- * @returns undefined for a table with too many columns
+ * @returns undefined if the table has too many columns
  */
 export function storedRowsQuery(selection: RowSelection): RowsQuery<StoredValue[]> | undefined {
   const { columns } = selection;
@@ -66,10 +66,10 @@ function storedValue(value: unknown, kind: number): StoredValue {
   if (kind === REAL) return new StoredReal(Number(value));
   if (Buffer.isBuffer(value)) return kind === TEXT ? new StoredText(value) : value;
   if (value === null || typeof value === 'number' || typeof value === 'bigint') return value;
-  throw new TypeError(`A ${typeof value} came where a stored value was asked for`);
+  throw new TypeError(`Expected a stored value, got a ${typeof value}`);
 }
 
-/** Reads each row as it stands in an INSERT into its columns: `(1,'a')`. */
+/** Reads each row as the tuple of an INSERT, such as `(1,'a')`. */
 export function tuplesQuery(selection: RowSelection): RowsQuery<string> {
   const cells = joined(selection.columns.map((column) => `(${cellLiteralSql(column)})`));
   return {
@@ -84,7 +84,7 @@ export function tuplesQuery(selection: RowSelection): RowsQuery<string> {
   };
 }
 
-/** SQLite stores any bytes as text. Those that are not UTF-8 survive only in hexadecimal. */
+/** SQLite can store any bytes as text. Text that is not valid UTF-8 must be written in hexadecimal. */
 function decodeLiteral(latin1: string): string {
   const literal = Buffer.from(latin1, 'latin1');
   if (isUtf8(literal)) return literal.toString();
@@ -92,13 +92,16 @@ function decodeLiteral(latin1: string): string {
   return `CAST(X'${text.toString('hex')}' AS TEXT)`;
 }
 
-/** In the table's own order, which a scan of a covering index would not return. */
+/** Reads in the table's own order, which a scan of a covering index would not preserve. */
 function fromClause({ table, rowid }: RowSelection): string {
   const order = rowid === undefined ? 'NOT INDEXED' : `ORDER BY ${quoteName(rowid.name)}`;
   return `FROM ${quoteName(table)} ${order}`;
 }
 
-/** As a balanced tree: SQLite limits the depth of an expression, and a chain copies its beginning again and again. */
+/**
+ * Concatenates as a balanced tree. SQLite limits the depth of an expression, and a chain would copy its prefix
+ * repeatedly.
+ */
 function joined(expressions: readonly string[]): string {
   if (expressions.length < 2) return expressions[0] ?? "''";
   const middle = expressions.length >> 1;

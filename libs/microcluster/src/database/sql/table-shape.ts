@@ -46,7 +46,8 @@ export async function tableShape(
   }));
   const index = await primaryKeyIndex(connection, table, options);
   if (index === 'table') return { columns, rowid: undefined };
-  // A primary key without an index is the rowid. The declared type does not tell: INTEGER PRIMARY KEY DESC has an index.
+  // A primary key without an index is the rowid. The declared type is not enough: INTEGER PRIMARY KEY DESC has an
+  // index.
   const key = index === 'none' ? described.find(([, , , pk]) => pk > 0)?.[0] : undefined;
   if (key !== undefined) return { columns, rowid: { name: key, isImplicit: false } };
   const taken = new Set(columns.map(({ name }) => foldName(name)));
@@ -54,7 +55,9 @@ export async function tableShape(
   return { columns, rowid: alias === undefined ? undefined : { name: alias, isImplicit: true } };
 }
 
-/** What an exact copy inserts: the rowid unless a column holds it, and every column that is not generated. */
+/**
+ * The columns that an exact copy inserts: the rowid unless a column holds it, and every column that is not generated.
+ */
 export function copiedColumns({ columns, rowid }: TableShape): string[] {
   const names = columns.filter(({ isGenerated }) => !isGenerated).map(({ name }) => name);
   return rowid?.isImplicit === true ? [rowid.name, ...names] : names;

@@ -1,4 +1,4 @@
-/** The executor and session of this folder over TypeORM's query runner. */
+/** Implements `SqlExecutor` and `SqlSession` on TypeORM's query runner. */
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { z } from 'zod';
 import type { SqlExecutor, SqlInput, SqlRow } from '../../settings/schema-update.js';
@@ -6,12 +6,12 @@ import type { SqlSession, WithSession } from './sql-session.js';
 
 const rowsOf = z.array(z.record(z.string(), z.unknown()));
 
-/** Runs statements through `source`, inside its transaction when it has one open. */
+/** Runs statements through `source`, inside its open transaction if it has one. */
 export function executorOf(source: QueryRunner | EntityManager): SqlExecutor {
   const runner = 'manager' in source ? source : source.queryRunner;
   if (runner === undefined) {
     throw new TypeError(
-      'This entity manager has no connection of its own; use the one a transaction hands out',
+      'This entity manager has no dedicated connection. Use the manager that transaction() passes to its callback',
     );
   }
   return {
@@ -26,7 +26,7 @@ export function executorOf(source: QueryRunner | EntityManager): SqlExecutor {
   };
 }
 
-/** Lends query runners of `dataSource`, one connection each. */
+/** Provides sessions on query runners of `dataSource`, each with a dedicated connection. */
 export function sessionsOf(dataSource: DataSource): WithSession {
   return async (work) => {
     const queryRunner = dataSource.createQueryRunner();
@@ -50,7 +50,7 @@ function sessionOf(queryRunner: QueryRunner): SqlSession {
         result = await work();
         await queryRunner.commitTransaction();
       } catch (error) {
-        // The error that made us roll back matters more than one of the roll-back itself.
+        // Report the original error, even if the rollback fails too.
         if (queryRunner.isTransactionActive)
           await queryRunner.rollbackTransaction().catch(() => undefined);
         throw error;

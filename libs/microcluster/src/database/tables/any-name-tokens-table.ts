@@ -1,12 +1,12 @@
-/** The table `core_any_name_tokens`: which join tokens do not bind their joiner to their own name. */
+/** The table `core_any_name_tokens`: the join tokens that let the joining member choose its name. */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 const rowSchema = z.object({ secret: z.string() });
 
 /**
- * Like the table of reservations it is ours alone, made with its first row, and may be missing. Where a member
- * of another make leads, the name is compared all the same: without this table a token allows less, never more.
+ * Go members do not use this table. It is created with its first row, so it may be missing. A Go leader always compares
+ * the name, so ignoring this table makes a token more restrictive, never less.
  */
 export class AnyNameTokensTable {
   constructor(private readonly executor: SqlExecutor) {}
@@ -25,7 +25,7 @@ export class AnyNameTokensTable {
     return new Set(rows.map((row) => rowSchema.parse(row).secret));
   }
 
-  /** Drops what is said of tokens that are no longer there, whoever deleted them. */
+  /** Deletes the rows of tokens that no longer exist, regardless of which member deleted them. */
   async keepOnly(secrets: readonly string[]): Promise<void> {
     if (!(await this.exists())) return;
     await this.executor.execute(

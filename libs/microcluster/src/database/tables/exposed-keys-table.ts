@@ -1,19 +1,25 @@
-/** The table `core_exposed_keys`: keys that somebody has who is no member, as far as the whole cluster must know it. */
+/**
+ * The table `core_exposed_keys`: private keys that may be known outside the cluster, and that all members must know
+ * about.
+ */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /**
- * How it got out: `table`, it was in the member table, and so in backups; `removed`, a member that knew it was removed;
- * `left`, that member has said that it deleted it.
+ * How the key was exposed:
+ *
+ * - `table`: it was stored in the member table, and therefore in backups.
+ * - `removed`: a member that held it was removed.
+ * - `left`: that member has reported that it deleted the key.
  */
 export type Exposure = 'table' | 'removed' | 'left';
 
-/** One key that one member had. */
+/** One key that one member held. */
 export interface ExposedKeyRecord {
-  /** SHA-256 of its public key, lower-case hex. */
+  /** The SHA-256 hash of the public key, in lowercase hex. */
   readonly key: string;
   readonly how: Exposure;
-  /** Name of the member. */
+  /** The member's name. */
   readonly member: string;
 }
 
@@ -23,17 +29,17 @@ const rowSchema = z.object({
   member: z.string(),
 });
 
-/** Records that are kept; the oldest are forgotten first. */
+/** The number of records to keep. The oldest are deleted first. */
 const REMEMBERED = 100;
 
 /**
- * The table is ours alone: members of other makes neither know nor need it, and no schema version counts it. Therefore it
- * is made with its first row and may be missing at any time.
+ * Go members do not use this table, and it is not part of any schema version. It is created with its first row, so it
+ * may be missing at any time.
  */
 export class ExposedKeysTable {
   constructor(private readonly executor: SqlExecutor) {}
 
-  /** The latest first. */
+  /** Returns the records, newest first. */
   async list(): Promise<ExposedKeyRecord[]> {
     if (!(await this.exists())) return [];
     const rows = await this.executor.query(
@@ -42,7 +48,7 @@ export class ExposedKeysTable {
     return rows.map((row) => rowSchema.parse(row));
   }
 
-  /** Replaces what was known of this key and member. */
+  /** Replaces any earlier record of this key and member. */
   async add({ key, how, member }: ExposedKeyRecord): Promise<void> {
     await this.executor.execute(
       `CREATE TABLE IF NOT EXISTS core_exposed_keys (
@@ -63,7 +69,7 @@ export class ExposedKeysTable {
     );
   }
 
-  /** The member has said that it deleted the key, which it is known to have had. */
+  /** Records that the member has reported deleting the key. */
   async markDeleted(key: string, member: string): Promise<void> {
     if (!(await this.exists())) return;
     await this.executor.execute(

@@ -1,4 +1,4 @@
-/** The table `core_cluster_members`: who belongs to the cluster (protocol.md, "Tables"). */
+/** The table `core_cluster_members`, which lists the members of the cluster (protocol.md, "Tables"). */
 import { z } from 'zod';
 import { canonicalAddress } from '../../protocol/address.js';
 import { decodeExtensionsCell, encodeExtensionsCell } from '../../protocol/extensions-cell.js';
@@ -9,15 +9,15 @@ import { memberExists, memberNotFound, ownRowMissing } from '../sql/database-err
 import { decodeTime, encodeTime } from '../sql/sql-time.js';
 import type { SchemaVersions } from './schema-versions.js';
 
-/** Role of a member that was admitted but that no heartbeat round has seen in dqlite yet. */
+/** The role of a member that was admitted, but that no heartbeat round has seen in dqlite yet. */
 export const PENDING = 'PENDING';
 
-/** What is stored about a member when it is admitted. */
+/** The data that is stored when a member is admitted. */
 export interface NewMember {
   readonly name: string;
   /** `ip:port`. */
   readonly address: string;
-  /** PEM of its server certificate. */
+  /** The member's server certificate as PEM. */
   readonly certificate: string;
   readonly schemaInternal: number;
   readonly schemaExternal: number;
@@ -26,25 +26,25 @@ export interface NewMember {
 
 /** A row of the table. */
 export interface MemberRow extends Omit<NewMember, 'extensions'> {
-  /** Row id; never reused, so it tells a member from a later one of the same name. */
+  /** The row id. Ids are never reused, so it distinguishes a member from a later one with the same name. */
   readonly id: number;
-  /** Time of the last answered heartbeat, the zero time before the first. */
+  /** The time of the last successful heartbeat, or the zero time before the first. */
   readonly heartbeat: Date;
-  /** `PENDING`, `voter`, `stand-by`, `spare`, or the empty text. */
+  /** `PENDING`, `voter`, `stand-by`, `spare`, or an empty string. */
   readonly role: string;
-  /** `undefined` for a member that stored no list. */
+  /** `undefined` if the member has stored no list. */
   readonly extensions: readonly string[] | undefined;
 }
 
-/** A row as the trust store keeps it. */
+/** Converts a row to a trust store entry. */
 export function trustedOf({ name, address, certificate }: MemberRow): TrustedMember {
   return { name, address, certificate };
 }
 
-/** What a heartbeat round has found out about one row. */
+/** The result of a heartbeat round for one member. */
 export interface RoundRecord {
   readonly id: number;
-  /** `undefined` for a member that did not answer: the row keeps what it has by then. */
+  /** `undefined` if the member did not respond. The row then keeps its current heartbeat. */
   readonly heartbeat: Date | undefined;
   readonly role: string;
 }
@@ -76,7 +76,7 @@ const rowSchema = z
     extensions: decodeExtensionsCell(row.api_extensions),
   }));
 
-/** Statements on the table, run through the transaction that `executor` belongs to. */
+/** Queries and updates the table in the transaction of `executor`. */
 export class MembersTable {
   constructor(private readonly executor: SqlExecutor) {}
 
@@ -90,7 +90,7 @@ export class MembersTable {
     return (await this.select('WHERE name = ?', [name]))[0];
   }
 
-  /** The member at `address`, whichever way its IPv6 form is written. */
+  /** The member at `address`, in any spelling of an IPv6 address. */
   async byAddress(address: string): Promise<MemberRow | undefined> {
     const wanted = canonicalAddress(address);
     return (await this.list()).find((member) => canonicalAddress(member.address) === wanted);
@@ -102,14 +102,14 @@ export class MembersTable {
   }
 
   /**
-   * Adds a member with role `PENDING` and no heartbeat. A `PENDING` row of the same name and certificate is replaced,
-   * so that a joiner whose reply was lost may ask again.
+   * Adds a member with the role `PENDING` and no heartbeat. It replaces a `PENDING` row with the same name and
+   * certificate, so that a joining member can retry after a lost response.
    *
-   * @throws MicroclusterError with status 409 when another member has the name, the address or the certificate.
+   * @throws MicroclusterError 409 if another member has the name, the address or the certificate
    */
   async insertPending(member: NewMember): Promise<void> {
     const earlier = await this.byCertificate(member.certificate);
-    // Whoever gives one certificate to all machines must not lose the one that has just joined.
+    // If an operator gives all machines the same certificate, do not replace the member that has just joined.
     if (earlier !== undefined && (earlier.role !== PENDING || earlier.name !== member.name)) {
       throw memberExists('certificate');
     }
@@ -134,7 +134,9 @@ export class MembersTable {
     );
   }
 
-  /** Stores heartbeats and roles of a round in one statement; rows that are gone meanwhile stay gone. */
+  /**
+   * Stores the heartbeats and roles of a round in one statement. It does not recreate rows that were deleted meanwhile.
+   */
   async recordRound(records: readonly RoundRecord[]): Promise<void> {
     if (records.length === 0) return;
     const list = JSON.stringify(
@@ -155,9 +157,9 @@ export class MembersTable {
   }
 
   /**
-   * Stores the versions and extensions of the release that the member called `name` runs.
+   * Stores the schema versions and extensions of the member called `name`.
    *
-   * @throws MicroclusterError when there is no such row, as for a member that was removed while it was down.
+   * @throws MicroclusterError if there is no such row, for example because the member was removed while it was offline
    */
   async updateRelease(
     name: string,
@@ -171,7 +173,7 @@ export class MembersTable {
     if (affected !== 1) throw ownRowMissing(name);
   }
 
-  /** Replaces the certificate, PEM, of the row with that id. @throws MicroclusterError 404 when there is none */
+  /** Replaces the PEM certificate of the row with this id. @throws MicroclusterError 404 if there is no such row */
   async replaceCertificate(id: number, certificate: string): Promise<void> {
     const { affected } = await this.executor.execute(
       'UPDATE core_cluster_members SET certificate = ? WHERE id = ?',
@@ -180,7 +182,7 @@ export class MembersTable {
     if (affected !== 1) throw memberNotFound();
   }
 
-  /** Stores the new address of a member. @throws MicroclusterError 404 when there is no such row. */
+  /** Stores a member's new address. @throws MicroclusterError 404 if there is no such row */
   async updateAddress(name: string, address: string): Promise<void> {
     const { affected } = await this.executor.execute(
       'UPDATE core_cluster_members SET address = ? WHERE name = ?',
@@ -189,7 +191,7 @@ export class MembersTable {
     if (affected !== 1) throw memberNotFound();
   }
 
-  /** Removes the member called `name`; returns whether it was there. */
+  /** Removes the member called `name`, and returns whether it existed. */
   async remove(name: string): Promise<boolean> {
     const { affected } = await this.executor.execute(
       'DELETE FROM core_cluster_members WHERE name = ?',

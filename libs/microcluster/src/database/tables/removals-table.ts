@@ -1,14 +1,14 @@
-/** The table `core_member_removals`: removals that have begun, so that whoever repeats one goes on where it stopped. */
+/** The table `core_member_removals`, which records removals that have begun, so that a retry can resume them. */
 import { z } from 'zod';
 import type { SqlExecutor, SqlInput } from '../../settings/schema-update.js';
 
 /** A removal whose first irreversible step has been taken. */
 export interface RemovalRecord {
-  /** Name of the member that is or was removed. */
+  /** The name of the member that is being removed, or was removed. */
   readonly name: string;
-  /** Its `ip:port`. */
+  /** The member's `ip:port`. */
   readonly address: string;
-  /** Its identifier in the replication; `undefined` when it was not in there. */
+  /** The member's Raft node id, or `undefined` if it was not in the Raft configuration. */
   readonly nodeId: bigint | undefined;
   /** Whether every step has been taken. */
   readonly isDone: boolean;
@@ -23,12 +23,12 @@ const rowSchema = z
     isDone: row.done === 1,
   }));
 
-/** Finished removals that are remembered; the oldest are forgotten first. */
+/** The number of finished removals to keep. The oldest are deleted first. */
 const REMEMBERED = 1000;
 
 /**
- * Records of removals by name. The table is ours alone: members of other makes neither know nor need it, and
- * no schema version counts it. Therefore it is made with the first removal and may be missing at any time.
+ * Removal records by member name. Go members do not use this table, and it is not part of any schema version. It is
+ * created by the first removal, so it may be missing at any time.
  */
 export class RemovalsTable {
   constructor(private readonly executor: SqlExecutor) {}
@@ -43,7 +43,7 @@ export class RemovalsTable {
     return rows.map((row) => rowSchema.parse(row))[0];
   }
 
-  /** Records that the removal has begun; an earlier record of the same name is replaced. */
+  /** Records that the removal has begun. Replaces an earlier record with the same name. */
   async begin(removal: Omit<RemovalRecord, 'isDone'>): Promise<void> {
     await this.executor.execute(
       `CREATE TABLE IF NOT EXISTS core_member_removals (
@@ -72,7 +72,7 @@ export class RemovalsTable {
     );
   }
 
-  /** Forgets a removal, since a member of that name is admitted again. */
+  /** Deletes the record of a removal, because a member with that name is being admitted again. */
   async forget(name: string): Promise<void> {
     if (await this.exists()) await this.remove('name = ?', name);
   }

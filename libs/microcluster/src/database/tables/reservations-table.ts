@@ -1,16 +1,16 @@
-/** The table `core_token_reservations`: join tokens that a joiner is using right now. */
+/** The table `core_token_reservations`: the join tokens that joining members are currently using. */
 import { z } from 'zod';
 import type { SqlExecutor, SqlInput } from '../../settings/schema-update.js';
 import { decodeTime, encodeTime } from '../sql/sql-time.js';
 
-/** A token bound to the joiner that presented it. */
+/** A token that is bound to the joining member that presented it. */
 export interface Reservation {
   readonly id: number;
   readonly name: string;
   readonly secret: string;
-  /** `undefined`: never expires. */
+  /** `undefined` if the token never expires. */
   readonly expiresAt: Date | undefined;
-  /** PEM of the joiner's server certificate. */
+  /** The joining member's server certificate as PEM. */
   readonly certificate: string;
   readonly reservedAt: Date;
 }
@@ -34,8 +34,8 @@ const rowSchema = z
   }));
 
 /**
- * The table is ours alone: members of other makes neither know nor need it, and no schema version counts
- * it. Therefore it is made with the first reservation and may be missing at any time.
+ * Go members do not use this table, and it is not part of any schema version. It is created by the first reservation,
+ * so it may be missing at any time.
  */
 export class ReservationsTable {
   constructor(private readonly executor: SqlExecutor) {}
@@ -78,12 +78,12 @@ export class ReservationsTable {
     );
   }
 
-  /** Returns whether there was one. */
+  /** Returns whether the reservation existed. */
   async removeByCertificate(certificate: string): Promise<boolean> {
     return this.remove('certificate = ?', certificate);
   }
 
-  /** Returns whether there was one. */
+  /** Returns whether the reservation existed. */
   async removeByName(name: string): Promise<boolean> {
     return this.remove('name = ?', name);
   }

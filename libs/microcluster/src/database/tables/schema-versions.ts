@@ -1,11 +1,14 @@
-/** The table `schemas`: which updates a database has, in its present and its oldest form (protocol.md, "Tables"). */
+/**
+ * The table `schemas`, which records the applied migrations, in its current and its oldest format (protocol.md,
+ * "Tables").
+ */
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-/** Whose updates: the framework's or the application's. */
+/** Whether a migration is the framework's (`internal`) or the application's (`external`). */
 export type SchemaKind = 'internal' | 'external';
 
-/** The number of applied updates of each kind. */
+/** The number of applied migrations of each kind. */
 export type SchemaVersions = Readonly<Record<SchemaKind, number>>;
 
 const TYPE_OF_KIND: SchemaVersionsByKind = { internal: 0, external: 1 };
@@ -14,10 +17,13 @@ type SchemaVersionsByKind = Readonly<Record<SchemaKind, 0 | 1>>;
 const columnRow = z.object({ name: z.string() });
 const versionRow = z.object({ version: z.coerce.number(), type: z.coerce.number() });
 
-/** What form the table `schemas` has: none yet, from before update 2 (one count for both kinds), or the present one. */
+/**
+ * The format of the table `schemas`: missing, with one version for both kinds (before migration 2), or with split
+ * versions.
+ */
 export type SchemasForm = 'absent' | 'joint' | 'split';
 
-/** Finds the form of the table `schemas`. */
+/** Detects the format of the table `schemas`. */
 export async function readSchemasForm(executor: SqlExecutor): Promise<SchemasForm> {
   const rows = await executor.query(`SELECT name FROM pragma_table_info('schemas')`);
   const names = rows.map((row) => columnRow.parse(row).name);
@@ -25,7 +31,7 @@ export async function readSchemasForm(executor: SqlExecutor): Promise<SchemasFor
   return names.includes('type') ? 'split' : 'joint';
 }
 
-/** Reads the highest applied update of each kind; 0 where there is none. */
+/** Reads the highest applied version of each kind, or 0 if there is none. */
 export async function readSchemaVersions(executor: SqlExecutor): Promise<SchemaVersions> {
   const form = await readSchemasForm(executor);
   if (form === 'absent') return { internal: 0, external: 0 };
@@ -40,7 +46,7 @@ export async function readSchemaVersions(executor: SqlExecutor): Promise<SchemaV
   return { internal: highest(rows, 0), external: highest(rows, 1) };
 }
 
-/** Makes the table in its present form. @param name for one that is to take its place */
+/** Creates the table in its current format. @param name `schemas_new` for a table that will replace the existing one */
 export async function createSchemas(
   executor: SqlExecutor,
   name: 'schemas' | 'schemas_new',
@@ -56,7 +62,7 @@ export async function createSchemas(
   );
 }
 
-/** Records that update `version` was applied at `now`. */
+/** Records that migration `version` was applied at `now`. */
 export async function recordSchemaVersion(
   executor: SqlExecutor,
   kind: SchemaKind,

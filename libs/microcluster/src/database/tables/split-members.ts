@@ -1,11 +1,13 @@
-/** The member table as of update 2, with a version each of the framework's and the application's schema (protocol.md, "Tables"). */
+/** The member table as of migration 2, with separate internal and external schema versions (protocol.md, "Tables"). */
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-/** The columns of such a table, for an INSERT. */
+/** The columns of that table, for an INSERT. */
 export const SPLIT_MEMBER_COLUMNS =
   'id, name, address, certificate, schema_internal, schema_external, heartbeat, role';
 
-/** Makes such a table and fills it with the members of the first form, which counts both kinds of updates as one. */
+/**
+ * Creates that table, and fills it from the original member table, which has one version for both kinds of migration.
+ */
 export async function createSplitMembers(executor: SqlExecutor, table: string): Promise<void> {
   await executor.execute(
     `CREATE TABLE ${table} (

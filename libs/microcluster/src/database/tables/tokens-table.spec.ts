@@ -37,7 +37,7 @@ function joiner(name: string, certificate = `cert-${name}`): NewMember {
   };
 }
 
-/** What the leader does with a joiner's request, in one transaction. */
+/** Does what the leader does for a join request, in one transaction. */
 async function admit(secret: string, member: NewMember, now = NOW) {
   return session.transaction(async () => {
     const reserved = await tokens.reserve(secret, member.certificate, now);
@@ -59,8 +59,8 @@ async function becomeVoter(name: string): Promise<void> {
   await members.recordRound([{ id: row.id, role: 'voter', heartbeat: NOW }]);
 }
 
-describe('whether a token was issued', () => {
-  it('is known before it is reserved, while it is, and no more once it is spent', async () => {
+describe('requireIssued', () => {
+  it('accepts an unused or reserved token, and rejects a spent one', async () => {
     await tokens.issue(token('a'), NOW);
     await expect(tokens.requireIssued('secret-a')).resolves.toBeUndefined();
     await admit('secret-a', joiner('a'));
@@ -72,7 +72,7 @@ describe('whether a token was issued', () => {
 });
 
 describe('issuing and listing', () => {
-  it('lists tokens by secret and leaves expired ones out', async () => {
+  it('lists tokens by secret and omits expired ones', async () => {
     await tokens.issue(token('a', { secret: '2' }), NOW);
     await tokens.issue(token('b', { secret: '1', expiresAt: LATER }), NOW);
     await tokens.issue(token('c', { secret: '3', expiresAt: NOW }), NOW);
@@ -83,7 +83,7 @@ describe('issuing and listing', () => {
     ]);
   });
 
-  it('answers 409 for a second token of one name, but not once the first has expired', async () => {
+  it('returns 409 for a duplicate name until the first token has expired', async () => {
     await tokens.issue(token('a', { expiresAt: LATER }), NOW);
 
     await expect(tokens.issue(token('a', { secret: 'other' }), NOW)).rejects.toMatchObject({
@@ -94,8 +94,8 @@ describe('issuing and listing', () => {
     expect(await tokens.list(NOW)).toHaveLength(1);
   });
 
-  it('purges by instant and not by text, and keeps tokens without a readable expiry', async () => {
-    // 13:22 at +02:00 is 11:22 in UTC, so it is over although its text is greater than that of LATER.
+  it('purges by instant instead of by string order, and keeps tokens without an expiry', async () => {
+    // 13:22 at +02:00 is 11:22 UTC, so this token has expired although its string sorts after LATER.
     await session.execute(
       `INSERT INTO core_token_records (name, secret, expiry_date) VALUES
          ('over', '1', '2024-10-22 13:22:33.100000001+02:00'), ('valid', '2', '2024-10-22 11:22:33.2+00:00'),
@@ -108,7 +108,7 @@ describe('issuing and listing', () => {
     expect(left.map((row) => row['name'])).toEqual(['never', 'valid']);
   });
 
-  it('revokes by name and answers 404 for an unknown one', async () => {
+  it('revokes by name and returns 404 for an unknown name', async () => {
     await tokens.issue(token('a'), NOW);
     await tokens.revoke('a');
 
@@ -120,7 +120,7 @@ describe('a token for any name', () => {
   const anyName = (secret: string) =>
     session.query('SELECT secret FROM core_any_name_tokens WHERE secret = ?', [secret]);
 
-  it('says so in the list and when it is used, also after it has come back', async () => {
+  it('is marked in the list and when it is used, even after a release', async () => {
     await tokens.issue(token('a', { anyName: true }), NOW);
     await tokens.issue(token('b'), NOW);
     expect((await tokens.list(NOW)).map((one) => one.anyName)).toEqual([true, undefined]);
@@ -134,7 +134,7 @@ describe('a token for any name', () => {
     expect(await admit('secret-b', joiner('bb'))).toMatchObject({ anyName: false });
   });
 
-  it('is forgotten with the next token that is made, when it is gone, but not while it is in use', async () => {
+  it('loses its mark when the next token is issued after its deletion, but not while it is reserved', async () => {
     await tokens.issue(token('a', { anyName: true }), NOW);
     await tokens.issue(token('b', { anyName: true }), NOW);
     await tokens.revoke('a');
@@ -148,7 +148,7 @@ describe('a token for any name', () => {
 describe('using a token', () => {
   beforeEach(() => tokens.issue(token('a'), NOW));
 
-  it('tells the name it was issued for, and takes it out of the specified table', async () => {
+  it('returns the name it was issued for, and removes it from core_token_records', async () => {
     expect(await admit('secret-a', joiner('a'))).toEqual({
       name: 'a',
       again: false,
@@ -159,11 +159,11 @@ describe('using a token', () => {
     expect(await session.query('SELECT * FROM core_token_records')).toEqual([]);
   });
 
-  it('answers 404 for a secret that was never issued', async () => {
+  it('returns 404 for a secret that was never issued', async () => {
     await expect(admit('secret-b', joiner('a'))).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('answers 403 for an expired token and keeps the table as it is', async () => {
+  it('returns 403 for an expired token and adds no member', async () => {
     await tokens.issue(token('b', { expiresAt: LATER }), NOW);
 
     await expect(admit('secret-b', joiner('bb'), LATER)).rejects.toMatchObject({
@@ -173,7 +173,7 @@ describe('using a token', () => {
     expect(await members.list()).toEqual([]);
   });
 
-  it('lets the same certificate ask again while its join is under way', async () => {
+  it('lets the same certificate retry while its join is in progress', async () => {
     await admit('secret-a', joiner('a'));
 
     expect(await admit('secret-a', joiner('a'))).toEqual({
@@ -184,14 +184,14 @@ describe('using a token', () => {
     expect(await members.list()).toHaveLength(1);
   });
 
-  it('answers 409 to another certificate while a join is under way', async () => {
+  it('returns 409 to another certificate while a join is in progress', async () => {
     await admit('secret-a', joiner('a'));
 
     await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject({ status: 409 });
     expect((await members.list()).map((row) => row.name)).toEqual(['a']);
   });
 
-  it('is spent for everybody once its joiner has a role', async () => {
+  it('is spent once the joining member has a role', async () => {
     await admit('secret-a', joiner('a'));
     await becomeVoter('a');
 
@@ -199,7 +199,7 @@ describe('using a token', () => {
     await expect(admit('secret-a', joiner('a'))).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('comes back when the join is undone, for any certificate', async () => {
+  it('is usable again by any certificate after the join is rolled back', async () => {
     await admit('secret-a', joiner('a'));
     await undo(joiner('a'));
 
@@ -214,13 +214,13 @@ describe('using a token', () => {
     await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('refuses to release a token whose joiner is still in the table', async () => {
+  it('cannot be released while its member is still in the table', async () => {
     await admit('secret-a', joiner('a'));
 
     await expect(tokens.release('cert-a', NOW)).rejects.toThrow(/remove that row first/);
   });
 
-  it('is spent when others have removed its joiner, of whatever make they are', async () => {
+  it('is spent when another member, including a Go member, removes the joining member', async () => {
     await admit('secret-a', joiner('a'));
     await members.remove('a');
 
@@ -229,7 +229,7 @@ describe('using a token', () => {
     expect(await tokens.list(NOW)).toEqual([]);
   });
 
-  it('is spent when its joiner goes on with another one', async () => {
+  it('is spent when the joining member continues with another token', async () => {
     await tokens.issue(token('b'), NOW);
     await admit('secret-a', joiner('a'));
     await admit('secret-b', joiner('a'));
@@ -238,7 +238,7 @@ describe('using a token', () => {
     await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('does not come back when it has expired meanwhile, was revoked, or has a successor', async () => {
+  it('is not usable again if it has expired, was revoked or was replaced', async () => {
     await tokens.issue(token('bb', { expiresAt: LATER }), NOW);
     await tokens.issue(token('ccc'), NOW);
     await admit('secret-a', joiner('a'));
@@ -255,8 +255,8 @@ describe('using a token', () => {
   });
 });
 
-describe('settling', () => {
-  it('spends what has succeeded or was removed, and leaves the rest', async () => {
+describe('reconciling reservations', () => {
+  it('spends the tokens of members that joined or were removed, and keeps the rest', async () => {
     for (const name of ['a', 'bb', 'ccc']) {
       await tokens.issue(token(name), NOW);
       await admit(`secret-${name}`, joiner(name));
@@ -271,7 +271,7 @@ describe('settling', () => {
     expect(reserved).toEqual([{ name: 'ccc' }]);
   });
 
-  it('does nothing in a database that never saw a reservation', async () => {
+  it('does nothing in a database that has never had a reservation', async () => {
     await tokens.settle();
 
     const tables = await session.query(

@@ -8,24 +8,24 @@ import { AnyNameTokensTable } from './any-name-tokens-table.js';
 import { MembersTable, PENDING } from './members-table.js';
 import { ReservationsTable } from './reservations-table.js';
 
-/** A join token as it is stored; what its holder gets is made from it (protocol.md, "Join token"). */
+/** A stored join token. The token string that the operator receives is derived from it (protocol.md, "Join token"). */
 export interface StoredToken {
   readonly name: string;
   /** 32 random bytes as hex. */
   readonly secret: string;
-  /** `undefined`: never expires. */
+  /** `undefined` if the token never expires. */
   readonly expiresAt: Date | undefined;
-  /** Whoever presents it may choose a name; otherwise it is for the member called {@link name}. Default `false`. */
+  /** Whether the joining member may choose its name. Otherwise it must be called {@link name}. Default `false`. */
   readonly anyName?: boolean;
 }
 
-/** What a joiner's token allows it. */
+/** What a reserved token allows the joining member to do. */
 export interface ReservedToken {
   /** The name that the token was issued for. */
   readonly name: string;
-  /** The same certificate has reserved this token before: a joiner that asks again. */
+  /** Whether the same certificate had already reserved this token, which means that the request is a retry. */
   readonly again: boolean;
-  /** The joiner may have another name than the token. */
+  /** Whether the member's name may differ from the token's. */
   readonly anyName: boolean;
 }
 
@@ -39,11 +39,13 @@ const rowSchema = z
   }));
 
 /**
- * Join tokens and their use. A token that a joiner presents is *reserved*: it leaves this table, so that no
- * member of whatever make accepts it a second time, and waits in the table of reservations, bound to the
- * joiner's certificate. It comes back when the joiner takes back its join, by {@link release} and nothing else, and is
- * deleted by all other ends.
- * Every method runs in the transaction that `executor` belongs to, and needs one that excludes other writers.
+ * Stores join tokens and tracks their use.
+ *
+ * When a joining member presents a token, the token is *reserved*: it moves to the reservations table, bound to that
+ * member's certificate. No member, including a Go member, can then accept it a second time. The token becomes usable
+ * again only through {@link release}, when the member rolls back its join. Every other outcome deletes it.
+ *
+ * Every method runs in the transaction of `executor`, which must exclude other writers.
  */
 export class TokensTable {
   private readonly reservations: ReservationsTable;
@@ -57,9 +59,9 @@ export class TokensTable {
   }
 
   /**
-   * Stores a new token and drops expired ones.
+   * Stores a new token, and deletes expired ones.
    *
-   * @throws MicroclusterError with status 409 when the name is taken.
+   * @throws MicroclusterError 409 if the name is taken
    */
   async issue(token: StoredToken, now: Date): Promise<void> {
     await this.purgeExpired(now);
@@ -71,7 +73,7 @@ export class TokensTable {
     if (token.anyName === true) await this.anyName.add(token.secret);
   }
 
-  /** The usable tokens, ordered by secret; expired and reserved ones are left out. */
+  /** The usable tokens, ordered by secret. Excludes expired and reserved tokens. */
   async list(now: Date): Promise<StoredToken[]> {
     const rows = await this.select('ORDER BY secret');
     const anyName = await this.anyName.secrets();
@@ -86,10 +88,10 @@ export class TokensTable {
   }
 
   /**
-   * Finds out cheaply whether {@link reserve} could find the token, spent ones apart: for callers that may be
-   * anybody. One connection will do, without a transaction.
+   * A cheap check, for unauthenticated clients, that a token or a reservation has this secret. {@link reserve} may
+   * still find the token spent. It needs no transaction.
    *
-   * @throws MicroclusterError with status 404 when there is none, as {@link reserve}
+   * @throws MicroclusterError 404 if there is no such token, the same error as from {@link reserve}
    */
   async requireIssued(secret: string): Promise<void> {
     if ((await this.select('WHERE secret = ?', [secret])).length > 0) return;
@@ -97,9 +99,10 @@ export class TokensTable {
   }
 
   /**
-   * Deletes a token, also one that is reserved (its join may still succeed, but it will not come back).
+   * Deletes a token, even a reserved one. A join in progress may still succeed, but the token cannot become usable
+   * again.
    *
-   * @throws MicroclusterError with status 404 when there is none of that name.
+   * @throws MicroclusterError 404 if no token has this name
    */
   async revoke(name: string): Promise<void> {
     const { affected } = await this.executor.execute(
@@ -111,12 +114,12 @@ export class TokensTable {
   }
 
   /**
-   * Reserves the token with `secret` for the joiner with `certificate`. Insert the joiner's `PENDING` row in
-   * the same transaction: the reservation lasts as long as that row.
+   * Reserves the token with `secret` for the joining member with `certificate`. Insert that member's `PENDING` row in
+   * the same transaction, because the reservation lasts only as long as the row.
    *
-   * @param certificate PEM of the joiner's server certificate, exactly as its row stores it.
-   * @throws MicroclusterError 404 for an unknown or spent token, 403 for an expired one, 409 for one that
-   *   another joiner is using at this moment.
+   * @param certificate the member's server certificate as PEM, exactly as its row stores it
+   * @throws MicroclusterError 404 if the token is unknown or spent, 403 if it has expired, and 409 if another joining
+   * member is using it
    */
   async reserve(secret: string, certificate: string, now: Date): Promise<ReservedToken> {
     const anyName = (await this.anyName.secrets()).has(secret);
@@ -131,30 +134,30 @@ export class TokensTable {
     const reservation = await this.reservations.bySecret(secret);
     if (reservation === undefined) throw tokenNotFound();
     const holder = await this.members.byCertificate(reservation.certificate);
-    // Without a row, its joiner was removed by a member that does not know of reservations.
+    // A missing row means that the joining member was removed by a member that does not know about reservations.
     if (holder === undefined || holder.role !== PENDING) throw tokenNotFound();
     if (holder.certificate !== certificate) throw tokenInUse(reservation.name);
     if (isExpired(reservation, now)) throw tokenExpired();
     return { name: reservation.name, again: true, anyName };
   }
 
-  /** Deletes the token that the joiner with `certificate` has used: it is a member now, or was removed. Idempotent. */
+  /** Deletes the token reserved for `certificate`, because its member has joined or was removed. Idempotent. */
   async confirm(certificate: string): Promise<void> {
     await this.reservations.removeByCertificate(certificate);
   }
 
   /**
-   * Makes the token that the joiner with `certificate` has used usable again, as that joiner wishes; one that has
-   * expired, or whose name was given to a newer one meanwhile, is deleted. Idempotent.
+   * Makes the token reserved for `certificate` usable again, at the request of the joining member. The token is deleted
+   * instead if it has expired, or if a newer token has its name. Idempotent.
    *
-   * @returns whether there was one, that is, whether its join was not complete
-   * @throws Error while the joiner's row exists: it must be removed first, in the same transaction, or the
-   *   token would admit two members.
+   * @returns whether there was a reservation, which means that the join was incomplete
+   * @throws Error if the member's row still exists. Remove it first in the same transaction, or the token would admit
+   * two members.
    */
   async release(certificate: string, now: Date): Promise<boolean> {
     if ((await this.members.byCertificate(certificate)) !== undefined) {
       throw new Error(
-        'A token was released whose joiner is still in the member table; remove that row first',
+        'Cannot release a token while its member is still in the member table; remove that row first',
       );
     }
     const reservation = await this.reservations.byCertificate(certificate);
@@ -166,9 +169,9 @@ export class TokensTable {
   }
 
   /**
-   * Brings reservations in line with the member table, whoever changed it: a joiner that has had a heartbeat
-   * has succeeded, one that is gone was removed, and any other is still on its way. Its role says nothing: it
-   * gets one as soon as it is in dqlite, long before its join can no longer fail.
+   * Reconciles the reservations with the member table, regardless of which member changed it. A member with a heartbeat
+   * has joined, a member without a row was removed, and any other is still joining. The role is no evidence: a member
+   * gets one as soon as it is in dqlite, while its join can still fail.
    */
   async settle(): Promise<void> {
     for (const { certificate } of await this.reservations.list()) {
@@ -177,12 +180,12 @@ export class TokensTable {
     }
   }
 
-  /** Deletes tokens whose time is over; reserved ones are judged when they are used or come back. */
+  /** Deletes expired tokens. The expiry of a reserved token is checked when it is used or released. */
   async purgeExpired(now: Date): Promise<void> {
     const rows = await this.select('WHERE expiry_date IS NOT NULL');
     const expired = rows.filter((token) => isExpired(token, now)).map((token) => token.id);
     if (expired.length === 0) return;
-    // Compared here and not in SQL, since members write the same instant with different offsets.
+    // The times are compared in code, because members write the same instant with different UTC offsets.
     await this.executor.execute(
       'DELETE FROM core_token_records WHERE id IN (SELECT value FROM json_each(?))',
       [JSON.stringify(expired)],

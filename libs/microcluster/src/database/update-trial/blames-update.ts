@@ -1,4 +1,4 @@
-/** Tells an update that cannot be applied from circumstances that kept it from being tried. */
+/** Distinguishes a faulty migration from a dry run that failed for another reason. */
 import { isDqliteError, type DqliteErrorCode } from '@microcluster/dqlite';
 import { SchemaUpdateError } from '../schema/schema-update-error.js';
 
@@ -10,17 +10,17 @@ const CIRCUMSTANCES: readonly DqliteErrorCode[] = [
   'PROTOCOL',
   'TIMEOUT',
 ];
-/** SQLite's codes for no memory, an interrupted statement, a disk that fails, and one that is full. */
+/** `SQLITE_NOMEM`, `SQLITE_INTERRUPT`, `SQLITE_IOERR` and `SQLITE_FULL`. */
 const LACKS: readonly number[] = [7, 9, 10, 13];
 
-/** Whether `error` says that the update itself fails, so that it would on the real data, too. */
+/** Whether the migration itself caused `error`, so that it would also fail on the real database. */
 export function blamesUpdate(error: unknown): error is SchemaUpdateError {
   if (!(error instanceof SchemaUpdateError) || !error.wasTried) return false;
   for (let current: unknown = error; current instanceof Error;) {
     if (isDqliteError(current)) {
       const { code, retry, sqliteCode } = current;
       if (retry !== 'none' || CIRCUMSTANCES.includes(code)) return false;
-      // The lower byte is the primary code.
+      // The low byte is the primary result code.
       return sqliteCode === undefined || !LACKS.includes(sqliteCode & 0xff);
     }
     current = 'driverError' in current ? current.driverError : current.cause;

@@ -1,4 +1,4 @@
-/** A copy of a database that nobody else knows, in a directory that its owner deletes. */
+/** A private copy of a database, in a directory that the caller deletes. */
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { openSolitaryNode, type SolitaryNode } from '../engine/solitary-node.js';
@@ -7,14 +7,14 @@ import { removeSchemaGuard } from '../schema/schema-guard.js';
 import { writeContents } from '../schema/write-contents.js';
 import { inBulkTransaction } from '../sql/bulk-transaction.js';
 
-/** What the node of the copy is called; nothing is opened there. */
+/** The address of the copy's node. Nothing listens on it. */
 const ADDRESS = '127.0.0.1:1';
 
 /**
- * Lends `work` a database with the contents of `records`.
+ * Runs `work` on a new database with the contents of `records`.
  *
- * @param directory empty
- * @param name the engine that the copy is on; the one that the updates will meet
+ * @param directory an empty directory
+ * @param name the engine for the copy, which should be the one that the real migrations will run on
  */
 export async function withCopy<T>(
   directory: string,
@@ -24,7 +24,7 @@ export async function withCopy<T>(
   work: (copy: SqlEngine) => Promise<T>,
 ): Promise<T> {
   const copy = await openEmpty(directory, name, signal);
-  // A node goes on with a statement that nobody waits for any more, and would not stop before its end.
+  // Kill the node on abort. Otherwise it would not stop until its current statement had finished.
   signal.addEventListener('abort', copy.abandon, { once: true });
   try {
     await fill(copy.sql, records, signal);

@@ -1,23 +1,25 @@
-/** Decides whether a machine has room for a copy of the database, beside the database itself. */
+/** Decides whether a machine has the resources for a copy of the database, in addition to the database itself. */
 import { statfs } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import type { SqlEngine } from '@microcluster/dqlite';
 
-/** A node keeps the contents in its log and in a snapshot, and then what the updates write, in both. */
+/**
+ * A node stores the contents in both its Raft log and a snapshot, and then does the same with the migrations' writes.
+ */
 const TIMES_ON_DISK = 4;
-/** It has the database in memory, and what the transaction changes. */
+/** A node holds the database and the transaction's changes in memory. */
 const TIMES_IN_MEMORY = 3;
 const MIB = 1024 * 1024;
 
-/** What there is, in bytes. */
+/** The size of the database and the free resources, in bytes. */
 export interface Room {
   readonly database: number;
-  /** On the disk, without what is always kept free. */
+  /** Free disk space, excluding the reserve. */
   readonly disk: number;
   readonly memory: number;
 }
 
-/** What a copy lacks, in words; `undefined`: nothing. */
+/** Describes the resource that is too scarce for a copy, or returns `undefined` if both suffice. */
 export function lackingRoom({ database, disk, memory }: Room): string | undefined {
   const lacks = (what: string, has: number, needs: number): string | undefined =>
     has >= needs
@@ -29,7 +31,7 @@ export function lackingRoom({ database, disk, memory }: Room): string | undefine
   );
 }
 
-/** @param reserved bytes of the disk that nobody may use */
+/** @param reserved bytes of disk space that must stay free */
 export async function roomIn(directory: string, sql: SqlEngine, reserved: number): Promise<Room> {
   const { rows } = await sql.run(
     'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size',

@@ -1,4 +1,4 @@
-/** Trials on both engines. */
+/** Tests migration dry runs on both engines. */
 import { mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -20,7 +20,7 @@ const uniqueNotes: SchemaUpdate = async (db) => {
   await db.execute('CREATE UNIQUE INDEX notes_by_text ON notes (text)');
 };
 
-describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) => {
+describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   let database: OpenDatabase;
   let stateDir: string;
   let events: object[];
@@ -40,7 +40,7 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
     events = [];
     await database.engine.run('DELETE FROM notes');
   });
-  // Fails where something was left in it.
+  // Fails if the dry run has left files behind.
   afterEach(() => rmdir(stateDir));
 
   function migrate(
@@ -71,7 +71,7 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
     );
   }
 
-  it('pass where the data allows them, and leave the database as it is', async () => {
+  it('succeed on valid data, and do not change the real database', async () => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('two')`);
     await tried(uniqueNotes, {});
     expect(events).toEqual([
@@ -80,7 +80,7 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
     await database.engine.run(`INSERT INTO notes VALUES ('one')`);
   });
 
-  it('fail where it does not, in the words of the database', async () => {
+  it("fail on conflicting data, with the database's error message", async () => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('one')`);
     await expect(tried(uniqueNotes, {})).rejects.toThrow(
       /^Failed to apply update 2: .*UNIQUE constraint failed: notes.text/,
@@ -88,7 +88,7 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
     expect(events).toEqual([]);
   });
 
-  it('are not blamed for a lack of time or room', async () => {
+  it('are skipped if time or disk space runs out', async () => {
     const endless: SchemaUpdate = async (db) => {
       await db.query(
         'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n',
@@ -104,7 +104,7 @@ describe.each(ENGINES)('updates that are tried on a copy, on $name', ({ open }) 
   });
 });
 
-describe('the room for a copy', () => {
+describe('the resources for a copy', () => {
   it.each([
     [{ database: 10 * MIB, disk: 40 * MIB, memory: 30 * MIB }, undefined],
     [

@@ -1,4 +1,4 @@
-/** Tries the schema updates of a release on a copy of the data, while the cluster goes on working. */
+/** Runs a release's migrations on a copy of the database, while the cluster stays available. */
 import { randomUUID } from 'node:crypto';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
@@ -12,24 +12,24 @@ import { blamesUpdate } from './blames-update.js';
 import { withCopy } from './copy-of-data.js';
 import { lackingRoom, roomIn } from './room-for-copy.js';
 
-/** What a trial works with. */
+/** The dependencies of a dry run. */
 export interface TrialDeps {
-  /** Where the copy is made, and deleted. */
+  /** The directory in which the copy is created and then deleted. */
   readonly stateDir: string;
-  /** Of the whole trial, milliseconds; 0 for none at all. */
+  /** The timeout of the whole dry run. 0 skips the dry run. */
   readonly limitMs: number;
-  /** Bytes that stay free on the disk. */
+  /** Bytes of disk space that must stay free. */
   readonly minimumFreeBytes: number;
   readonly logger: Pick<LoggerService, 'log' | 'warn'>;
-  /** Applies the updates that are missing, and closes the engine. */
+  /** Applies the missing migrations to the copy, and closes its engine. */
   readonly apply: (copy: SqlEngine, signal: AbortSignal) => Promise<AppliedUpdates>;
 }
 
 /**
- * Resolves when the updates can be applied, or when that could not be found out: the log says why.
+ * Resolves if the migrations succeed, or if the dry run was inconclusive. The reason for skipping is logged.
  *
  * @param source the open database, which may lose its leader meanwhile
- * @throws SchemaUpdateError when one cannot; the reason of `signal`
+ * @throws SchemaUpdateError if a migration fails, or the abort reason of `signal`
  */
 export async function tryOnCopy(
   deps: TrialDeps,
@@ -73,7 +73,7 @@ async function copyAndApply(
   const options = { signal, deadlineMs: limitMs };
   const connection = await sql.acquire({ signal });
   try {
-    // One state of the database, however long it takes to read, and no writer waits.
+    // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.
     await connection.begin('deferred', options);
     const records = readContents(connection, options);
     return await withScratchDirectory(stateDir, randomUUID(), (directory) =>

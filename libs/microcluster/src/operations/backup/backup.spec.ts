@@ -423,7 +423,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
 
   const insert = `INSERT INTO core_token_records (name, secret) VALUES ('x', 'y')`;
   const uses = /uses core_\w+, a part of the cluster itself/;
-  const doesNotCreate = /does not make one/;
+  const doesNotCreate = /does not create that object/;
 
   it.each<[string, Forged, RegExp]>([
     ['a trigger', { sql: `CREATE TRIGGER x AFTER INSERT ON items BEGIN ${insert}; END` }, uses],
