@@ -1,4 +1,7 @@
-/** The entity manager, whose transactions surround the code that runs in them (see `transaction-scope.ts`). */
+/**
+ * The entity manager. Code that runs inside one of its transactions joins that transaction (see
+ * `transaction-scope.ts`).
+ */
 import {
   type DeepPartial,
   EntityManager,
@@ -19,7 +22,10 @@ import {
   type TransactionWork as Work,
 } from './transactional-query-runner.js';
 
-/** Runs the function of each transaction within it, but for those that only read: others may write beside them. */
+/**
+ * Makes each write transaction ambient for its callback. Read transactions are not ambient, so writes can run
+ * concurrently with them.
+ */
 export class SurroundingEntityManager extends EntityManager {
   override createQueryBuilder<Entity extends ObjectLiteral>(
     entityClass: EntityTarget<Entity>,
@@ -27,7 +33,7 @@ export class SurroundingEntityManager extends EntityManager {
     queryRunner?: QueryRunner,
   ): SelectQueryBuilder<Entity>;
   override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
-  /** Those of the data source, also where a library has replaced the method that makes them. */
+  /** Returns our query builder, even if a library has replaced the data source's `createQueryBuilder()`. */
   override createQueryBuilder(...given: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
     return knowing(Reflect.apply(super.createQueryBuilder, this, given));
   }
@@ -54,7 +60,7 @@ export class SurroundingEntityManager extends EntityManager {
     entity: T,
     options?: SaveOptions,
   ): Promise<T & E>;
-  /** As in TypeORM, but without a transaction around a single statement. */
+  /** Like TypeORM's `save()`, but skips the transaction if only one write is needed. */
   override save(...given: readonly unknown[]): Promise<unknown> {
     return Reflect.apply(super.save, this, sparingTransaction(this.dataSource, given));
   }
@@ -66,7 +72,7 @@ export class SurroundingEntityManager extends EntityManager {
     if (work === undefined) {
       throw new DqliteError('MISUSE', {
         what: 'transaction()',
-        reason: 'it needs the function that is to run in it',
+        reason: 'pass the callback to run in the transaction',
       });
     }
     if (this.queryRunner?.isReleased) throw new QueryRunnerProviderAlreadyReleasedError();
@@ -77,7 +83,7 @@ export class SurroundingEntityManager extends EntityManager {
       if (runner instanceof TransactionalQueryRunner) {
         return await runner.transaction(work, { isolation, isDedicated });
       }
-      // The application has substituted a runner of its own, as tests do.
+      // The application has substituted its own runner, as tests often do.
       const plain = new EntityManager(this.dataSource, runner);
       return await (isolation ? plain.transaction(isolation, work) : plain.transaction(work));
     } finally {
@@ -86,7 +92,7 @@ export class SurroundingEntityManager extends EntityManager {
   }
 }
 
-// In place, since an override would repeat the many signatures that TypeORM gives each of them.
+// These methods are wrapped in place, because an override would have to repeat TypeORM's many overloads.
 for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
   const method = SurroundingEntityManager.prototype[name];
   Object.defineProperty(SurroundingEntityManager.prototype, name, {
@@ -101,7 +107,9 @@ for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
   });
 }
 
-/** Makes the end of the runner's transaction wait for an operation of several statements, even if it is not awaited. */
+/**
+ * Makes the end of the runner's transaction wait for a multi-statement operation, even if the caller does not await it.
+ */
 function participating<T>(runner: QueryRunner | undefined, work: () => Promise<T>): Promise<T> {
   const level = runner instanceof TransactionalQueryRunner ? runner.currentLevel() : undefined;
   return level ? work().finally(level.participate()) : work();

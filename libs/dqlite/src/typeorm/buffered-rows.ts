@@ -1,4 +1,4 @@
-/** The rows of a stream, which can be read into memory ahead of their consumer. */
+/** The rows of a stream, with the option to read the rest into memory before the consumer needs it. */
 import type { Deadline } from '../client/deadline.js';
 import type { SqlRow } from '../engine/engine.js';
 
@@ -6,7 +6,7 @@ type NextRow = Promise<IteratorResult<SqlRow>>;
 
 export class BufferedRows {
   private readonly source: AsyncIterator<SqlRow>;
-  /** Promises, so that an error reaches the consumer after the rows that preceded it. */
+  /** Holds promises, so that an error reaches the consumer after the rows that preceded it. */
   private readonly buffer: (NextRow | undefined)[] = [];
   private position = 0;
   private isComplete = false;

@@ -1,12 +1,15 @@
-/** Which SQL types columns are declared with, and how their values come back as what the entity declares. */
+/**
+ * Chooses the SQL types that columns are declared with, and converts stored values to the types of the entity's
+ * properties.
+ */
 import 'reflect-metadata';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { DqliteError } from '../errors/index.js';
 
 /**
- * dqlite's wire protocol changes values of columns whose declaration is BOOLEAN, DATE, DATETIME or TIMESTAMP and nothing
- * else: NULL comes back as false or '', and a value of another class stops the server (rule 11).
- * These mean the same to SQLite and nothing to the protocol. TypeORM's own driver reads the sign as no precision.
+ * dqlite's wire protocol converts the values of columns that are declared exactly BOOLEAN, DATE, DATETIME or TIMESTAMP.
+ * NULL comes back as false or '', and a value of another storage class crashes the server (rule 11). These declarations
+ * are equivalent for SQLite, but the protocol ignores them. TypeORM's own driver reads a signed number as no precision.
  */
 const SAFE_DECLARATIONS: Readonly<Record<string, string>> = {
   boolean: 'bool',
@@ -15,28 +18,30 @@ const SAFE_DECLARATIONS: Readonly<Record<string, string>> = {
   timestamp: 'timestamp(+3)',
 };
 
-/** How columns of these types have been declared before; such tables are as good as new ones. */
+/** How earlier releases declared columns of these types. Such columns need no migration. */
 const FORMER_DECLARATIONS: Readonly<Record<string, string>> = {
   date: 'text',
   datetime: 'text',
   int8: 'bigint',
 };
 
-/** Now, in UTC with milliseconds, in SQL; SQLite's CURRENT_TIMESTAMP has seconds only. */
+/** An SQL expression for the current UTC time with milliseconds. SQLite's CURRENT_TIMESTAMP has only seconds. */
 export const NOW = "strftime('%Y-%m-%d %H:%M:%f', 'now')";
 
-/** The declaration used instead of `type`, or `type` itself: also a class, which TypeORM refuses with a clear sentence. */
+/**
+ * The declaration to use for `type`. At run time `type` can be a class, which is passed on so that TypeORM reports it.
+ */
 export function safeDeclaration(type: string): string {
   return SAFE_DECLARATIONS[`${type}`.toLowerCase()] ?? type;
 }
 
-/** The type, as TypeORM calls it, of a column that is declared as `declaration`. */
+/** TypeORM's name for the type of a column that is declared as `declaration`. */
 export function declaredType(declaration: string): string {
   const known = Object.entries(SAFE_DECLARATIONS).find(([, safe]) => safe === declaration);
   return known?.[0] ?? declaration;
 }
 
-/** Whether a column that is declared as `declared` holds what one of `type` does, though it is declared otherwise today. */
+/** Whether `declared` is how an earlier release declared columns of `type`. */
 export function wasDeclaredAs(type: string, declared: string): boolean {
   return FORMER_DECLARATIONS[type] === declared;
 }
@@ -47,16 +52,17 @@ export function isBigint(column: { readonly type?: unknown }): boolean {
 }
 
 /**
- * What a property declared in TypeScript expects of a 64-bit integer. `unknown`: a number while that is exact, as on
- * TypeORM's SQLite drivers, and otherwise its digits as text, as on its other drivers, which JSON carries unchanged.
+ * The TypeScript type of a property that holds a 64-bit integer. For `unknown`, the value is a number if that is exact,
+ * as on TypeORM's SQLite drivers. Otherwise it is a string of digits, as on its other drivers, which survives JSON
+ * unchanged.
  */
 type IntegerForm = 'bigint' | 'number' | 'string' | 'unknown';
 const forms = new WeakMap<ColumnMetadata, IntegerForm>();
 
 /**
- * Brings a value of the driver into the form that TypeORM's own conversion expects.
+ * Converts a value from the engine to the form that TypeORM's own conversion expects.
  *
- * @throws DqliteError `MISUSE` for an integer in a property declared `number`, which would lose digits
+ * @throws DqliteError `MISUSE` if an integer would lose precision in a property declared `number`
  */
 export function fromDriver(value: unknown, column: ColumnMetadata): unknown {
   if (value === null || value === undefined) return value;
@@ -67,7 +73,10 @@ export function fromDriver(value: unknown, column: ColumnMetadata): unknown {
   return value;
 }
 
-/** Text without a zone is UTC; numbers are a time since 1970, and text where the column is. */
+/**
+ * Parses a stored time. A string without a zone is UTC. A number is a Unix time, and so is a string of digits from a
+ * text column.
+ */
 export function toDate(value: unknown): unknown {
   if (typeof value === 'number') return ofNumber(value);
   if (typeof value !== 'string') return value;
@@ -80,13 +89,15 @@ export function toDate(value: unknown): unknown {
   return new Date(`${day}T${time}${zone}`);
 }
 
-/** Seconds, as dqlite and members in Go store them, up to the year 5138; beyond, milliseconds, as JavaScript does. */
+/**
+ * Reads seconds, as dqlite and Go members store them, up to the year 5138. Larger values are JavaScript's milliseconds.
+ */
 function ofNumber(time: number): Date {
   return new Date(Math.abs(time) < 1e11 ? time * 1000 : time);
 }
 
 function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unknown {
-  // A large one from TypeORM's cache, where it is text.
+  // TypeORM's query cache stores a large integer as a string.
   if (form === 'bigint' && typeof value === 'string' && /^-?\d+$/.test(value)) return BigInt(value);
   if (typeof value !== 'number' && typeof value !== 'bigint') return value;
   switch (form) {
@@ -101,7 +112,7 @@ function toForm(value: unknown, form: IntegerForm, column: ColumnMetadata): unkn
         if (BigInt(Number(value)) === value) return Number(value);
         throw new DqliteError('MISUSE', {
           what: `The column ${column.propertyPath}`,
-          reason: `it holds ${value}, which a number cannot hold; declare the property as bigint`,
+          reason: `it holds ${value}, which a number cannot represent exactly; declare the property as bigint`,
         });
       }
       return value;
@@ -116,7 +127,9 @@ function formOf(column: ColumnMetadata): IntegerForm {
   return form;
 }
 
-/** By the property's type as the decorators recorded it, which they do not for `string | null`, nor for an EntitySchema. */
+/**
+ * Uses the property type from the decorator metadata, which is unavailable for `string | null` and for an EntitySchema.
+ */
 function declaredForm(column: ColumnMetadata): IntegerForm {
   const owner = column.embeddedMetadata?.type ?? column.target;
   const kind: unknown = column.type;

@@ -1,4 +1,4 @@
-/** The TypeORM data source of the library: replicated over dqlite, or embedded over sqlite3, with the same behaviour. */
+/** The TypeORM data source. It behaves the same on replicated dqlite and on embedded sqlite3. */
 import {
   type DataSource,
   type EntityManager,
@@ -21,34 +21,37 @@ import { retryingCalls, type RetryCallOptions } from './retry-calls.js';
 import { SurroundingEntityManager } from './ambient-transaction-manager.js';
 import { outsideOfTransactions, surroundingLevel } from './transaction-scope.js';
 
-/** TypeORM's common options, and the engine instead of a type and connection settings. */
+/** TypeORM's common options, with `engine` in place of the type and the connection settings. */
 export interface DqliteDataSourceOptions extends Omit<
   BaseDataSourceOptions,
   'type' | 'poolSize' | 'extra' | 'typename'
 > {
   /**
-   * The database. The data source opens it in `initialize()` and closes it in `destroy()`.
-   * A function is called by each `initialize()`, so that one data source can be opened again.
+   * The database. The data source opens it in `initialize()` and closes it in `destroy()`. Pass a factory if the data
+   * source must be initialized again after `destroy()`.
    */
   readonly engine: SqlEngine | (() => SqlEngine);
 }
 
-/** Whatever a statement yields, to TypeORM's types. */
+/** TypeORM's type for the raw result of a statement. */
 type RawResult = InsertResult['raw'];
 
-/** What the engine decides, or TypeORM's drivers for other databases have. */
+/** Options that the engine determines, or that belong to TypeORM's other drivers. */
 const OPTIONS_OF_OTHERS = ['type', 'database', 'driver', 'poolSize', 'extra', 'replication'];
 
 /**
- * A `DataSource` that TypeORM, and everything built on it, can use as any other.
+ * A `DataSource` that works with TypeORM and the libraries built on it.
  *
- * Every transaction has a connection of its own; write transactions take the right to write when they
- * begin, one after another. Columns are declared so that dqlite returns what was stored. Failed statements
- * reject with TypeORM's `QueryFailedError`, whose `driverError` is a `DqliteError`.
+ * Every transaction has a dedicated connection. Write transactions acquire the write lock when they begin, so they run
+ * one at a time. Columns are declared so that dqlite returns the stored values unchanged. A failed statement rejects
+ * with TypeORM's `QueryFailedError`, whose `driverError` is a `DqliteError`.
+ *
+ * If the installed TypeORM has changed a private API that this class relies on, the constructor or `initialize()`
+ * throws a `DqliteError` with the code `INCOMPATIBLE_DEPENDENCY`.
  *
  * @example
  * const dataSource = new DqliteDataSource({ engine: new DqliteEngine({ client }), entities: [Item] });
- * await dataSource.buildMetadatasEarly(); // repositories can be handed out from here on
+ * await dataSource.buildMetadatasEarly(); // Repositories can be created from here on.
  * await dataSource.initialize();
  */
 export class DqliteDataSource extends SqliteDataSource {
@@ -59,7 +62,7 @@ export class DqliteDataSource extends SqliteDataSource {
     if (wrong !== undefined) {
       throw new DqliteError('MISUSE', {
         what: `The option '${wrong}' of a DqliteDataSource`,
-        reason: 'which database it is, and how it is reached, the engine says alone; leave it out',
+        reason: 'the engine determines the database and how to connect to it; remove this option',
       });
     }
     super(options, engine);
@@ -68,8 +71,8 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * A data source with the same entities and options on another engine, as for a copy of the database. Entities that are
-   * active records stay with this one, and subscribers are told of nothing.
+   * Creates a data source with the same entities and options on another engine, for example on a copy of the database.
+   * Active record entities stay bound to this data source, and the new one has no subscribers.
    */
   onEngine(engine: SqlEngine): DqliteDataSource {
     const other = new DqliteDataSource({ ...this.given, subscribers: [], engine });
@@ -78,8 +81,8 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * Builds the entities' metadata before the database is open. Repositories can then be created and injected;
-   * their queries reject with a `DqliteError` `NOT_OPEN` until `initialize()` has opened the database.
+   * Builds the entities' metadata before the database is open, so that repositories can be created and injected. Their
+   * queries reject with the `DqliteError` `NOT_OPEN` until `initialize()` has opened the database.
    */
   async buildMetadatasEarly(): Promise<this> {
     await this.buildMetadatas();
@@ -87,17 +90,17 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * Runs `fn` with these options for every statement in it, through whatever repository, builder or transaction.
+   * Runs `fn`, and applies `options` to every statement that it issues through any repository, builder or transaction.
    *
-   * @param options `signal` cancels, `deadlineMs` counts from now: the statement under way is interrupted;
-   * `consistency` is for statements outside of a transaction, and for transactions that begin within `fn`
+   * @param options `signal` and `deadlineMs`, which counts from now, interrupt the running statement. `consistency`
+   * applies to statements outside a transaction, and to transactions that begin within `fn`.
    */
   withOptions<T>(options: SqlCallOptions, fn: () => T): T {
     return withSqlOptions(options, fn);
   }
 
   /**
-   * A transaction that sees one snapshot and does not wait for writers. A writing statement in it is refused.
+   * Runs a read-only transaction, which sees one snapshot and does not wait for writers. It rejects writes.
    *
    * @param options as for {@link withOptions}
    */
@@ -114,14 +117,15 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * A transaction that is run again when it certainly had no effect: its leader was lost, or another writer came first.
-   * Inside another transaction it runs once, because only the outermost transaction can recover from these failures.
+   * Runs a transaction, and retries it if it certainly had no effect, as after a failover or a conflict with another
+   * writer. Inside another transaction it runs only once, because only the outermost transaction can recover from these
+   * failures.
    *
-   * @param fn may be called several times, so it should do nothing but what it does through its manager
-   * @param options as for {@link withOptions}, for all attempts together; with `idempotent`, also a transaction whose
-   * outcome is unknown is run again. Default deadline: the engine's
-   * @returns what the attempt that was committed returned
-   * @throws what the last attempt threw, or an earlier one whose outcome is unknown
+   * @param fn may be called several times, so it should have no side effects outside the database
+   * @param options as for {@link withOptions}, for all attempts together. With `idempotent`, a transaction whose
+   * outcome is unknown is retried too. The default deadline is the engine's.
+   * @returns the result of the attempt that committed
+   * @throws the error of the last attempt, or of an earlier attempt whose outcome is unknown
    */
   retryableTransaction<T>(
     fn: (manager: EntityManager) => Promise<T>,
@@ -134,9 +138,10 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   /**
-   * Calls `fn` again as long as it fails with an error of the database that says that nothing happened.
+   * Calls `fn`, and retries it while it fails with a database error that guarantees that the failed statement had no
+   * effect.
    *
-   * @param fn what an earlier attempt has committed must not keep a later one from succeeding
+   * @param fn must tolerate the writes that an earlier attempt has committed
    * @param options as for {@link retryableTransaction}
    */
   async retrying<T>(fn: () => Promise<T>, options: RetryCallOptions = {}): Promise<T> {
@@ -150,7 +155,7 @@ export class DqliteDataSource extends SqliteDataSource {
     queryRunner?: QueryRunner,
   ): SelectQueryBuilder<Entity>;
   override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
-  /** As in TypeORM; its INSERTs know what they stored. */
+  /** Like TypeORM's method, but the builder reads back the rows that it writes. */
   override createQueryBuilder<Entity extends ObjectLiteral>(
     entityOrRunner?: EntityTarget<Entity> | QueryRunner,
     alias?: string,
@@ -172,7 +177,10 @@ export class DqliteDataSource extends SqliteDataSource {
       .from(target, alias);
   }
 
-  /** As in TypeORM, but that statements are refused whose effect the next call would not find: it may have another connection. */
+  /**
+   * Like TypeORM's method, but rejects statements that change a connection's state, because the next call may use
+   * another connection.
+   */
   override async query<T = RawResult>(
     sql: string,
     parameters: unknown[] | ObjectLiteral = [],
@@ -192,7 +200,10 @@ export class DqliteDataSource extends SqliteDataSource {
     return new SurroundingEntityManager(this, queryRunner);
   }
 
-  /** As in TypeORM, but with foreign keys off before the transaction begins, where that has an effect. */
+  /**
+   * Like TypeORM's method, but turns foreign keys off before the transaction begins. SQLite ignores that setting inside
+   * one.
+   */
   override async undoLastMigration(
     options: Parameters<DataSource['undoLastMigration']>[0] = {},
   ): Promise<void> {

@@ -1,4 +1,4 @@
-/** The data source on three nodes, of which the leading one stops. */
+/** Tests the data source on three nodes when the leader stops. */
 import { afterEach, expect, it } from 'vitest';
 import { startCluster, type TestCluster } from '../client/node.fixture.js';
 import { Item } from '../../test/typeorm-contract/entities.fixture.js';
@@ -11,7 +11,7 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-it('runs a retryable transaction again that lost its leader, and commits the second run alone', async () => {
+it('retries a transaction after a failover, and commits only the second attempt', async () => {
   const nodes = await startCluster(3);
   cluster = nodes;
   const engine = new DqliteEngine({ client: nodes.client() });

@@ -1,16 +1,18 @@
-/** A connection whose transactions may not be silent for long: whoever begins to write keeps all others from it. */
+/** Enforces an idle timeout on write transactions, because an open one blocks every other writer in the cluster. */
 import { DqliteError } from '../errors/index.js';
 import type { SqlCallOptions, SqlResult, SqlRow, TransactionMode } from '../engine/engine.js';
 import { ForwardingConnection } from '../engine/forwarding-engine.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 
 /**
- * Longest pause between two statements of a transaction, milliseconds. Less than the database process allows
- * (`SILENT_WRITER_MS`), so that the user learns what happened rather than that the connection was lost.
+ * The longest allowed pause between two statements of a transaction. It is shorter than the database process's own
+ * timeout for idle writers, so that the application gets a clear error instead of a lost connection.
  */
 export const LONGEST_PAUSE_MS = 30_000;
 
-/** Rolls back, and gives the connection back, when a pause is too long. What comes later is refused with `TIMEOUT`. */
+/**
+ * Rolls back and releases the connection when its transaction is idle for too long. Later calls reject with `TIMEOUT`.
+ */
 export class ImpatientConnection extends ForwardingConnection {
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -66,7 +68,7 @@ export class ImpatientConnection extends ForwardingConnection {
 
   private wait(): void {
     this.timer = setTimeout(() => {
-      const what = 'Waiting for the next statement of a transaction, and others for its end,';
+      const what = 'The transaction was idle and was rolled back, because waiting for its next statement';
       this.tooLate = new DqliteError('TIMEOUT', { what, ms: LONGEST_PAUSE_MS });
       void super.release(this.tooLate);
     }, LONGEST_PAUSE_MS).unref();

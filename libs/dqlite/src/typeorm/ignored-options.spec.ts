@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { SqliteEngine } from '../engine/sqlite/sqlite-engine.js';
 import { DqliteDataSource } from './data-source.js';
 
-it('warns once of each option of better-sqlite3 that is set', () => {
+it('warns once about each better-sqlite3 option that is set', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   const engine = (): SqliteEngine => new SqliteEngine({ file: ':memory:' });

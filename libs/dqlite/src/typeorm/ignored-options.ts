@@ -1,6 +1,6 @@
-/** Warns of the options of TypeORM's `better-sqlite3` driver, which have no effect here. */
+/** Warns about the options of TypeORM's `better-sqlite3` driver, which have no effect here. */
 
-/** What each option would have done, and what to do instead. */
+/** For each option, why it has no effect or what to use instead. */
 const ADVICE: Readonly<Record<string, string>> = {
   prepareDatabase:
     'the function is never called, because connections cannot be given functions, extensions or settings',
@@ -14,7 +14,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   enableWAL: 'the database always uses a write-ahead log',
 };
 
-/** A daemon creates several data sources from the same options. */
+/** Warn only once per option, because a daemon creates several data sources from the same options. */
 const warned = new Set<string>();
 
 /** These options are not rejected, because applications that pass them must still start after an upgrade. */

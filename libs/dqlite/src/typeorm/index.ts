@@ -1,4 +1,4 @@
-/** The TypeORM data source, over any engine. */
+/** The TypeORM data source, which works on any engine. */
 export { DqliteDataSource, type DqliteDataSourceOptions } from './data-source.js';
 export type { RetryCallOptions } from './retry-calls.js';
 export { withSqlOptions } from './query-options.js';

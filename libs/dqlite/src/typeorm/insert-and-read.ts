@@ -22,19 +22,19 @@ import {
 export interface BuiltInsert {
   readonly query: BuiltQuery;
   readonly metadata: EntityMetadata;
-  /** Escaped. */
+  /** The escaped table name. */
   readonly table: string;
   readonly rows: readonly InsertedRow[];
-  /** One for each row. */
+  /** The key of each row. */
   readonly keys: readonly (RowKey | undefined)[];
   /** The columns to read back. */
   readonly columns: readonly ColumnMetadata[];
   /** Whether the caller asked for RETURNING. */
   readonly hasReturning: boolean;
   readonly hasConflictClause: boolean;
-  /** The same statement for some of the rows. */
+  /** Builds the same statement for a subset of the rows. */
   sqlFor(rows: readonly InsertedRow[]): string;
-  /** Binds the builder's parameters to a statement that names some of them. */
+  /** Binds the builder's parameters to a statement that uses some of them. */
   bind(sql: string): BuiltQuery;
 }
 
@@ -127,7 +127,7 @@ async function insertRowByRow(
   return { write: { raw: insert.hasReturning ? records : writes.at(-1)?.raw, records }, rows };
 }
 
-/** For rows without a key. If the server lacks RETURNING, the rows are stored and their entities are not completed. */
+/** For rows without a key. If the server lacks RETURNING, the rows are stored but their entities are not completed. */
 async function insertReturning(runner: QueryRunner, insert: BuiltInsert): Promise<Inserted> {
   if (!insert.hasReturning) {
     const names = insert.columns.map(({ databaseName }) => quoted(databaseName));
@@ -154,8 +154,8 @@ function rowsOf(
   write: QueryResult | undefined,
   read: QueryResult | undefined,
 ): EntityRows {
-  // After an ignored row, the last rowid is that of an earlier statement. A view also reports no changes, but a given key
-  // finds its row.
+  // After an ignored row, the last rowid belongs to an earlier statement. An INSERT into a view also reports no
+  // changes, but an explicit key still finds its row.
   const isIgnored = write?.affected === 0 && (hasConflictClause || keys[0]?.kind !== 'given');
   return toEntityRows(isIgnored ? undefined : read, columns, keys.length);
 }

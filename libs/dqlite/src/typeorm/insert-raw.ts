@@ -1,9 +1,12 @@
-/** Decides the form of `InsertResult.raw`, which released programs rely on: the stored rows, or the id of the last row. */
+/**
+ * Decides whether `InsertResult.raw` holds the stored rows or the id of the last row. Applications rely on this
+ * behavior.
+ */
 import type { ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 
 /**
- * Whether a reloaded column gets a value that the database computes. `raw` then has the rows.
+ * Whether the database computes the value of any reloaded column. In that case, `raw` holds the rows.
  *
  * @param inserted the columns that the INSERT names
  */

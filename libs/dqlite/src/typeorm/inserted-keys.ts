@@ -5,7 +5,7 @@ import { isWord, type Token, tokens } from '../client/sql/sql-tokens.js';
 import type { SqlRow } from '../engine/engine.js';
 import { type BuiltQuery, LAST_ROWID } from './read-back.js';
 
-/** What an INSERT writes into one column of one row. */
+/** The value that an INSERT writes to one column of one row. */
 export interface InsertedValue {
   readonly sql: string;
   /** Only a `constant` is certain to have the same value in another statement. */
@@ -16,7 +16,9 @@ export type InsertedRow = ReadonlyMap<ColumnMetadata, InsertedValue>;
 
 export interface RowKey {
   /**
-   * - `given`: by values of the statement.
+   * How the row is identified:
+   *
+   * - `given`: by values in the statement.
    * - `increment`: by the last rowid, which SQLite generated.
    * - `rowid`: by the last rowid, because the key is the result of an expression.
    */
@@ -64,7 +66,7 @@ function givenKey(
   return names.length === 0 ? undefined : { kind: 'given', names, values };
 }
 
-/** The query whose rows {@link generatesConsecutiveIds} needs. */
+/** The query that provides the input for {@link generatesConsecutiveIds}. */
 export function schemaQuery(table: string): BuiltQuery {
   return [
     `SELECT type, tbl_name, sql FROM sqlite_master WHERE type = 'trigger' OR (type = 'table' AND name = ? COLLATE NOCASE)`,
@@ -73,8 +75,8 @@ export function schemaQuery(table: string): BuiltQuery {
 }
 
 /**
- * Whether the ids that one INSERT generates count up to the last rowid. They do not if a row can be skipped, or if a
- * trigger adds or deletes rows of the same table. A false negative only costs time.
+ * Whether the ids that one INSERT generates are consecutive and end with the last rowid. They are not if a row can be
+ * skipped, or if a trigger inserts or deletes rows of the same table. A false negative only costs time.
  */
 export function generatesConsecutiveIds(table: string, schema: readonly SqlRow[]): boolean {
   const name = table.toUpperCase();

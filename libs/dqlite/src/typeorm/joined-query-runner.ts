@@ -1,11 +1,11 @@
-/** A query runner that takes part in the transaction of another one, and ends with it. */
+/** A query runner that joins another runner's transaction. */
 import { DqliteError } from '../errors/index.js';
 import type { PooledDriver } from './compat/pooled-driver.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
 
-/** Its own transactions are savepoints. It rejects statements once the transaction has ended. */
+/** Its own transactions are savepoints. It rejects statements once the joined transaction has ended. */
 export class JoinedQueryRunner extends PooledQueryRunner {
   private readonly leave: () => void;
   private runningTransactions = 0;
@@ -30,7 +30,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
     }
   }
 
-  /** Rolls back a savepoint that it has left open. The connection stays with its owner. */
+  /** Rolls back any savepoint that this runner has left open. The connection stays with its owner. */
   override async release(): Promise<void> {
     // A subscriber's transaction can outlive the `save()` that created this runner.
     this.isReleaseDeferred = this.runningTransactions > 0;
@@ -61,6 +61,6 @@ async function refuse(statement: string): Promise<never> {
   throw new DqliteError('STATEMENT_REFUSED', {
     statement,
     reason:
-      'it stands within a transaction, which ends with its function; use transaction() to nest another',
+      'the enclosing transaction ends only when its callback returns; use transaction() to nest another',
   });
 }

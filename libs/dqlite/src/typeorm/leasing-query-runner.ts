@@ -1,29 +1,32 @@
-/** The part of a query runner that takes a connection from the engine and gives it back. */
+/** The part of the query runner that acquires a connection from the engine and releases it. */
 import { QueryRunnerAlreadyReleasedError } from 'typeorm';
 import type { SqlCallOptions, SqlConnection } from '../engine/engine.js';
 import { ImpatientConnection } from './idle-timeout-connection.js';
 import { currentOptions } from './query-options.js';
 import { SchemaQueryRunner } from './compat/schema-query-runner.js';
 
-/** Rebuilding a large table takes longer than a query may; used when the caller sets no deadline, in milliseconds. */
+/** The default deadline in a migration. Rebuilding a large table takes longer than an ordinary query is allowed to. */
 const MIGRATION_DEADLINE_MS = 600_000;
 
 export abstract class LeasingQueryRunner extends SchemaQueryRunner {
-  /** The connection of this runner's transaction, or of a user who asked for one. */
+  /** The dedicated connection, which this runner holds during a transaction or after `connect()`. */
   protected own: SqlConnection | undefined;
-  /** Whether that connection outlives the transaction: the application asked for it, or changed its settings. */
+  /**
+   * Whether that connection outlives the transaction, because the application called `connect()` or changed its
+   * settings.
+   */
   protected keepsOwn = false;
   protected migrating = false;
   private acquiring: Promise<SqlConnection> | undefined;
 
-  /** Takes a connection for this runner alone, until it is released. */
+  /** Acquires a dedicated connection, which this runner holds until it is released. */
   override async connect(): Promise<SqlConnection> {
     this.refuseReleased();
     this.keepsOwn = true;
     return this.ownConnection(false);
   }
 
-  /** Gives the connection back; an open transaction is rolled back. Idempotent. */
+  /** Releases the connection, and rolls back any open transaction. Idempotent. */
   override async release(): Promise<void> {
     if (this.isReleased) return;
     this.isReleased = true;
@@ -34,7 +37,7 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
     await own?.release();
   }
 
-  /** After a transaction: releases the connection and the write lock to the next caller. */
+  /** Releases the connection and the write lock after a transaction, unless the connection is pinned. */
   protected async letGo(): Promise<void> {
     if (this.keepsOwn) return;
     const { own } = this;
@@ -42,7 +45,7 @@ export abstract class LeasingQueryRunner extends SchemaQueryRunner {
     await own?.release();
   }
 
-  /** This runner's own connection, acquired once. */
+  /** Returns the dedicated connection, and acquires it on first use. */
   protected async ownConnection(write: boolean): Promise<SqlConnection> {
     if (this.own) return this.own;
     this.acquiring ??= this.acquire(write);

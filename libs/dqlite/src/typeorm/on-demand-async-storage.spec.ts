@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { PassingScopes } from './on-demand-async-storage.js';
 
 describe('PassingScopes', () => {
-  it('carries the innermost value until the promise of the function has settled', async () => {
+  it("provides the innermost value until the callback's promise settles", async () => {
     const scopes = new PassingScopes<string>();
     await scopes.run('outer', async () => {
       await nextTurn();
@@ -12,9 +12,9 @@ describe('PassingScopes', () => {
         scopes.run('inner', async () => {
           await nextTurn();
           expect(scopes.get()).toBe('inner');
-          throw new Error('as it may');
+          throw new Error('inner failure');
         }),
-      ).rejects.toThrow('as it may');
+      ).rejects.toThrow('inner failure');
       expect(scopes.get()).toBe('outer');
       scopes.outside(() => {
         expect(scopes.get()).toBeUndefined();
@@ -23,7 +23,7 @@ describe('PassingScopes', () => {
     expect(scopes.get()).toBeUndefined();
   });
 
-  it('leaves work that nobody has awaited to the scope around', async () => {
+  it('gives unawaited work the value of the outer scope', async () => {
     const scopes = new PassingScopes<string>();
     let left: Promise<string | undefined> | undefined;
     await scopes.run('outer', async () => {
@@ -34,7 +34,7 @@ describe('PassingScopes', () => {
     });
   });
 
-  it('turns its storage off with the last scope, and on again with the next', async () => {
+  it('disables its storage when the last scope ends, and enables it for the next', async () => {
     const turnedOff = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
     const scopes = new PassingScopes<string>();
     const long = scopes.run('long', () => nextTurn().then(nextTurn));
@@ -47,7 +47,7 @@ describe('PassingScopes', () => {
     turnedOff.mockRestore();
   });
 
-  it('keeps what is no promise open for what it has begun', async () => {
+  it('keeps the scope open for pending work if the callback returns no promise', async () => {
     const scopes = new PassingScopes<string>();
     const { later } = scopes.run('kept', () => ({ later: nextTurn().then(() => scopes.get()) }));
     await nextTurn();

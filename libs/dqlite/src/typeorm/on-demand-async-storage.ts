@@ -1,4 +1,4 @@
-/** Values that travel with the asynchronous context, and cost nothing while nobody can ask for one. */
+/** Values that follow the asynchronous context, at no cost while no scope is open. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 interface Scope<T> {
@@ -8,19 +8,19 @@ interface Scope<T> {
 }
 
 /**
- * An `AsyncLocalStorage` that is off while no scope is open. Once one has been used, Node before version 24 follows
- * every promise and callback of the process, which takes a fifth of the time of an HTTP request.
+ * An `AsyncLocalStorage` that is disabled while no scope is open. Before version 24, Node tracks every promise and
+ * callback in the process while a storage is enabled, which costs a fifth of the time of an HTTP request.
  */
 export class PassingScopes<T> {
   private readonly storage = new AsyncLocalStorage<Scope<T> | undefined>();
   private open = 0;
 
-  /** The value of the innermost open scope that the caller is in. */
+  /** The value of the caller's innermost open scope. */
   get(): T | undefined {
     return this.innermost()?.value;
   }
 
-  /** The value of the innermost scope around the caller that matches, even if that scope has ended. */
+  /** The value of the caller's innermost matching scope, even if that scope has ended. */
   find(matches: (value: T, isOver: boolean) => boolean): T | undefined {
     for (let scope = this.storage.getStore(); scope !== undefined; scope = scope.outer) {
       if (matches(scope.value, scope.isOver)) return scope.value;
@@ -38,8 +38,8 @@ export class PassingScopes<T> {
   }
 
   /**
-   * Calls `fn` in a scope with `value`. The scope ends when the promise that `fn` returns has settled. For another
-   * result nobody can tell: then it stays open for whatever `fn` has begun.
+   * Calls `fn` in a scope with `value`. If `fn` returns a promise, the scope ends when that promise settles. Otherwise
+   * the end of its work is unknown, so the scope stays open for any asynchronous work that `fn` has started.
    */
   run<R>(value: T, fn: () => R): R {
     const scope: Scope<T> = { value, outer: this.innermost(), isOver: false };
@@ -59,7 +59,7 @@ export class PassingScopes<T> {
     return result;
   }
 
-  /** Calls `make` as if no scope was open. */
+  /** Calls `fn` as if no scope were open. */
   outside<R>(make: () => R): R {
     return this.innermost() === undefined ? make() : this.storage.run(undefined, make);
   }
@@ -70,7 +70,10 @@ export class PassingScopes<T> {
   }
 }
 
-/** Forgets those that are over, or work that always begins before the end of other work would collect them. */
+/**
+ * Finds the nearest open outer scope, and unlinks the ended ones. Otherwise continuously overlapping work would build
+ * an endless chain.
+ */
 function openAround<T>(scope: Scope<T>): Scope<T> | undefined {
   let { outer } = scope;
   while (outer?.isOver === true) ({ outer } = outer);

@@ -1,4 +1,4 @@
-/** A second data source of the same entities. */
+/** Tests a second data source with the same entities. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { BaseEntity, Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 import { SqliteEngine } from '../engine/sqlite/sqlite-engine.js';
@@ -28,14 +28,14 @@ afterEach(async () => {
   await other.destroy();
 });
 
-it('has the entities and options of the first, in its own database', async () => {
+it('uses the entities and options of the first data source on its own database', async () => {
   await other.manager.insert(Note, { text: 'there' });
   await other.transaction((manager) => manager.save(manager.create(Note, { text: 'there, too' })));
   expect(await other.query('SELECT text FROM my_note')).toHaveLength(2);
   expect(await source.manager.count(Note)).toBe(0);
 });
 
-it('leaves active records to the first', async () => {
+it('keeps active records bound to the first data source', async () => {
   await Note.create({ text: 'here' }).save();
   expect([await source.manager.count(Note), await other.manager.count(Note)]).toEqual([1, 0]);
 });

@@ -1,37 +1,39 @@
-/** Turns what TypeORM and its users pass as parameters into values that both engines store alike. */
+/** Converts the parameters from TypeORM and the application to values that both engines store identically. */
 import { DqliteError } from '../errors/index.js';
 import type { SqlParameter } from '../values.js';
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Stands for a value that its column cannot hold, so that the statement fails as with any other invalid parameter. */
+/**
+ * A placeholder for a value that its column cannot hold. It makes the statement fail like any other invalid parameter.
+ */
 export class InvalidValue {
   constructor(readonly reason: string) {}
 }
 
 /**
- * Parses the parameters of one statement. Booleans become 0 and 1, dates text in UTC with milliseconds
- * (`2026-01-31 12:00:00.000`), every byte array a Buffer.
+ * Parses the parameters of one statement. Booleans become 0 and 1, dates become UTC strings with milliseconds
+ * (`2026-01-31 12:00:00.000`), and byte arrays become Buffers.
  *
- * @throws DqliteError `INVALID_PARAMETER` for what SQLite or the wire protocol would change silently
+ * @throws DqliteError `INVALID_PARAMETER` for a value that SQLite or the wire protocol would change silently
  */
 export function toSqlParameters(values: readonly unknown[]): SqlParameter[] {
   return values.map(toSqlParameter);
 }
 
 function toSqlParameter(value: unknown, index: number): SqlParameter {
-  // TypeORM itself says `undefined` where it means NULL: for a relation that is set to null, for one.
+  // TypeORM itself passes `undefined` for NULL, for example for a relation that is set to null.
   if (value === null || value === undefined) return null;
   switch (typeof value) {
     case 'string':
       if (value.includes('\0')) {
-        throw invalid(index, 'its text contains a NUL character, at which dqlite would cut it off');
+        throw invalid(index, 'it contains a NUL character, at which dqlite would truncate it');
       }
       return value;
     case 'number':
       if (Number.isNaN(value))
-        throw invalid(index, 'it is not a number, which SQLite would store as NULL');
+        throw invalid(index, 'it is NaN, which SQLite would store as NULL');
       return value;
     case 'boolean':
       return value ? 1 : 0;
@@ -57,11 +59,11 @@ function toSqlObject(value: unknown, index: number): SqlParameter {
   }
   throw invalid(
     index,
-    'it is neither a number, text, a boolean, a date nor bytes; convert it first',
+    'it is not a number, a string, a boolean, a date or a byte array; convert it first',
   );
 }
 
-/** A point in time as the text that TypeORM stores: `YYYY-MM-DD HH:MM:SS.mmm`, in UTC. */
+/** Formats a time as TypeORM stores it: `YYYY-MM-DD HH:MM:SS.mmm`, in UTC. */
 export function formatUtc(date: Date): string {
   return date.toISOString().replace('T', ' ').replace('Z', '');
 }

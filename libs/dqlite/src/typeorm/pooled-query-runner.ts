@@ -1,4 +1,4 @@
-/** TypeORM's abstract SQLite query runner: single statements on any connection, everything else on one of its own. */
+/** The query runner. It runs single statements on any pooled connection, and everything else on a dedicated one. */
 import { NamedPlaceholdersNotSupportedError, type ObjectLiteral, QueryResult } from 'typeorm';
 import type { SqlStatement } from '../client/connection/sequence.js';
 import type { Statement } from '../client/sql/statement.js';
@@ -17,7 +17,7 @@ import { toSqlParameters } from './parameters.js';
 import { parameterizedSql } from './display-sql.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
-  /** Whether it is released after one statement, so that nobody would find what that leaves on the connection. */
+  /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
   servesOne = false;
 
   override query(
@@ -33,7 +33,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   ): Promise<unknown>;
   /**
    * @param following statements that run directly after a write, in the same transaction
-   * @throws QueryFailedError with the `DqliteError` as its `driverError`; `DqliteError` `NOT_OPEN` before the database is open
+   * @throws QueryFailedError with a `DqliteError` as its `driverError`, or the `DqliteError` `NOT_OPEN` before the
+   * database is open
    */
   override async query(
     sql: string,
@@ -72,7 +73,10 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     });
   }
 
-  /** Foreign keys off, so that rebuilding a table deletes nothing that refers to it. Without effect within a transaction. */
+  /**
+   * Turns foreign keys off, so that rebuilding a table does not delete rows that refer to it. Has no effect in a
+   * transaction.
+   */
   override async beforeMigration(): Promise<void> {
     this.migrating = true;
     if (!this.isTransactionActive) await this.query('PRAGMA foreign_keys = OFF');
@@ -94,7 +98,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: statement.sql,
         reason:
-          'the next call may have another connection; use transaction(), or a query runner for all of them',
+          'the next call may use another connection; use transaction(), or one query runner for all statements',
       });
     }
     const probe = columnProbe(sql);
@@ -137,8 +141,8 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   }
 
   /**
-   * A read does not wait for another runner's `startTransaction()`: the code that has to end that transaction may be
-   * the caller, and a rollback cannot undo a read.
+   * A read does not wait for another runner's `startTransaction()`. The caller itself may have to end that transaction,
+   * and a rollback cannot undo a read.
    */
   private levelOfRead(): TransactionLevel | undefined {
     return this.currentLevel()?.descend(({ isExplicit }) => isExplicit);
@@ -150,14 +154,14 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   ): Promise<SqlResult> {
     if (this.isTransactionActive && this.mode === 'slave' && statement.writes) {
       throw new DqliteError('STATEMENT_REFUSED', {
-        statement: 'A writing statement',
-        reason: 'the transaction was begun for reading only',
+        statement: 'A write',
+        reason: 'the transaction is read-only',
       });
     }
     if (!this.isTransactionActive && statement.kind === 'savepoint') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A savepoint outside of a transaction',
-        reason: 'it would begin one that may have to be repeated; begin a transaction first',
+        reason: 'it would start a deferred transaction, which may need a retry; begin a transaction first',
       });
     }
     if (!this.own && statement.taints) this.keepsOwn = true;
@@ -169,7 +173,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!isAboutSchema(statement)) return executor.run(sql, parameters, options);
     const connection = this.own ?? (await this.driver.engine.acquire(options));
     try {
-      // SQLite answers such a statement from the schema that the connection remembers, and any other makes it look.
+      // SQLite runs such a statement against the connection's cached schema. An ordinary read refreshes that cache.
       await connection.run(ANY_READ, [], options);
       return await connection.run(sql, parameters, options);
     } finally {
@@ -190,7 +194,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     return structured;
   }
 
-  /** TypeORM and its users expect what SQLite has. */
+  /** TypeORM and applications expect the values as SQLite stores them. */
   private readOptions(): SqlCallOptions {
     return { ...this.limits(), asStored: true };
   }
@@ -222,12 +226,12 @@ function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatem
 
 const ANY_READ = 'SELECT 1 FROM sqlite_master LIMIT 1';
 
-/** Whether it changes the schema, or asks for it by a pragma. */
+/** Whether the statement changes the schema, or is a pragma that may read it. */
 function isAboutSchema({ kind, useQuery }: Statement): boolean {
   return kind === 'ddl' || (kind === 'pragma' && useQuery);
 }
 
-/** Whether it begins or ends a transaction, changes settings, or makes a temporary table. */
+/** Whether the statement begins or ends a transaction, changes a setting, or creates a temporary table. */
 function belongsToConnection({ kind, taints, sql }: Statement): boolean {
   if (kind === 'begin' || kind === 'commit' || kind === 'rollback') return true;
   return taints && !ALWAYS_ON.test(sql);

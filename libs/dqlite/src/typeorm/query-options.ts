@@ -1,11 +1,14 @@
-/** Options of everything that runs within a function: carried by the asynchronous context, as TypeORM has no place for them. */
+/**
+ * Options for all statements within a callback. They follow the asynchronous context, because TypeORM has no parameter
+ * for them.
+ */
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
 import { PassingScopes } from './on-demand-async-storage.js';
 
 interface Scope {
   readonly signal: AbortSignal | undefined;
-  /** In milliseconds of `performance.now()`. */
+  /** The deadline, on the clock of `performance.now()`. */
   readonly endsAt: number | undefined;
   readonly consistency: SqlCallOptions['consistency'];
   readonly internal: boolean | undefined;
@@ -15,12 +18,13 @@ const scopes = new PassingScopes<Scope>();
 const UNLIMITED: SqlCallOptions = {};
 
 /**
- * Runs `fn`; every statement in it, whatever TypeORM calls it comes through, ends with the signal or at the deadline.
- * Scopes nest: the inner one's limits can only be narrower, and its consistency goes first. A scope ends when the promise
- * that `fn` returns has settled.
+ * Runs `fn`, and applies the signal and the deadline to every statement that it issues through TypeORM.
  *
- * @param options `deadlineMs` counts from now, for all statements together; `consistency` is for statements outside of
- * a transaction, and for transactions that begin within `fn`
+ * Scopes can nest. An inner scope can only shorten the deadline or add a signal, and its consistency takes precedence.
+ * A scope ends when the promise that `fn` returns settles.
+ *
+ * @param options `deadlineMs` counts from now, for all statements together. `consistency` applies to statements outside
+ * a transaction, and to transactions that begin within `fn`.
  */
 export function withSqlOptions<T>(options: SqlCallOptions, fn: () => T): T {
   const isLimited = options.signal !== undefined || options.deadlineMs !== undefined;

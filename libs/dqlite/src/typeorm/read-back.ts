@@ -7,19 +7,19 @@ import type { SqlRow } from '../engine/engine.js';
 /** A statement as a query builder produces it. */
 export type BuiltQuery = readonly [sql: string, parameters: unknown[]];
 
-/** The result of a write, with those of the statements that followed it. */
+/** The result of a write, with the results of the statements that followed it. */
 export type FollowedResult = QueryResult<SqlRow> & {
   following?: readonly QueryResult<SqlRow>[];
 };
 
-/** A row for each entity, by column name; undefined where none was found. */
+/** The row of each entity, keyed by column name, or undefined if no row was found. */
 export type EntityRows = (ObjectLiteral | undefined)[];
 
 export const LAST_ROWID = 'last_insert_rowid()';
 
 /** Which columns to read from which rows. */
 export interface RowSelection {
-  /** Escaped. */
+  /** The escaped table name. */
   readonly table: string;
   readonly columns: readonly ColumnMetadata[];
   /** The names of the columns that identify a row. */
@@ -29,8 +29,8 @@ export interface RowSelection {
 }
 
 /**
- * A query that yields each row with the index of its entity. SQLite compares the keys, so that affinity and collation
- * apply. The unary `+` removes a column's declared type, by which dqlite's protocol would convert its values.
+ * A query that returns each row with the index of its entity. SQLite compares the keys, so that affinity and collation
+ * apply. The unary `+` removes a column's declared type, which dqlite's protocol would use to convert its values.
  */
 export function selectRows({ table, columns, keyNames, keys }: RowSelection): string {
   const selected = columns.map(({ databaseName }, at) => `+t.${quoted(databaseName)} AS c${at}`);
@@ -56,7 +56,7 @@ export function toEntityRows(
   return rows;
 }
 
-/** The columns without repetitions, preceded by those of the primary key that are properties of the entity. */
+/** The distinct `columns`, preceded by the primary key columns that are properties of the entity. */
 export function withKeyColumns(
   keys: readonly ColumnMetadata[],
   columns: readonly ColumnMetadata[],
@@ -73,7 +73,7 @@ export async function queryAll(
   const call = following.length === 0 ? [...write, true] : [...write, true, following];
   const first: FollowedResult = await Reflect.apply(runner.query, runner, call);
   if (first.following !== undefined) return [first, ...first.following];
-  // An application's own engine may ignore `followedBy`. The other statements may then run on other connections.
+  // A custom engine may ignore `followedBy`. The other statements may then run on other connections.
   const results: QueryResult<SqlRow>[] = [];
   for (const [sql, parameters] of following) {
     const { raw } = results.at(-1) ?? first;

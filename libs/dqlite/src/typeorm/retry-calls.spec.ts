@@ -6,13 +6,13 @@ import { retryingCalls } from './retry-calls.js';
 
 const DEADLINE_MS = 10_000;
 const busy = new DqliteError('BUSY', { address: 'a:1', reason: 'database is locked' });
-const unknown = new DqliteError('OUTCOME_UNKNOWN', { address: 'a:1', reason: 'it was cut' });
+const unknown = new DqliteError('OUTCOME_UNKNOWN', { address: 'a:1', reason: 'the connection closed' });
 
 function failed(driverError: Error): QueryFailedError {
   return new QueryFailedError('COMMIT', [], driverError);
 }
 
-/** Work that fails with each of `errors`, and succeeds then; the answer is how often it was called. */
+/** Work that fails with each of `errors` in turn, and then resolves with the number of calls. */
 function failingWith(...errors: readonly Error[]): () => Promise<number> {
   let calls = 0;
   return () => {
@@ -22,35 +22,35 @@ function failingWith(...errors: readonly Error[]): () => Promise<number> {
   };
 }
 
-describe('work on the database', () => {
+describe('retryCalls', () => {
   it.each([
-    ['itself', busy],
-    ["TypeORM's error", failed(busy)],
-    ['what the work made of it', new Error('no note was added', { cause: failed(busy) })],
-  ])('is done again when the database says, by %s, that nothing happened', async (_how, error) => {
+    ['a DqliteError', busy],
+    ['a QueryFailedError', failed(busy)],
+    ['the cause of an application error', new Error('no note was added', { cause: failed(busy) })],
+  ])('retries a failure without effect that is reported as %s', async (_how, error) => {
     expect(await retryingCalls(failingWith(error, error), {}, DEADLINE_MS)).toBe(3);
   });
 
   it.each([
-    ['its own error', new Error('the name is taken')],
-    ['a constraint', failed(new DqliteError('CONSTRAINT', { reason: 'UNIQUE' }))],
+    ['an application error', new Error('the name is taken')],
+    ['a constraint violation', failed(new DqliteError('CONSTRAINT', { reason: 'UNIQUE' }))],
     ['an unknown outcome', failed(unknown)],
-  ])('is done once when it fails with %s, which is passed on', async (_what, error) => {
+  ])('does not retry after %s, and rethrows it', async (_what, error) => {
     await expect(retryingCalls(failingWith(error), {}, DEADLINE_MS)).rejects.toBe(error);
   });
 
-  it('that does no harm twice is done again when its outcome is unknown', async () => {
+  it('retries idempotent work after an unknown outcome', async () => {
     const work = failingWith(failed(unknown));
     expect(await retryingCalls(work, { idempotent: true }, DEADLINE_MS)).toBe(2);
   });
 
-  it('keeps an unknown outcome when a later attempt fails without an effect', async () => {
+  it('reports an unknown outcome even if a later attempt fails without effect', async () => {
     const first = failed(unknown);
     const work = failingWith(first, failed(new DqliteError('ABORTED', { what: 'A request' })));
     await expect(retryingCalls(work, { idempotent: true }, DEADLINE_MS)).rejects.toBe(first);
   });
 
-  it('has one deadline for all attempts, and ends with the last error when it is over', async () => {
+  it('shares one deadline between all attempts, and then throws the last error', async () => {
     const left: (number | undefined)[] = [];
     const lost = failed(new DqliteError('LEADERSHIP_LOST', { address: 'a:1' }));
     const work = () => {
@@ -63,7 +63,7 @@ describe('work on the database', () => {
     expect(left[0]).toBeLessThanOrEqual(50);
   });
 
-  it('is not begun again when its signal aborts', async () => {
+  it('stops retrying when its signal aborts', async () => {
     const cancelling = new AbortController();
     let calls = 0;
     const work = () => {

@@ -1,21 +1,22 @@
-/** Repeats what TypeORM calls once: work on the database that failed without an effect. */
+/** Retries database work that failed without any effect. TypeORM itself never retries. */
 import { Deadline } from '../client/deadline.js';
 import { retrying } from '../client/leader/retry.js';
 import { isDqliteError, type DqliteError } from '../errors/index.js';
 import type { SqlCallOptions } from '../engine/engine.js';
 import { withSqlOptions } from './query-options.js';
 
-/** How often and how long work is repeated. */
+/** Options that control when and for how long work is retried. */
 export interface RetryCallOptions extends SqlCallOptions {
-  /** A second execution does no harm: repeat also when the outcome of the first is unknown. Default `false`. */
+  /** Whether the work is safe to run twice, so that it is also retried after an unknown outcome. Default `false`. */
   readonly idempotent?: boolean;
 }
 
 /**
- * Calls `work` until it succeeds, fails for a reason that stays, or its time is over.
+ * Calls `work` until it succeeds, fails with an error that is not retryable, or reaches its deadline.
  *
- * @param defaultMs deadline for all attempts together, milliseconds, when the options name none
- * @throws what the last attempt threw, unchanged, or an earlier one whose outcome is unknown; DqliteError `TIMEOUT` where the database was busy to the end, `ABORTED`
+ * @param defaultMs the deadline for all attempts together, if the options set none
+ * @throws the unchanged error of the last attempt, or of an earlier attempt whose outcome is unknown. Throws the
+ * DqliteError `TIMEOUT` if the database stayed busy until the deadline, and `ABORTED` if the signal aborts.
  */
 export async function retryingCalls<T>(
   work: () => Promise<T>,
@@ -23,7 +24,7 @@ export async function retryingCalls<T>(
   defaultMs: number,
 ): Promise<T> {
   const deadline = new Deadline(options, defaultMs);
-  /** What `work` threw, by the error of the database in it. */
+  /** Maps each database error to the error that `work` threw for it. */
   const thrown = new Map<unknown, unknown>();
   try {
     return await retrying({ deadline, what: 'A transaction', idempotent }, async () => {
@@ -40,7 +41,7 @@ export async function retryingCalls<T>(
   }
 }
 
-/** The database's own error, of which TypeORM and others make the cause of theirs. */
+/** Finds the database error in a chain of causes. TypeORM and applications wrap it in their own errors. */
 function databaseErrorOf(error: unknown): DqliteError | undefined {
   for (let current = error; current instanceof Error;) {
     if (isDqliteError(current)) return current;

@@ -1,14 +1,14 @@
-/** The rows of a query as the readable stream that TypeORM's `stream()` promises. */
+/** The rows of a query, as the readable stream that TypeORM's `stream()` returns. */
 import { Readable } from 'node:stream';
 import type { SqlRow } from '../engine/engine.js';
 import { toError } from '../errors/index.js';
 
-/** Rows read ahead of the consumer. */
+/** How many rows are read ahead of the consumer. */
 const READ_AHEAD = 64;
 
 /** An object stream. Destroying it, or leaving a `for await` loop over it, ends the query. */
 export class RowStream extends Readable {
-  // TypeORM declares the streams of all its drivers as `fs.ReadStream`, whose members these are.
+  // TypeORM types the streams of all its drivers as `fs.ReadStream`, which requires these members.
   bytesRead = 0;
   readonly path = '';
   readonly pending = false;
@@ -17,8 +17,9 @@ export class RowStream extends Readable {
   private pulling = false;
 
   /**
-   * @param source the query
-   * @param finished called once when the stream is over, with the error when it failed; awaited before 'close'
+   * @param source the rows of the query
+   * @param finished called once when the stream ends, with the error if it failed. It is awaited before 'close' is
+   * emitted.
    */
   constructor(
     source: AsyncIterable<SqlRow>,
@@ -28,7 +29,7 @@ export class RowStream extends Readable {
     this.rows = source[Symbol.asyncIterator]();
   }
 
-  /** As `fs.ReadStream.close`. */
+  /** Like `fs.ReadStream.close`. */
   close(callback?: (error?: NodeJS.ErrnoException | null) => void): void {
     if (callback) this.once('close', () => callback());
     this.destroy();
@@ -61,7 +62,7 @@ export class RowStream extends Readable {
     }
   }
 
-  /** Ends the query and tells its owner, whatever ended the stream. */
+  /** Ends the query and calls `finished`, however the stream ended. */
   private async end(error: Error | null, done: (error?: Error | null) => void): Promise<void> {
     let reason = error;
     try {

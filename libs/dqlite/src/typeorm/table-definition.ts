@@ -2,7 +2,7 @@
 import { outsideParentheses, splitAtCommas, unquoteString } from '../client/sql/sql-lists.js';
 import { isPunctuation, isWord, type Token, tokens } from '../client/sql/sql-tokens.js';
 
-/** The tokens between the first opening parenthesis at or after `from` and the one that closes it. */
+/** The tokens between the first opening parenthesis at or after `from` and the matching closing one. */
 export function parenthesized(all: readonly Token[], from = 0): readonly Token[] {
   const open = all.findIndex((token, at) => at >= from && isPunctuation(token, '('));
   let depth = 0;
@@ -34,7 +34,7 @@ export function checkedStrings(definition: readonly Token[]): string[] | undefin
     .map(({ text }) => unquoteString(text));
 }
 
-/** Whether both are SQL and differ at most in white space, which `migration:generate --pretty` changes. */
+/** Whether both are SQL and differ only in whitespace, which `migration:generate --pretty` changes. */
 export function isSameSql(first: unknown, second: unknown): boolean {
   if (typeof first !== 'string' || typeof second !== 'string') return false;
   return spacedTokens(first) === spacedTokens(second);

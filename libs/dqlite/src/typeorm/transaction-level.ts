@@ -1,8 +1,9 @@
 /**
- * A transaction, or one of the savepoints that are nested in it.
+ * A transaction, or a savepoint that is nested in it.
  *
- * Savepoints form a stack, and rolling one back undoes everything that the connection ran after it. So a nested level has
- * the connection to itself while it is open: the statements of its parent, its siblings and the parent's end wait for it.
+ * Savepoints form a stack, and rolling one back undoes everything that the connection ran after it. A nested level
+ * therefore has exclusive use of the connection while it is open. Its parent's statements, its siblings and its
+ * parent's end all wait for it.
  */
 import type { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
@@ -19,13 +20,13 @@ const WAITING_FOR_WORK = 'Work that a transaction started and did not await';
 /** The query runner that opened a level, and how. */
 export interface LevelOwner {
   readonly runner: object;
-  /** Whether it was opened by `startTransaction()`, so that no function marks the code that runs inside it. */
+  /** Whether `startTransaction()` opened the level, so that no callback delimits the code that runs inside it. */
   readonly isExplicit: boolean;
-  /** Whether the runner's statements belong to it in any asynchronous context. */
+  /** Whether the runner's statements belong to the level in any asynchronous context. */
   readonly capturesRunner: boolean;
 }
 
-/** Creates the deadline of a wait. Most calls do not wait, and never call it. */
+/** Creates the deadline of a wait. It is a function because most calls never wait. */
 export type WaitLimit = () => Deadline;
 
 /** A `failed` level accepts nothing but its rollback. */
@@ -37,7 +38,7 @@ export class TransactionLevel {
   private state: State = 'open';
   private failure: unknown;
   private child: TransactionLevel | undefined;
-  /** A child holds it while it is open, and so does the commit. A statement only passes through it. */
+  /** Held by an open child, and by the commit. A statement holds it only while it starts. */
   private readonly lock = new FifoLock(WAITING_FOR_CHILD);
   /** Operations that may send further statements, such as a `save()`. */
   private participants = 0;
@@ -73,7 +74,7 @@ export class TransactionLevel {
     return this.isCommitted && this.parent ? this.parent.effective : this;
   }
 
-  /** The level that new work from inside this one joins; undefined if that work is independent. */
+  /** The level that new work from inside this level joins, or undefined if that work is independent. */
   get joinable(): TransactionLevel | undefined {
     if (this.hasEnded) return this.parent?.joinable;
     return this.state === 'committing' && !this.parent ? undefined : this;
@@ -117,7 +118,10 @@ export class TransactionLevel {
     }
   }
 
-  /** Starts a stream like any statement. It does not block a later child, which buffers the remaining rows instead. */
+  /**
+   * Starts a stream like any statement. An open stream does not block a later child, which buffers the remaining rows
+   * instead.
+   */
   async *stream(limit: WaitLimit, source: AsyncIterable<SqlRow>): AsyncGenerator<SqlRow, void> {
     const rows = new BufferedRows(source);
     try {
@@ -149,9 +153,10 @@ export class TransactionLevel {
   }
 
   /**
-   * Waits for all children, and for participants until they are done or pause: a query runner may never be released.
+   * Waits for all children, and for participants until they finish or go idle. It cannot wait for idle participants,
+   * because a query runner may never be released.
    *
-   * @throws DqliteError `TIMEOUT` or `ABORTED`; the level has then failed
+   * @throws DqliteError `TIMEOUT` or `ABORTED`, after which the level has failed
    */
   async settle(limit: WaitLimit): Promise<void> {
     if (!this.isBusy || !this.isOpen) return;
@@ -162,7 +167,7 @@ export class TransactionLevel {
         this.lock.release();
         deadline.check(WAITING_FOR_WORK);
         await Promise.allSettled(this.running);
-        // A participant that continues has started its next statement by then.
+        // After one turn of the event loop, an active participant has started its next statement.
         await turn();
       } while (this.isOpen && (this.lock.taken > 0 || this.running.size > 0));
     } catch (error) {
@@ -223,7 +228,7 @@ export class TransactionLevel {
     return this.isOpen && this.lock.tryAcquire();
   }
 
-  /** A commit in progress is waited for, because the level stays open if it fails. */
+  /** Waits for a commit in progress, because the level stays open if the commit fails. */
   private async waitForLock(deadline: Deadline): Promise<void> {
     if (this.state !== 'committing') this.requireOpen();
     await this.lock.acquire(deadline);

@@ -1,14 +1,15 @@
 /**
- * The transaction that a piece of code runs in, carried by the asynchronous context. A repository that such code uses
- * takes part in the transaction, as on TypeORM's drivers with a single connection. Otherwise its write would wait for the
- * transaction, and the transaction for the write.
+ * The ambient transaction: the one that the calling code runs in, tracked through the asynchronous context.
+ *
+ * Any repository that such code uses joins the transaction, as on TypeORM's single-connection drivers. Otherwise the
+ * repository's write and the transaction would deadlock.
  */
 import type { Driver } from 'typeorm';
 import { PassingScopes } from './on-demand-async-storage.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionalQueryRunner } from './transactional-query-runner.js';
 
-/** The function of a transaction, or a call of a subscriber. */
+/** The scope of a transaction's callback, or of a call to a subscriber. */
 export interface TransactionScope {
   readonly runner: TransactionalQueryRunner;
   /** Undefined if the runner is not in a transaction. */
@@ -26,7 +27,7 @@ export function surroundingLevel(driver: Driver): TransactionLevel | undefined {
   return scope?.runner.levelToJoin(scope.level);
 }
 
-/** Calls `make` as if no transaction surrounded it. */
+/** Calls `fn` without an ambient transaction. */
 export function outsideOfTransactions<T>(make: () => T): T {
   return transactionScopes.outside(make);
 }

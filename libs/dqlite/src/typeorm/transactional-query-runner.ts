@@ -1,4 +1,4 @@
-/** The part of a query runner that begins and ends transactions, and knows to which of them a statement belongs. */
+/** The part of the query runner that begins and ends transactions, and assigns each statement to one of them. */
 import {
   type EntityManager,
   QueryFailedError,
@@ -25,7 +25,7 @@ import {
 } from './transaction-level.js';
 import { type TransactionScope, transactionScopes } from './transaction-scope.js';
 
-/** Rollbacks ignore the caller's signal and deadline: cancelled work must be rolled back too. */
+/** Rollbacks ignore the caller's signal and deadline, because aborted work must be rolled back too. */
 const NO_LIMITS: SqlCallOptions = {};
 const SQLITE_AUTH = 23;
 
@@ -33,7 +33,7 @@ export type TransactionWork<T> = (manager: EntityManager) => Promise<T>;
 
 export interface TransactionCall {
   readonly isolation: IsolationLevel | undefined;
-  /** Whether the runner was created for this call alone. */
+  /** Whether the runner was created only for this call. */
   readonly isDedicated: boolean;
 }
 
@@ -43,7 +43,7 @@ type TransactionEvent = Extract<
 >;
 
 export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
-  /** The outermost level that this runner works in: the one that it began, or the one that it joined. */
+  /** The outermost level of this runner: the level that it began or joined. */
   protected base: TransactionLevel | undefined;
   protected readonly waitLimit: WaitLimit = () =>
     new Deadline(this.limits(), this.driver.engine.deadlineMs);
@@ -57,8 +57,9 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 
   /**
-   * The level to which a statement from the caller belongs. The asynchronous context decides, so a nested function may use
-   * its parent's manager. Code that outlives a rolled-back function still gets that level, which rejects its statements.
+   * The level that the caller's statements belong to. The asynchronous context decides, so a nested callback may use
+   * its parent's manager. Code that outlives a rolled-back callback still gets that level, which rejects its
+   * statements.
    */
   currentLevel(): TransactionLevel | undefined {
     const scoped = this.currentScope()?.level?.effective;
@@ -66,7 +67,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     return level && this.innermostOwn(level);
   }
 
-  /** The level that another runner joins from inside a scope of this one. */
+  /** The level that another runner joins from inside one of this runner's scopes. */
   levelToJoin(scoped: TransactionLevel | undefined): TransactionLevel | undefined {
     const level = scoped?.joinable ?? this.base?.joinable;
     return level && this.innermostOwn(level);
@@ -91,7 +92,10 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     }
   }
 
-  /** Immediate, unless the runner only reads; within a transaction, a savepoint. */
+  /**
+   * Begins an immediate transaction, or a deferred one on a read-only runner. Inside a transaction, it opens a
+   * savepoint.
+   */
   override async startTransaction(isolationLevel?: IsolationLevel): Promise<void> {
     this.refuseReleased();
     const isolation = this.checkedIsolation(isolationLevel);
@@ -101,7 +105,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
       await this.broadcast('AfterTransactionStart', await this.openSavepoint(parent, owner));
       return;
     }
-    // As in TypeORM, whose subscribers see it from the beginning.
+    // As in TypeORM, subscribers see an active transaction from the first event on.
     this.isTransactionActive = true;
     try {
       await this.broadcast('BeforeTransactionStart', undefined);
@@ -120,7 +124,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
 
   override async rollbackTransaction(): Promise<void> {
     const level = this.ownLevel();
-    // A function that rolls back its own transaction continues outside of it.
+    // A callback that rolls back its own transaction continues outside it.
     const scope = this.currentScope();
     if (scope?.level === level) scope.level = level.parent;
     await this.rollBack(level);
@@ -134,7 +138,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     await released;
   }
 
-  /** As in TypeORM: commits what this runner has begun, and releases it. */
+  /** As in TypeORM, commits the transactions that this runner has begun, and releases the runner. */
   override async [Symbol.asyncDispose](): Promise<void> {
     try {
       while (this.isOwnExplicit(this.currentLevel())) await this.commitTransaction();
@@ -247,9 +251,9 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     }
   }
 
-  /** Calls the function of a transaction, and waits for what it has started. */
+  /** Calls the callback of a transaction, and waits for the work that it has started. */
   private async runWork<T>(level: TransactionLevel, work: TransactionWork<T>): Promise<T> {
-    // Code that outlives the function must still be recognized, for as long as it can use this runner.
+    // Code that outlives the callback must still be recognized, for as long as it can use this runner.
     if (!this.isReleased) this.releaseScopes ??= transactionScopes.keepEnabled();
     let result: T;
     try {
@@ -308,7 +312,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     }
   }
 
-  /** The innermost scope around the caller that concerns this runner's connection. */
+  /** The caller's innermost scope that uses this runner's connection. */
   private currentScope(): TransactionScope | undefined {
     const base = this.base?.effective;
     return transactionScopes.find(
@@ -357,7 +361,10 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     return isolation;
   }
 
-  /** The pragma has no effect on connections that share no cache, but it can be read. Unpatched libdqlite 1.18.7 denies it. */
+  /**
+   * The pragma has no effect without a shared cache, but applications can read it back. Unpatched libdqlite 1.18.7
+   * denies it.
+   */
   private async noteReadUncommitted(): Promise<void> {
     try {
       await this.query('PRAGMA read_uncommitted = true');
@@ -368,7 +375,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 }
 
-/** TypeORM's name for it. */
+/** The savepoint name that TypeORM uses at this depth. */
 function savepointOf({ depth }: TransactionLevel): string {
   return `typeorm_${depth - 1}`;
 }

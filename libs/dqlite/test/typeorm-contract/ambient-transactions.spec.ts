@@ -1,6 +1,6 @@
 /**
- * Contract: what runs within a transaction takes part in it, also through a repository of its own, as on TypeORM's own
- * SQLite driver. Beside it, it would wait for the right to write, which the transaction has.
+ * Contract: code inside a transaction joins it, even through another repository, as on TypeORM's own SQLite driver.
+ * Otherwise it would wait for the write lock that the transaction holds.
  */
 import 'reflect-metadata';
 import { once } from 'node:events';
@@ -27,7 +27,7 @@ class Trace {
   text!: string;
 }
 
-/** Writes through a repository that it had before, as an application's audit log does. */
+/** Writes through a repository that was injected earlier, as an application's audit log does. */
 class Tracer implements EntitySubscriberInterface<Item> {
   traces: Repository<Trace> | undefined;
 
@@ -40,7 +40,7 @@ class Tracer implements EntitySubscriberInterface<Item> {
   }
 }
 
-/** Far below the time that a statement may wait for another writer. */
+/** Much shorter than the default wait for the write lock. */
 const DEADLINE_MS = 5_000;
 
 describe.each(ENGINES)('within a transaction on $name', (engine) => {
@@ -64,7 +64,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     return found.map(({ name }) => name);
   };
 
-  it('a repository of its own sees and writes what the transaction does', async () => {
+  it('another repository reads and writes in the transaction', async () => {
     await dataSource.transaction(async (manager) => {
       await manager.save(Item, { name: 'a' });
       expect(await names()).toEqual(['a']);
@@ -75,7 +75,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(await names()).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('whatever took part is undone with it', async () => {
+  it('a rollback undoes the writes of every repository', async () => {
     const failing = dataSource.transaction(async () => {
       await items.save({ name: 'a' });
       await Promise.all([items.save({ name: 'b' }), traces.save({ text: 'b' })]);
@@ -86,7 +86,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(await traces.count()).toBe(0);
   });
 
-  it('a transaction is nested, and can be undone alone', async () => {
+  it('a second transaction is nested, and can roll back independently', async () => {
     await dataSource.transaction(async (manager) => {
       await manager.save(Item, { name: 'a' });
       const nested = dataSource.transaction(async (inner) => {
@@ -101,7 +101,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(await names()).toEqual(['a', 'd']);
   });
 
-  it('what goes on behind a nested transaction takes part in the one around it', async () => {
+  it('work that outlives a nested transaction joins the enclosing one', async () => {
     await dataSource.transaction(async () => {
       const over = new AbortController();
       let late: Promise<unknown> | undefined;
@@ -114,7 +114,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     });
   });
 
-  it('a subscriber is told of a transaction that is active, from before its start to before its end', async () => {
+  it('a subscriber sees an active transaction from before its start until before its commit', async () => {
     const seen: boolean[] = [];
     const see = ({ queryRunner }: TransactionStartEvent): void => {
       seen.push(queryRunner.isTransactionActive);
@@ -129,7 +129,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(seen).toEqual([true, true, true, false]);
   });
 
-  it('a subscriber that fails before the start leaves a query runner that can begin another', async () => {
+  it('a query runner can begin again after a subscriber has failed before the start', async () => {
     const failure = new Error('not now');
     const subscriber = { beforeTransactionStart: () => Promise.reject(failure) };
     dataSource.subscribers.push(subscriber);
@@ -153,7 +153,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect((await traces.find()).map(({ text }) => text)).toEqual(['a', 'b']);
   });
 
-  it('what was begun and not waited for is finished before the end, as it was given', async () => {
+  it('unawaited work finishes before the transaction ends', async () => {
     const unawaited: Promise<unknown>[] = [];
     await dataSource.transaction(async (manager) => {
       await manager.save(Item, { name: 'a' });
@@ -170,7 +170,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect((await names()).toSorted()).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  it('a reading transaction still sees what is committed, and nothing else', async () => {
+  it('a read transaction sees only committed data', async () => {
     dataSource = await databases.open({ entities: [Item], deadlineMs: DEADLINE_MS });
     items = dataSource.getRepository(Item);
     await dataSource.transaction(async () => {
@@ -183,7 +183,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(await names()).toEqual(['a', 'b']);
   });
 
-  it('nobody else can end it', async () => {
+  it('no other query runner can end the transaction', async () => {
     const attempt = dataSource.transaction(async () => {
       await items.save({ name: 'a' });
       await dataSource.query('COMMIT');
@@ -195,7 +195,7 @@ describe.each(ENGINES)('within a transaction on $name', (engine) => {
     expect(await names()).toEqual([]);
   });
 
-  it('what outlives it is on its own', async () => {
+  it('work that outlives the transaction runs independently', async () => {
     const over = new AbortController();
     let late: Promise<unknown> | undefined;
     const kept = await dataSource.transaction(async () => {

@@ -1,4 +1,4 @@
-/** Contract: `{ consistency: 'linearizable' }` works in every place where a statement can be given options. */
+/** Contract: `{ consistency: 'linearizable' }` works wherever a statement accepts options. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { BARRIER_DATABASE } from '../../src/client/leader/read-barrier.js';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -18,7 +18,7 @@ describe.each(ENGINES)('linearizable reads on $name', (engine) => {
     if (engine.name === 'dqlite') barriers = await databases.open({ database: BARRIER_DATABASE });
   });
 
-  /** How many barriers `work` passed; the embedded engine needs none. */
+  /** How many read barriers `work` passed. The embedded engine needs none. */
   async function passedBy(work: () => Promise<unknown>): Promise<number | undefined> {
     const before = await passed();
     await work();
@@ -51,7 +51,7 @@ describe.each(ENGINES)('linearizable reads on $name', (engine) => {
         ),
     ],
     [
-      'a transaction that only reads',
+      'a read transaction',
       1,
       () => dataSource.readTransaction((manager) => manager.query('SELECT n FROM t'), LINEARIZABLE),
     ],

@@ -78,7 +78,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await books.count()).toBe(0);
   });
 
-  it('keeps dates of creation, change and deletion with milliseconds', async () => {
+  it('stores create, update and delete dates with milliseconds', async () => {
     const audited = dataSource.getRepository(Audited);
     const before = Date.now();
     const row = await audited.save({ note: 'x' });
@@ -98,7 +98,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await audited.findOneBy({ id: row.id })).toMatchObject({ deletedAt: null });
   });
 
-  it('keeps milliseconds of a change whatever precedes its UPDATE', async () => {
+  it('stores the update date with milliseconds after a comment or a WITH', async () => {
     const audited = dataSource.getRepository(Audited);
     await audited.insert({ note: 'x' });
     const update = () => audited.createQueryBuilder().update({ note: 'y' });
@@ -111,7 +111,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await stored()).toEqual(withMilliseconds);
   });
 
-  it('finds and removes more entities at once than an expression of SQLite may be deep', async () => {
+  it("finds and removes more entities at once than SQLite's expression depth limit", async () => {
     const items = dataSource.getRepository(Item);
     const names = Array.from({ length: 1200 }, (_, i) => ({ name: `name ${i}` }));
     await items.insert(names);
@@ -121,7 +121,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await items.count()).toBe(0);
   });
 
-  it('shows the statements of builders with their numbers, as TypeORM does', async () => {
+  it('shows builder statements with inlined numbers, as TypeORM does', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert({ name: 'x', amount: 7 });
     const builder = items.createQueryBuilder('i').select('typeof(:half)', 'type');
@@ -137,7 +137,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await builder.getRawMany()).toEqual([{ type: 'real' }]);
   });
 
-  it('answers raw statements with ids, counts and rows', async () => {
+  it('returns ids, counts and rows from raw statements', async () => {
     const insert = 'INSERT INTO item (name) VALUES (?)';
     expect(await dataSource.query(insert, ['a'])).toBe(1);
     expect(await dataSource.query(insert, ['b'])).toBe(2);
@@ -188,7 +188,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     );
   });
 
-  it('knows the id of an upserted row', async () => {
+  it('returns the id of an upserted row', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
     const upserted = await items.upsert({ name: 'a', amount: 4 }, ['name']);
@@ -198,7 +198,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
   });
 
   it.skipIf(engine.supportsReturning)(
-    'refuses RETURNING without any effect if the server lacks it',
+    'rejects RETURNING without any effect if the server lacks it',
     async () => {
       const items = dataSource.getRepository(Item);
       await items.insert({ name: 'a' });
@@ -259,7 +259,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     ]);
   });
 
-  it('shows the text of statements as TypeORM does, with numbers in it', async () => {
+  it('returns SQL from getSql() that has inlined numbers and can be run as it is', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert([{ name: 'a' }, { name: 'b', amount: 5 }]);
     const found = items.createQueryBuilder('item').where({ amount: 5 }).select('item.name');
@@ -271,14 +271,14 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
     expect(await found.getMany()).toEqual([{ name: 'b' }]);
   });
 
-  it('knows defaults also where a library has put methods of TypeORM into the data source', async () => {
+  it("reads back defaults even if a library has replaced createQueryBuilder() with TypeORM's", async () => {
     const { createQueryBuilder } = DataSource.prototype;
     Object.defineProperty(dataSource, 'createQueryBuilder', { value: createQueryBuilder });
     const saved = await dataSource.getRepository(Item).save({ name: 'a' });
     expect(saved).toEqual({ id: 1, name: 'a', amount: 0 });
   });
 
-  it('reports violated constraints as CONSTRAINT, whatever the engine', async () => {
+  it('reports constraint violations as CONSTRAINT', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert({ name: 'a' });
     const unique = await failure(items.insert({ name: 'a' }));

@@ -1,6 +1,6 @@
 /**
- * Contract: values come back as they are stored, also from tables that were made with plain SQL, by an older
- * application or by a member in Go, whatever their columns are declared as.
+ * Contract: values come back as they are stored, whatever the declared type of their column. This includes tables
+ * created with plain SQL, by an older application or by a Go member.
  */
 import 'reflect-metadata';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -62,7 +62,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     for (const statement of TABLES) await dataSource.query(statement);
   });
 
-  it('do not change what a query yields', async () => {
+  it('do not change the result of a query', async () => {
     expect(await dataSource.query('SELECT * FROM item')).toEqual(STORED);
     expect(await dataSource.query('SELECT done, done IS NULL AS n FROM item LIMIT 2')).toEqual([
       { done: 1, n: 0 },
@@ -92,7 +92,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     ).toEqual([{ 'max(done)': 1, n: 2 }]);
   });
 
-  it('do not change what a stream yields, nor what is read in a transaction', async () => {
+  it('do not change the results of a stream or of a read in a transaction', async () => {
     const runner = dataSource.createQueryRunner();
     try {
       const rows: unknown[] = [];
@@ -109,7 +109,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     expect(await dataSource.query('SELECT * FROM later')).toEqual([{ flag: null }]);
   });
 
-  it.runIf(engine.supportsReturning)('do not change what a write returns', async () => {
+  it.runIf(engine.supportsReturning)('do not change the rows that a write returns', async () => {
     const written = { done: null, day: null, moment: 7 };
     const insert = 'INSERT INTO item VALUES (NULL, NULL, 7) RETURNING';
     expect(await dataSource.query(`${insert} *`)).toEqual([written]);
@@ -125,7 +125,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
     ]);
   });
 
-  it('make no entity of a join without a match, and nothing of NULL', async () => {
+  it('yield no entity for a join without a match, and keep NULL as null', async () => {
     await dataSource.query('INSERT INTO pool VALUES (1), (2)');
     await dataSource.query(`INSERT INTO lease VALUES (1, NULL, NULL, 2), (2, 0, '2026-01-02', 2)`);
     const pools = dataSource.getRepository(Pool);
@@ -142,7 +142,7 @@ describe.each(ENGINES)('declared types on $name', (engine) => {
   });
 });
 
-describe.each(ENGINES)('a schema that others change on $name', (engine) => {
+describe.each(ENGINES)('a schema that another client changes on $name', (engine) => {
   const databases = databasesOn(engine);
   let one: DqliteDataSource;
   let other: DqliteDataSource;
@@ -153,17 +153,17 @@ describe.each(ENGINES)('a schema that others change on $name', (engine) => {
     other = await databases.open({ database, entities: [] });
     await one.query('CREATE TABLE known (flag boolean, day date)');
     await one.query("INSERT INTO known VALUES (NULL, '2026-01-02')");
-    // What is known of the schema is that of now.
+    // Make the client cache the current schema.
     await one.query('SELECT * FROM known');
   });
 
-  it('has new tables whose values are read as they are stored', async () => {
+  it('returns stored values unchanged from new tables', async () => {
     await other.query('CREATE TABLE later (flag boolean)');
     await other.query('INSERT INTO later VALUES (NULL), (1)');
     expect(await one.query('SELECT flag FROM later')).toEqual([{ flag: null }, { flag: 1 }]);
   });
 
-  it('has the columns of now, whatever a statement had before', async () => {
+  it('returns the current columns for a statement that ran before the change', async () => {
     await other.query('ALTER TABLE known ADD COLUMN more text');
     expect(await one.query('SELECT * FROM known')).toEqual([
       { flag: null, day: '2026-01-02', more: null },
@@ -175,7 +175,7 @@ describe.each(ENGINES)('a schema that others change on $name', (engine) => {
     ]);
   });
 
-  it.runIf(engine.supportsReturning)('has the current columns in RETURNING *', async () => {
+  it.runIf(engine.supportsReturning)('returns the current columns in RETURNING *', async () => {
     await other.query('ALTER TABLE known ADD COLUMN more text');
     await one.query('SELECT * FROM known');
     await other.query('ALTER TABLE known DROP COLUMN day');
@@ -185,7 +185,7 @@ describe.each(ENGINES)('a schema that others change on $name', (engine) => {
     ]);
   });
 
-  it('may have a view of what is gone, which disturbs only its own readers', async () => {
+  it('fails only the queries of a view whose table was dropped', async () => {
     await other.query('CREATE VIEW broken AS SELECT flag FROM known');
     await other.query('DROP TABLE known');
     await other.query('CREATE TABLE fine (flag boolean)');
@@ -195,7 +195,7 @@ describe.each(ENGINES)('a schema that others change on $name', (engine) => {
     await expect(one.query('SELECT * FROM broken')).rejects.toThrow('known');
   });
 
-  it('is looked at by each reader within its own limits', async () => {
+  it('is still loaded for one reader when another reader aborts', async () => {
     await one.query('CREATE TABLE next (flag boolean)');
     const cancelled = new AbortController();
     const first = one.withOptions({ signal: cancelled.signal }, () =>

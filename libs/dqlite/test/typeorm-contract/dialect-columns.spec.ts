@@ -1,4 +1,7 @@
-/** Contract: each column type and default of PostgreSQL and MySQL is mapped or rejected, and migrations see its changes. */
+/**
+ * Contract: each PostgreSQL and MySQL column type and default is mapped or rejected, and migrations detect changes to
+ * it.
+ */
 import { describe, expect, it } from 'vitest';
 import { EntitySchema, type EntitySchemaColumnOptions, type ObjectLiteral } from 'typeorm';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -42,7 +45,7 @@ const DEFAULTS: readonly (readonly [Options, unknown])[] = [
   [{ type: 'set', enum: ['a', 'b'], default: 'b,a' }, ['a', 'b']],
 ];
 
-/** Columns that SQLite's driver accepts too, with a value and what applications rely on getting back. */
+/** Columns that TypeORM's SQLite driver also accepts, each with a value and the result that applications rely on. */
 const UNCHANGED: readonly (readonly [Options, unknown, unknown])[] = [
   [{ type: 'decimal', precision: 5, scale: 2 }, '1.50', 1.5],
   [{ type: 'bigint' }, '12', 12],
@@ -85,7 +88,7 @@ describe.each(ENGINES)('columns for PostgreSQL and MySQL on $name', (engine) => 
     expect(await manager.find('item')).toMatchObject([row(UNCHANGED.map(([, , read]) => read))]);
   });
 
-  it('finds no difference to defaults that were stored untranslated or reformatted', async () => {
+  it('finds no difference in defaults that were stored untranslated or reformatted', async () => {
     const entities = [
       entity([
         { type: 'boolean', default: 'false' },

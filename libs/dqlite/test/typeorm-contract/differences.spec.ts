@@ -1,4 +1,4 @@
-/** Contract: where an answer differs from that of TypeORM's own SQLite driver, it does so on both engines alike. */
+/** Contract: if a result differs from TypeORM's own SQLite driver, it differs in the same way on both engines. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -19,13 +19,13 @@ describe.each(ENGINES)('differences on $name', (engine) => {
     expect(types).toEqual({ small: 'integer', large: 'integer', fraction: 'real', beyond: 'real' });
   });
 
-  it('divides by a whole number as by an integer, and stores it in text without a fraction', async () => {
+  it('uses integer division for a whole number, and casts it to text without a fraction', async () => {
     expect(
       await dataSource.query('SELECT 7 / ? AS a, 7.0 / ? AS b, CAST(? AS text) AS c', [2, 2, 2]),
     ).toEqual([{ a: 3, b: 3.5, c: '2' }]);
   });
 
-  it('has last_insert_rowid() within a transaction, and returns the id from an INSERT', async () => {
+  it('supports last_insert_rowid() within a transaction, and returns the id from an INSERT', async () => {
     await dataSource.query('CREATE TABLE item (id integer PRIMARY KEY)');
     expect(await dataSource.query('INSERT INTO item VALUES (7)')).toBe(7);
     await dataSource.transaction(async (manager) => {
@@ -41,7 +41,7 @@ describe.each(ENGINES)('differences on $name', (engine) => {
     'PRAGMA busy_timeout = 1000',
     'SELECT 1; SELECT 2',
     '',
-  ])('refuses to send %j', async (sql) => {
+  ])('rejects %j without sending it', async (sql) => {
     const runner = dataSource.createQueryRunner();
     await expect(runner.query(sql)).rejects.toMatchObject({
       driverError: { code: 'STATEMENT_REFUSED' },
@@ -49,7 +49,7 @@ describe.each(ENGINES)('differences on $name', (engine) => {
     await runner.release();
   });
 
-  it('uses a released query runner no more', async () => {
+  it('rejects queries on a released query runner', async () => {
     const runner = dataSource.createQueryRunner();
     await runner.release();
     await expect(runner.query('SELECT 1')).rejects.toThrow('Query runner already released');

@@ -16,9 +16,9 @@ export interface EngineOptions {
   readonly deadlineMs?: number;
 }
 
-/** A running database server, or a folder for files. */
+/** A running database server, or a directory for database files. */
 export interface TestServer {
-  /** An engine on the database `name`, not opened. */
+  /** Creates an unopened engine on the database `name`. */
   engine(name: string, options?: EngineOptions): SqlEngine;
   stop(): Promise<void>;
 }
@@ -57,7 +57,7 @@ const dqlite: EngineCase = {
   },
 };
 
-/** What every file of the suite runs on. */
+/** The engines that every file of the suite runs on. */
 export const ENGINES: readonly EngineCase[] = hasLibrary() ? [sqlite, dqlite] : [sqlite];
 
 function hasLibrary(): boolean {
@@ -71,7 +71,7 @@ function hasLibrary(): boolean {
   }
 }
 
-/** Fresh databases on one server, which runs while the tests of this `describe` do. */
+/** Provides fresh databases on one server, which runs for the duration of the enclosing `describe`. */
 export function databasesOn(engine: EngineCase): TestDatabases {
   const databases = new TestDatabases(engine);
   beforeAll(() => databases.start());
@@ -90,18 +90,18 @@ class TestDatabases {
     this.started = await this.on.start();
   }
 
-  /** The name of a database that nobody uses yet. */
+  /** The name of an unused database. */
   fresh(): string {
     this.count += 1;
     return `test-${this.count}`;
   }
 
   engine(name: string, options?: EngineOptions): SqlEngine {
-    if (this.started === undefined) throw new Error('The server of these databases is not started');
+    if (this.started === undefined) throw new Error('The test server has not been started');
     return this.started.engine(name, options);
   }
 
-  /** A data source, initialized, on a fresh database unless `database` names one. */
+  /** Returns an initialized data source, on a fresh database unless `database` is set. */
   async open(
     options: Omit<DqliteDataSourceOptions, 'engine'> & EngineOptions & { database?: string },
   ): Promise<DqliteDataSource> {

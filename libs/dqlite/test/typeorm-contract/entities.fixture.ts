@@ -1,4 +1,4 @@
-/** Entities that use what TypeORM can do, for the contract suite. */
+/** Entities for the contract suite, which cover TypeORM's features. */
 import 'reflect-metadata';
 import {
   Column,
@@ -136,7 +136,7 @@ export class Everything {
   @Column({ type: 'bigint', nullable: true })
   digits!: string;
 
-  /** Of a union, decorators learn nothing. */
+  /** Decorator metadata records no type for a union. */
   @Column({ type: 'bigint', nullable: true })
   counter!: string | null;
 

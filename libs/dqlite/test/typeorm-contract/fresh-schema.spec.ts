@@ -1,4 +1,4 @@
-/** Contract: work on the schema knows the schema as it is, whichever connection made or changed it. */
+/** Contract: schema operations see the current schema, whichever connection created or changed it. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Table, TableColumn, type MigrationInterface, type QueryRunner } from 'typeorm';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
@@ -23,7 +23,7 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     });
   });
 
-  /** Lets every connection of the pool remember the schema as it is now. */
+  /** Makes every pooled connection cache the current schema. */
   async function warmUp(source: DqliteDataSource = dataSource): Promise<void> {
     const reads = Array.from({ length: 3 * POOL_SIZE }, () =>
       source.query('SELECT count(*) FROM sqlite_master'),
@@ -31,7 +31,7 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     await Promise.all(reads);
   }
 
-  it('keeps the constraints of tables that are made and changed one after the other', async () => {
+  it('keeps the constraints of tables that are created and then altered', async () => {
     await warmUp();
     const runner = dataSource.createQueryRunner();
     await runner.createTable(new Table({ name: 'parent', columns: [id] }));
@@ -63,7 +63,7 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     await expect(dataSource.query(`${insert} (2, 1, 'x')`)).rejects.toThrow('UNIQUE');
   });
 
-  it('is what migrations have made, for whoever compares it with the entities', async () => {
+  it('matches the entities right after the migrations have run', async () => {
     const entities = [Author, Book, Tag, Item];
     const made = await databases.open({ entities });
     const { upQueries } = await made.driver.createSchemaBuilder().log();
@@ -88,7 +88,7 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
     expect((await migrated.driver.createSchemaBuilder().log()).upQueries).toEqual([]);
   });
 
-  it('has names free again that another connection or another client has dropped', async () => {
+  it('allows reusing names that another connection or client has dropped', async () => {
     const other = await databases.open({ database, entities: [], synchronize: false });
     await dataSource.query('CREATE TABLE t (x)');
     await dataSource.query('CREATE INDEX i ON t (x)');

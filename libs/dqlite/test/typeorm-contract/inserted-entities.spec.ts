@@ -1,4 +1,4 @@
-/** Contract: after an INSERT, entities hold what TypeORM's own driver reads back by a second statement. */
+/** Contract: after an INSERT, entities hold the values that TypeORM's own driver reads back with a second statement. */
 import 'reflect-metadata';
 import {
   ChildEntity,
@@ -86,7 +86,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     dataSource = await databases.open({ entities: [Ticket, Counter, Animal, Cat] });
   });
 
-  it('hold defaults, also of columns that the statement leaves out', async () => {
+  it('hold defaults, even for columns that the statement omits', async () => {
     const tickets = dataSource.getRepository(Ticket);
     const saved = await tickets.save({ code: 'a', title: 'A', level: 'high' });
     expect({ ...saved }).toEqual({ ...(await tickets.findOneByOrFail({ code: 'a' })) });
@@ -99,7 +99,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(few.priority).toBe(3);
   });
 
-  it('hold what a transformer makes of a value, given or not, and JSON that looks like more of it', async () => {
+  it('have explicit and default values transformed once, and JSON parsed once', async () => {
     const tickets = dataSource.getRepository(Ticket);
     const given = await tickets.save({ code: 'a', title: 'A', level: '<high>', notes: '[1]' });
     const byDefault = await tickets.save({ code: 'b', title: 'B' });
@@ -119,13 +119,13 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(loaded).toEqual([saved]);
   });
 
-  it('get their ids in order, those without any value of their own last', async () => {
+  it('get their ids in order, with entities that have no values last', async () => {
     const counters = dataSource.getRepository(Counter);
     const saved = await counters.save([{}, { count: 5 }, { count: 6 }]);
     expect(saved.map(({ id }) => id)).toEqual([3, 1, 2]);
   });
 
-  it('are described by generated maps with their keys, and the values given', async () => {
+  it('have generated maps with their keys and the given values', async () => {
     const tickets = dataSource.getRepository(Ticket);
     const { generatedMaps, raw } = await tickets.insert({ code: 'a', title: 'A', priority: 5 });
     expect(generatedMaps).toMatchObject([{ code: 'a', priority: 5, isOpen: false, version: 1 }]);
@@ -134,7 +134,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(raw).toMatchObject([{ code: 'a', score: 7 }]);
   });
 
-  it('hold what an upsert has left as it was', async () => {
+  it('hold the values that an upsert did not change', async () => {
     const tickets = dataSource.getRepository(Ticket);
     await tickets.save({ code: 'a', title: 'A', priority: 5, isOpen: true });
     await tickets.update('a', { title: 'B' });
@@ -144,7 +144,7 @@ describe.each(ENGINES)('inserted entities on $name', (engine) => {
     expect(upserted).toMatchObject({ title: 'C', priority: 5, isOpen: true });
   });
 
-  it('have no columns of entities that only share their table', async () => {
+  it('have no columns of other entities that share their table', async () => {
     expect(await dataSource.getRepository(Animal).save({ name: 'a' })).toEqual({
       id: 1,
       name: 'a',

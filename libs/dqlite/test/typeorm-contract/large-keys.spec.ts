@@ -1,4 +1,4 @@
-/** Contract: relations between entities whose keys are 64-bit integers, beyond what a number can hold. */
+/** Contract: relations work between entities with 64-bit keys that a number cannot represent. */
 import 'reflect-metadata';
 import {
   Column,
@@ -81,7 +81,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     });
   });
 
-  it('relate what belongs together, however it is loaded', async () => {
+  it('resolve relations with every loading strategy', async () => {
     const expected = {
       id: CHANNEL,
       messages: [{ id: CHANNEL + 1n, channelId: CHANNEL }, { id: CHANNEL + 2n }],
@@ -99,7 +99,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(ids).toMatchObject({ messages: [CHANNEL + 1n, CHANNEL + 2n] });
   });
 
-  it('let save() find out what was added and taken away', async () => {
+  it('let save() detect added and removed relations', async () => {
     const channels = dataSource.getRepository(Channel);
     const relations = { messages: true, members: true };
     const channel = await channels.findOneOrFail({ where: { id: CHANNEL }, relations });
@@ -118,7 +118,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(await dataSource.getRepository(Message).count()).toBe(3);
   });
 
-  it('do not keep the database from saying what it has made', async () => {
+  it('allow generated values to be read back', async () => {
     const entries = dataSource.getRepository(Entry);
     const entry = await entries.save(entries.create({ id: CHANNEL, text: 'first' }));
     expect(entry).toEqual({ id: CHANNEL, text: 'first', origin: 'MADE', version: 1 });
@@ -127,7 +127,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(await entries.findOneBy({ id: CHANNEL })).toEqual(entry);
   });
 
-  it.runIf(engine.supportsReturning)('are what RETURNING says, once for each row', async () => {
+  it.runIf(engine.supportsReturning)('are returned exactly by RETURNING, once for each row', async () => {
     const insert = 'INSERT INTO entry (id, text, version) VALUES (?, ?, 1), (?, ?, 1)';
     const values = [CHANNEL, 'a', 5, 'b'];
     expect(await dataSource.query(`${insert} RETURNING "id", text;`, values)).toEqual([
@@ -140,7 +140,7 @@ describe.each(ENGINES)('large keys on $name', (engine) => {
     expect(await dataSource.getRepository(Entry).count()).toBe(1);
   });
 
-  it('come out of the cache as they were', async () => {
+  it('come back unchanged from the query cache', async () => {
     const find = () => dataSource.getRepository(Member).find({ cache: true, order: { id: 'ASC' } });
     expect(await find()).toEqual([{ id: '7' }, { id: MEMBER }]);
     expect(await find()).toEqual([{ id: '7' }, { id: MEMBER }]);

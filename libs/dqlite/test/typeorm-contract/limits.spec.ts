@@ -8,7 +8,7 @@ import { Audited, Author, Book, Item, Tag } from './entities.fixture.js';
 const ENTITIES = [Author, Book, Tag, Item, Audited];
 const FILL = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000)
   INSERT INTO item (name, amount) SELECT 'name ' || i, i FROM n`;
-/** Takes a second or so. Only the pinned engine and the embedded one can interrupt it. */
+/** Takes about a second. Only the pinned engine and the embedded one can interrupt it. */
 const LONG =
   'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3000000) SELECT max(i) AS m FROM n';
 
@@ -44,7 +44,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     expect(buffered).toBeLessThanOrEqual(64);
   });
 
-  it('gives the connection back when a stream is left early or fails', async () => {
+  it('releases the connection when a stream is closed early or fails', async () => {
     await dataSource.query(FILL);
     for (let i = 0; i < 5; i += 1) {
       const stream = await dataSource.getRepository(Item).createQueryBuilder('it').stream();
@@ -79,7 +79,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     await runner.release();
   });
 
-  it('interrupts a statement when its signal aborts, and goes on', async () => {
+  it('interrupts a statement when its signal aborts, and stays usable', async () => {
     const controller = new AbortController();
     setTimeout(() => controller.abort(), 50);
     const running = dataSource.withOptions({ signal: controller.signal }, () =>
@@ -94,7 +94,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     await expect(running).rejects.toMatchObject({ driverError: { code: 'TIMEOUT' } });
   });
 
-  it('counts the deadline for everything in the scope, and undoes the transaction', async () => {
+  it('applies the deadline to everything in the scope, and rolls back the transaction', async () => {
     const outer = dataSource.withOptions({ deadlineMs: 80 }, () =>
       dataSource.transaction(async (manager) => {
         await manager.insert(Item, { name: 'undone' });
@@ -106,7 +106,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     await dataSource.getRepository(Item).insert({ name: 'next writer' });
   });
 
-  it('refuses to begin with an aborted signal', async () => {
+  it('does not start a statement with an aborted signal', async () => {
     const aborted = dataSource.withOptions({ signal: AbortSignal.abort() }, () =>
       dataSource.getRepository(Item).insert({ name: 'never' }),
     );
@@ -114,13 +114,13 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     expect(await dataSource.getRepository(Item).count()).toBe(0);
   });
 
-  it('gives up waiting for a connection of a full pool, and for other writers', async () => {
+  it('times out waiting for a connection from a full pool, and for the write lock', async () => {
     const runners = [dataSource.createQueryRunner(), dataSource.createQueryRunner()];
     await Promise.all(runners.map((runner) => runner.connect()));
     await Promise.all(runners.map((runner) => runner.query('SELECT 1')));
     const waiting = dataSource.withOptions({ deadlineMs: 50 }, () => dataSource.query('SELECT 1'));
     await expect(waiting).rejects.toMatchObject({ driverError: { code: 'TIMEOUT' } });
-    // Writers have a connection of their own, so a full pool does not stop them.
+    // Writers have a dedicated connection, so a full pool does not block them.
     await dataSource.getRepository(Item).insert({ name: 'a' });
     await runners[0]?.startTransaction();
     const writer = dataSource.withOptions({ deadlineMs: 50 }, () =>
@@ -131,7 +131,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     await dataSource.getRepository(Item).insert({ name: 'b' });
   });
 
-  it('refuses settings that the next statement would not find, unless a runner keeps them', async () => {
+  it('rejects connection settings unless a query runner keeps the connection', async () => {
     for (const sql of ['PRAGMA foreign_keys = OFF', 'CREATE TEMP TABLE t (a)']) {
       await expect(dataSource.query(sql)).rejects.toMatchObject({
         driverError: { code: 'STATEMENT_REFUSED' },
@@ -145,7 +145,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     expect(await dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
-  it('reads joined entities whose columns have more names than dqlite has room for', async () => {
+  it("reads joined entities whose column names exceed dqlite's header size", async () => {
     const text = { type: String, nullable: true };
     const columns = Array.from({ length: 80 }, (_, i) => [`aPropertyWithALongName${i}`, text]);
     const wide = new EntitySchema<Record<string, unknown>>({
@@ -172,7 +172,7 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     ]);
   });
 
-  it('refuses entities of other databases before it opens its own', async () => {
+  it('rejects entities of other databases before it opens the engine', async () => {
     const elsewhere = new EntitySchema({
       name: 'Elsewhere',
       database: 'other.sqlite',
@@ -188,19 +188,19 @@ describe.each(ENGINES)('limits on $name', (engine) => {
     );
   });
 
-  it('names the column whose type SQLite has not', async () => {
+  it('names the column whose type SQLite does not support', async () => {
     const engine = databases.engine(databases.fresh());
     const refused = new DqliteDataSource({ engine, entities: [Wrong] }).buildMetadatasEarly();
     await expect(refused).rejects.toThrow('Data type "Object" in "Wrong.thing" is not supported');
   });
 
-  it('refuses options that say how to reach a database', () => {
+  it('rejects connection options', () => {
     const engine = databases.engine(databases.fresh());
     const options = { engine, database: 'other.sqlite' };
     expect(() => new DqliteDataSource(options)).toThrow("The option 'database' of a DqliteDataS");
   });
 
-  it('hands out repositories before the database is open', async () => {
+  it('provides repositories before the database is open', async () => {
     const name = databases.fresh();
     const closed = new DqliteDataSource({
       engine: () => databases.engine(name),

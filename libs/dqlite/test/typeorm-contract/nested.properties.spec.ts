@@ -8,7 +8,9 @@ import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Item } from './entities.fixture.js';
 
-/** The manager that a step uses: that of its transaction, of the parent, of the outermost one, or of the data source. */
+/**
+ * Whose manager a step uses: its own transaction's, the parent's, the outermost transaction's, or the data source's.
+ */
 type Via = 'own' | 'parent' | 'outermost' | 'global';
 
 type Step =
@@ -43,7 +45,7 @@ function plans(depth: number): fc.Arbitrary<Plan> {
 class Run {
   readonly transactions: Promise<void>[] = [];
   readonly violations: string[] = [];
-  /** Each row, with the transactions around it from the outermost one inwards. */
+  /** Each row, with its enclosing transactions from the outermost inward. */
   private readonly rows = new Map<string, readonly Plan[]>();
   private readonly managers = new Map<Plan | undefined, EntityManager>();
 
@@ -97,7 +99,7 @@ class Run {
         await turn();
         continue;
       }
-      // A transaction without a function is reached only through its query runner.
+      // A transaction without a callback can be reached only through its query runner.
       const via = path.at(-1)?.api === 'startTransaction' ? 'own' : step.via;
       const transaction = {
         own: path.at(-1),
@@ -141,7 +143,7 @@ class Run {
 describe.each(ENGINES)('trees of transactions on $name', (engine) => {
   const databases = databasesOn(engine);
 
-  it('store a row if and only if all transactions around it resolve', async () => {
+  it('store a row if and only if all enclosing transactions resolve', async () => {
     const db = await databases.open({ entities: [Item] });
     const property = fc.asyncProperty(plans(3), async (plan) => {
       await db.manager.clear(Item);

@@ -22,7 +22,7 @@ function gate(): { readonly opened: Promise<void>; open(): void } {
 const add = (manager: EntityManager, name: string): Promise<unknown> =>
   manager.query('INSERT INTO item (name) VALUES (?)', [name]);
 
-/** What a promise rejects with, or `resolved`. */
+/** The promise's rejection reason, or `resolved`. */
 const outcomeOf = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
     () => 'resolved',
@@ -72,7 +72,7 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
     expect(await names()).toEqual(['good', 'parent 1', 'parent 2']);
   });
 
-  it('rejects what a function sends after its rollback', async () => {
+  it('rejects statements that a callback sends after its rollback', async () => {
     const rolledBack = gate();
     await db.transaction(async (manager) => {
       let late: Promise<unknown> | undefined;
@@ -88,7 +88,7 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
     expect(await names()).toEqual([]);
   });
 
-  it('runs a child that begins after its parent has ended as a transaction of its own', async () => {
+  it('runs a child that begins after its parent has ended as an independent transaction', async () => {
     const ended = gate();
     let child: Promise<unknown> | undefined;
     await db.transaction(async () => {
@@ -239,7 +239,7 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
     });
 
     it.each(['commitTransaction', 'rollbackTransaction'] as const)(
-      'lets a function call %s() and start again',
+      'lets a callback call %s() and start again',
       async (end) => {
         await db.transaction(async (manager) => {
           await manager.queryRunner?.[end]();
@@ -283,7 +283,7 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
     it.each([
       ['commitTransaction', expect.objectContaining({ code: 'TIMEOUT' })],
       ['rollbackTransaction', 'resolved'],
-    ] as const)('undoes a child that waits for %s() of its parent', async (end, expected) => {
+    ] as const)('rolls back a child that waits for %s() of its parent', async (end, expected) => {
       const resume = gate();
       const started = gate();
       const runner = db.createQueryRunner();
@@ -305,7 +305,7 @@ describe.each(ENGINES)('nested transactions on $name', (engine) => {
       expect(await names()).toEqual([]);
     });
 
-    it('keeps the outermost transaction when a child gives up on a grandchild', async () => {
+    it('keeps the outermost transaction when a child aborts its wait for a grandchild', async () => {
       const resume = gate();
       const cancel = new AbortController();
       await db.transaction(async (manager) => {

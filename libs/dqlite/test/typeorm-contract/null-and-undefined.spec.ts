@@ -1,4 +1,7 @@
-/** Contract: whatever an application sets to nothing is NULL afterwards, as on TypeORM's own SQLite driver. */
+/**
+ * Contract: a value that the application sets to null or undefined is stored as NULL, as on TypeORM's own SQLite
+ * driver.
+ */
 import 'reflect-metadata';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -21,7 +24,7 @@ class Writer {
   posts!: Relation<Post>[];
 }
 
-/** Empty text is stored as nothing. */
+/** Converts an empty string to undefined. */
 const withoutEmptyText = {
   to: (text: string | null) => text || undefined,
   from: (text: string | null) => text,
@@ -39,7 +42,7 @@ class Post {
   subtitle!: string | null;
 }
 
-describe.each(ENGINES)('nothing on $name', (engine) => {
+describe.each(ENGINES)('NULL on $name', (engine) => {
   const databases = databasesOn(engine);
   let writers: Repository<Writer>;
   let posts: Repository<Post>;
@@ -53,7 +56,7 @@ describe.each(ENGINES)('nothing on $name', (engine) => {
 
   const stored = () => posts.query('SELECT "writerId", subtitle FROM post ORDER BY id');
 
-  it('is what a relation set to null refers to', async () => {
+  it('is stored for a relation that is set to null', async () => {
     const post = await posts.findOneByOrFail({ id: 1 });
     post.writer = null;
     await posts.save(post);
@@ -64,7 +67,7 @@ describe.each(ENGINES)('nothing on $name', (engine) => {
     ]);
   });
 
-  it('is what a child refers to that was taken out of its parent', async () => {
+  it('is stored for a child that was removed from its parent', async () => {
     const writer = await writers.findOneOrFail({ where: { id: 1 }, relations: { posts: true } });
     writer.posts = writer.posts.filter(({ id }) => id !== 1);
     await writers.save(writer);
@@ -74,7 +77,7 @@ describe.each(ENGINES)('nothing on $name', (engine) => {
     ]);
   });
 
-  it('is what a transformer without an answer stores', async () => {
+  it('is stored if a transformer returns undefined', async () => {
     await posts.update(1, { subtitle: '' });
     await posts.save({ id: 2, subtitle: '' });
     expect(await stored()).toEqual([
@@ -83,7 +86,7 @@ describe.each(ENGINES)('nothing on $name', (engine) => {
     ]);
   });
 
-  it('is an undefined parameter of a query', async () => {
+  it('is bound for an undefined query parameter', async () => {
     expect(await posts.query('SELECT ? IS NULL AS missing', [undefined])).toEqual([{ missing: 1 }]);
   });
 });

@@ -222,7 +222,7 @@ describe.each(ENGINES)('reading back on $name', (engine) => {
     expect([affected, row.version]).toEqual([0, 1]);
   });
 
-  it('works on an engine that does not pass the options of a statement on', async () => {
+  it("works on an engine that does not forward a statement's options", async () => {
     class WithoutOptions extends ForwardingEngine {
       override run(sql: string, parameters?: readonly SqlParameter[]): Promise<SqlResult> {
         return super.run(sql, parameters);

@@ -106,7 +106,7 @@ class Dated {
 describe.each(ENGINES)('schema on $name', (engine) => {
   const databases = databasesOn(engine);
 
-  it('migrates up and down, and rebuilding a table keeps what refers to it', async () => {
+  it('migrates up and down, and keeps referencing rows when it rebuilds a table', async () => {
     const dataSource = await databases.open({
       synchronize: false,
       migrations: [CreatePeople1700000000001, AddName1700000000002],
@@ -130,7 +130,7 @@ describe.each(ENGINES)('schema on $name', (engine) => {
     await expect(count('people')).rejects.toThrow('no such table');
   });
 
-  it.each(['all', 'each'] as const)('undoes a failed migration (%s)', async (transaction) => {
+  it.each(['all', 'each'] as const)('rolls back a failed migration (%s)', async (transaction) => {
     const dataSource = await databases.open({
       synchronize: false,
       migrations: [CreatePeople1700000000001, Fails1700000000003],
@@ -143,7 +143,7 @@ describe.each(ENGINES)('schema on $name', (engine) => {
       "SELECT name FROM sqlite_master WHERE name = 'people'",
     );
     expect(survivors).toHaveLength(transaction === 'each' ? 1 : 0);
-    // Foreign keys are enforced again on whatever connection comes next.
+    // Foreign keys are enforced again on the next connection.
     expect(await dataSource.query('PRAGMA foreign_keys')).toEqual([{ foreign_keys: 1 }]);
   });
 
@@ -166,7 +166,7 @@ describe.each(ENGINES)('schema on $name', (engine) => {
     expect(await after.query('SELECT thing FROM referrer')).toEqual([]);
   });
 
-  it('sees no difference between entities and the schema made from them', async () => {
+  it('finds no difference between entities and the schema created from them', async () => {
     const dataSource = await databases.open({
       entities: [Author, Book, Tag, Item, Audited, Everything, LargeKey, ThingAfter],
     });
@@ -185,7 +185,7 @@ describe.each(ENGINES)('schema on $name', (engine) => {
     }
   });
 
-  it('calls the types of columns what TypeORM calls them', async () => {
+  it("reports column types by TypeORM's names", async () => {
     const dataSource = await databases.open({ entities: [Everything, Audited, ThingAfter] });
     const runner = dataSource.createQueryRunner();
     await runner.addColumn('thing', new TableColumn({ name: 'made', type: 'datetime' }));
@@ -212,7 +212,7 @@ describe.each(ENGINES)('schema on $name', (engine) => {
   it.each([
     ["TypeORM's own driver", 'boolean', 'datetime', 'datetime(6)', "datetime('now')", 'date'],
     ['an earlier release', 'bool', 'text', 'text', "strftime('%Y-%m-%d %H:%M:%f', 'now')", 'text'],
-  ])('sees no difference in tables that %s has made', async (_, flag, moment, seen, now, day) => {
+  ])('finds no difference in tables created by %s', async (_, flag, moment, seen, now, day) => {
     const dataSource = await databases.open({
       entities: [Audited, ThingAfter, Dated],
       synchronize: false,

@@ -1,4 +1,4 @@
-/** `save()` needs no transaction where it is one statement, and has one wherever it is more. */
+/** Contract: `save()` skips the transaction if it needs one write, and opens one otherwise. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   BeforeInsert,
@@ -60,7 +60,7 @@ describe.each(ENGINES)('on $name', (engine) => {
     source = await databases.open({ entities, logger });
   });
 
-  /** What `work` sends. */
+  /** The statements that `work` sends. */
   const sent = async (work: () => Promise<unknown>): Promise<string[]> => {
     statements.length = 0;
     await work();
@@ -92,7 +92,7 @@ describe.each(ENGINES)('on $name', (engine) => {
   it.each<[string, () => Promise<unknown>]>([
     ['several entities', () => source.getRepository(Item).save([{ name: 'a' }, { name: 'b' }])],
     [
-      'an entity with others that belong to it',
+      'an entity with cascades',
       () => source.getRepository(Author).save({ name: 'a', books: [{ title: 'b', tags: [] }] }),
     ],
     [
@@ -104,11 +104,11 @@ describe.each(ENGINES)('on $name', (engine) => {
       },
     ],
     [
-      'an entity that listens',
+      'an entity with a listener',
       () => source.manager.save(source.manager.create(Listening, { name: '' })),
     ],
     [
-      'whoever asks for one',
+      'an explicit transaction option',
       () => source.getRepository(Item).save({ name: 'c' }, { transaction: true }),
     ],
   ])('%s: in a transaction', async (_, work) => {
@@ -117,7 +117,7 @@ describe.each(ENGINES)('on $name', (engine) => {
     expect([all[0], all.at(-1)]).toEqual(['BEGIN', 'COMMIT']);
   });
 
-  it('takes part in the transaction that is open', async () => {
+  it('joins an open transaction', async () => {
     const failure = new Error('no');
     const work = source.transaction(async (manager) => {
       await manager.save(Item, { name: 'undone' });

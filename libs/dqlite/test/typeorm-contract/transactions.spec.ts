@@ -1,4 +1,4 @@
-/** Contract: transactions that run side by side stay apart, and end as they should. */
+/** Contract: concurrent transactions are isolated, and commit or roll back correctly. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
@@ -18,7 +18,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     });
   });
 
-  it('keeps twenty parallel ones apart, half of them rolled back', async () => {
+  it('isolates twenty concurrent transactions, half of which roll back', async () => {
     const outcomes = await Promise.allSettled(
       Array.from({ length: 20 }, (_, i) =>
         dataSource.transaction(async (manager) => {
@@ -32,14 +32,14 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     );
     expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(10);
     const items = await dataSource.getRepository(Item).find({ order: { id: 'ASC' } });
-    // Every transaction saw the work of all that committed before it, and of nobody else.
+    // Every transaction saw exactly the writes of those that committed before it.
     expect(items.map(({ amount }) => amount)).toEqual(
       Array.from({ length: 20 }, (_, i) => i - (i % 2)),
     );
     expect(new Set(items.map(({ name }) => name)).size).toBe(20);
   });
 
-  it('hides what is not committed from others', async () => {
+  it('hides uncommitted writes from other connections', async () => {
     const items = dataSource.getRepository(Item);
     const runner = dataSource.createQueryRunner();
     await runner.startTransaction();
@@ -50,7 +50,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await items.count()).toBe(1);
   });
 
-  it('gives a reading transaction one snapshot, and refuses writes in it', async () => {
+  it('gives a read transaction one snapshot, and rejects writes in it', async () => {
     const items = dataSource.getRepository(Item);
     await items.insert({ name: 'a' });
     await dataSource.readTransaction(async (manager) => {
@@ -64,14 +64,14 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await items.count()).toBe(2);
   });
 
-  it('is at least as isolated as it is asked to be', async () => {
+  it('provides at least the requested isolation level', async () => {
     await dataSource.transaction('READ UNCOMMITTED', async (manager) => {
       await manager.insert(Item, { name: 'hidden' });
       expect(await dataSource.readTransaction((reader) => reader.count(Item))).toBe(0);
     });
   });
 
-  it('says how isolated it was asked to be, and nobody after it does', async ({ skip }) => {
+  it('reports the requested isolation level, and resets it for the next transaction', async ({ skip }) => {
     const read = 'PRAGMA read_uncommitted';
     await dataSource.query(read).catch((error: unknown) => {
       skip(String(error).includes('not authorized'), 'the server denies the pragma');
@@ -84,7 +84,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(next).toEqual([{ read_uncommitted: 0 }]);
   });
 
-  it('begins and ends by statements that whoever watches its query runner sees', async () => {
+  it("sends BEGIN, COMMIT and ROLLBACK through the runner's query() method", async () => {
     const runner = dataSource.createQueryRunner();
     const query = vi.spyOn(runner, 'query');
     await runner.startTransaction();
@@ -96,7 +96,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(statements).toEqual(['BEGIN TRANSACTION', 'COMMIT', 'BEGIN TRANSACTION', 'ROLLBACK']);
   });
 
-  it('nests by savepoints', async () => {
+  it('nests with savepoints', async () => {
     await dataSource.transaction(async (outer) => {
       await outer.insert(Item, { name: 'outer' });
       await expect(
@@ -135,7 +135,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await dataSource.getRepository(Item).count()).toBe(0);
   });
 
-  it('commits nothing of a transaction that fails while others of its statements are under way', async () => {
+  it('commits nothing if a transaction fails while more of its statements are in flight', async () => {
     let others: Promise<unknown> | undefined;
     await expect(
       dataSource.transaction(async (manager) => {
@@ -158,7 +158,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await dataSource.getRepository(Item).find()).toEqual([]);
   });
 
-  it.each(['COMMIT', 'ROLLBACK'])('refuses what is given behind its %s', async (end) => {
+  it.each(['COMMIT', 'ROLLBACK'])('rejects statements that are issued after %s', async (end) => {
     const runner = dataSource.createQueryRunner();
     await runner.startTransaction();
     const ending = runner.query(end);
@@ -187,7 +187,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     await dataSource.getRepository(Item).insert({ name: 'writers are not stuck' });
   });
 
-  it('understands transactions in plain SQL, and rolls back what a runner leaves open', async () => {
+  it('supports transactions in plain SQL, and rolls back one that a runner leaves open', async () => {
     const runner = dataSource.createQueryRunner();
     await runner.query('BEGIN');
     await runner.query("INSERT INTO item (name) VALUES ('a')");
@@ -201,7 +201,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
   });
 
   it.each(['BEGIN', '/* all */ begin immediate', 'COMMIT', 'ROLLBACK'])(
-    'is not begun or ended by a %s that may have any connection',
+    'rejects %s without a dedicated connection',
     async (statement) => {
       for (const by of [dataSource, dataSource.manager, dataSource.getRepository(Item)]) {
         await expect(by.query(statement)).rejects.toMatchObject({
@@ -211,7 +211,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     },
   );
 
-  it.each(['COMMIT', 'ROLLBACK'])('has to be open for a %s', async (statement) => {
+  it.each(['COMMIT', 'ROLLBACK'])('rejects %s without an open transaction', async (statement) => {
     const runner = dataSource.createQueryRunner();
     await expect(runner.query(statement)).rejects.toMatchObject({
       driverError: { code: 'STATEMENT_REFUSED' },
@@ -219,7 +219,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     await runner.release();
   });
 
-  it('holds nobody up after the end of its transaction', async () => {
+  it("releases the write lock when a runner's transaction ends", async () => {
     const runner = dataSource.createQueryRunner();
     await runner.startTransaction();
     await runner.manager.insert(Item, { name: 'a' });
@@ -234,7 +234,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await dataSource.getRepository(Item).count()).toBe(3);
   });
 
-  it('ends when it is silent for too long, and others write again', async () => {
+  it('rolls back an idle transaction, so that others can write again', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     try {
       const runner = dataSource.createQueryRunner();
@@ -259,7 +259,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     expect(await dataSource.getRepository(Item).find()).toMatchObject([{ name: 'next' }]);
   });
 
-  it('may be silent for long when it only reads', async () => {
+  it('has no idle timeout for a read transaction', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     try {
       await dataSource.readTransaction(async (manager) => {
@@ -272,7 +272,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     }
   });
 
-  it('refuses a savepoint without a transaction, and one transaction in another', async () => {
+  it('rejects a savepoint outside a transaction, and BEGIN inside one', async () => {
     const runner = dataSource.createQueryRunner();
     await expect(runner.query('SAVEPOINT mine')).rejects.toMatchObject({
       driverError: { code: 'STATEMENT_REFUSED' },

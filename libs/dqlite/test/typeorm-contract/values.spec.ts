@@ -134,7 +134,7 @@ describe.each(ENGINES)('values on $name', (engine) => {
 
   it.each([
     ['text with a NUL character', 'a\0b'],
-    ['a number that is none', Number.NaN],
+    ['NaN', Number.NaN],
     ['an integer of more than 64 bits', 2n ** 63n],
     ['an object', { a: 1 }],
     ['an invalid date', new Date(Number.NaN)],

@@ -1,4 +1,7 @@
-/** TypeORM makes JSON of keys, and of rows for its cache. JSON has no form for a bigint; here it gets its digits. */
+/**
+ * TypeORM serializes keys and cached rows as JSON, which throws for a bigint. These helpers convert bigints to strings
+ * first.
+ */
 import { RawSqlResultsToEntityTransformer } from 'typeorm/query-builder/transformer/RawSqlResultsToEntityTransformer.js';
 import type { SqlRow } from '../../engine/engine.js';
 import { requireApi } from './require-api.js';
@@ -7,8 +10,10 @@ const METHOD = 'hashEntityIds';
 let isDone = false;
 
 /**
- * Lets TypeORM find the relation ids of an entity with a bigint as its key, as it does whenever `save()` looks for what
- * has changed. For the whole process, since TypeORM makes its transformer itself; what used to throw is all that changes.
+ * Lets TypeORM load the relation ids of an entity with a bigint key, which `save()` does to detect changes.
+ *
+ * TypeORM instantiates its transformer itself, so this patches the private method `hashEntityIds` for the whole
+ * process. It affects only calls that would otherwise throw.
  */
 export function allowBigintKeys(): void {
   if (isDone) return;
@@ -25,7 +30,7 @@ export function allowBigintKeys(): void {
   });
 }
 
-/** Lets rows with bigints be cached; they stay as they are. */
+/** Makes rows with bigints serializable for the query cache, without changing their values. */
 export function cacheable(rows: SqlRow[]): SqlRow[] {
   const toJSON = (): object[] => rows.map(withDigits);
   return Object.defineProperty(rows, 'toJSON', { value: toJSON });

@@ -1,9 +1,10 @@
 /**
  * Adjusts the UPDATE, DELETE and INSERT statements of query builders before they are sent.
  *
- * SQLite reads a double-quoted name as a string if no column has that name, and neither engine lets us turn that off. In
- * these statements TypeORM does not qualify its column names, so they are sent in backticks, which are never a string.
- * A SELECT needs no change: TypeORM qualifies all its columns, and a qualified name is never a string either.
+ * SQLite reads a double-quoted name as a string if no column has that name, and neither engine lets us turn that off.
+ * TypeORM does not qualify the column names in these statements, so we send them in backticks, which never denote a
+ * string. A SELECT needs no change, because TypeORM qualifies all its columns, and a qualified name is never a string
+ * either.
  */
 import type { EntityMetadata } from 'typeorm';
 import { outsideParentheses } from '../../client/sql/sql-lists.js';
@@ -11,25 +12,27 @@ import { isWord, type Token, tokens } from '../../client/sql/sql-tokens.js';
 import { NOW } from '../column-types.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 
-/** What the entities say about one table. */
+/** The columns that the entities define for one table. */
 interface EntityTable {
   readonly columns: Set<string>;
   /** The columns that every update sets to the current time. */
   readonly setOnUpdate: Set<string>;
 }
 
-/** Spares most statements the tokenizer. */
+/** A cheap filter, so that most statements are not tokenized. */
 const MAY_NAME_COLUMNS = /\b(?:UPDATE|DELETE|CONFLICT|RETURNING)\b/;
 
-/** How TypeORM sets the update and delete date columns of an UPDATE, which a comment or a WITH may precede. */
+/**
+ * Matches the value that TypeORM assigns to update and delete date columns. A comment or a WITH may precede the UPDATE.
+ */
 const TYPEORM_NOW =
   /CURRENT_TIMESTAMP(?<=\bUPDATE .* SET .*" = CURRENT_TIMESTAMP)(?=,| WHERE| RETURNING|$)/gs;
 
 const tablesByEntities = new WeakMap<readonly EntityMetadata[], Map<string, EntityTable>>();
 
 /**
- * The statement with the columns of its entity in backticks, and with the assignments that `onUpdate` asks for. Any other
- * double-quoted text stays, because the application may have written it as a string.
+ * Puts the entity's columns in backticks, gives TypeORM's timestamps milliseconds, and adds the assignments for
+ * `onUpdate`. Other double-quoted text is unchanged, because the application may mean it as a string.
  */
 export function adjustWrite(built: string, entities: readonly EntityMetadata[]): string {
   if (!MAY_NAME_COLUMNS.test(built)) return built;
@@ -45,7 +48,7 @@ export function adjustWrite(built: string, entities: readonly EntityMetadata[]):
   for (const token of all) {
     if (token.start < target.scopeStart) continue;
     if (token === set) {
-      // Of two assignments to one column, SQLite uses the later, so an explicit value wins.
+      // SQLite uses the last of several assignments to a column, so an explicit value wins.
       const assignments = [...table.setOnUpdate].map((name) => ` ${strictName(name)} = ${NOW},`);
       text += sql.slice(copied, token.end) + assignments.join('');
       copied = token.end;

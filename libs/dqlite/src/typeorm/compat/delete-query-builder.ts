@@ -3,7 +3,7 @@ import { DeleteQueryBuilder, type ObjectLiteral } from 'typeorm';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { storedCondition } from './find-conditions.js';
 
-/** Compares columns with values in their stored form. */
+/** Converts the operands of conditions to their stored form. */
 export class KnowingDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends DeleteQueryBuilder<Entity> {

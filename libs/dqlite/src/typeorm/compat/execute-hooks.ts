@@ -6,15 +6,16 @@ import type { QueryResult, QueryRunner } from 'typeorm';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import type { BuiltQuery, EntityRows } from '../read-back.js';
 
-/** Whether the caller has asked for rows with `returning()`. */
+/** Whether the caller has requested rows with `returning()`. */
 export function asksForReturning({ returning }: QueryExpressionMap): boolean {
   return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
 }
 
 /**
- * The runner for the `execute()` of a query builder, with `query` replaced.
+ * Wraps the runner for a query builder's `execute()`, replacing its `query` method.
  *
- * @param isOwned whether the builder created the runner. TypeORM releases every runner but the one that it was given.
+ * @param isOwned whether the builder created the runner. TypeORM releases every runner except the one that it was
+ * given, so it would also release the wrapper.
  */
 export function intercepting(
   runner: QueryRunner,
@@ -34,9 +35,9 @@ export function intercepting(
 const callersRaw = new WeakMap<object, unknown>();
 
 /**
- * A result from which TypeORM completes each entity with the row at its index, as it does with RETURNING.
+ * Builds a result from which TypeORM completes each entity with the row at the same index, as it does with RETURNING.
  *
- * @param raw what {@link restoreRaw} shows the caller instead of `rows`
+ * @param raw the value that {@link restoreRaw} gives the caller instead of `rows`
  */
 export function completingResult(write: QueryResult, rows: EntityRows, raw: unknown): QueryResult {
   callersRaw.set(rows, raw);

@@ -8,7 +8,7 @@ import { type Codec, codecOf, isArrayColumn } from '../dialects/values.js';
 /** The operators whose operands are values of the column. */
 const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;
 
-/** For each array operator, its test on two queries that yield the elements of the column and of the operand. */
+/** The SQL of each array operator, given queries for the elements of the column and of the operand. */
 const ARRAY_TESTS: Readonly<Record<string, (column: string, operand: string) => string>> = {
   arrayContains: (column, operand) => `NOT EXISTS (${operand} EXCEPT ${column})`,
   arrayContainedBy: (column, operand) => `NOT EXISTS (${column} EXCEPT ${operand})`,
@@ -16,7 +16,7 @@ const ARRAY_TESTS: Readonly<Record<string, (column: string, operand: string) => 
 };
 
 /**
- * The condition with its operands in their stored form, and with PostgreSQL's operators replaced. TypeORM calls the query
+ * Converts a condition's operands to their stored form, and replaces PostgreSQL's operators. TypeORM calls the query
  * builder again for each operator within `Not()`, `And()` and `Or()`.
  *
  * @param path the property, preceded by its alias in a SELECT
@@ -59,7 +59,7 @@ export function storedCondition(
 
 function encode(value: unknown, column: ColumnMetadata | undefined, codec?: Codec): unknown {
   if (codec === undefined || value === null || value === undefined) return value;
-  // An unknown member matches no row, as in MySQL. It may also be the old value that a migration replaces.
+  // An unknown enum member matches no row, as in MySQL. It may also be an old value that a migration is replacing.
   return column?.enum && !column.isArray ? value : codec.encode(value);
 }
 

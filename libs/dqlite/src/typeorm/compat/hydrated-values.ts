@@ -1,6 +1,6 @@
 /**
- * `save()` converts what a statement has returned once more. A value of JSON, or of a column with a transformer, would not
- * survive that, so it is handed over with a sign that it is converted.
+ * `save()` hydrates the values that a statement has returned a second time. That would corrupt JSON values and the
+ * values of columns with a transformer, so they are wrapped in a marker that the driver recognizes.
  */
 import type { DataSource, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
@@ -8,15 +8,18 @@ import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
 import { PassingScopes } from '../on-demand-async-storage.js';
 
 const persisting = new PassingScopes<true>();
-/** Whether any entity among them has such a column. Others need no scope, which every promise would pay for. */
+/**
+ * Whether any entity of a data source has such a column. If none has, no async scope is opened, because a scope slows
+ * down every promise.
+ */
 const haveConverted = new WeakMap<readonly EntityMetadata[], boolean>();
 
-/** A value as the property of an entity has it. */
+/** A value that already has the form of the entity's property. */
 class Converted {
   constructor(readonly value: unknown) {}
 }
 
-/** Runs a method of the entity manager that saves entities. */
+/** Runs an entity manager method that saves entities. */
 export function whilePersisting<T>({ entityMetadatas }: DataSource, save: () => T): T {
   let isNeeded = haveConverted.get(entityMetadatas);
   if (isNeeded === undefined) {
@@ -26,20 +29,20 @@ export function whilePersisting<T>({ entityMetadatas }: DataSource, save: () => 
   return isNeeded ? persisting.run(true, save) : save();
 }
 
-/** Runs what is somebody else's, such as a subscriber. */
+/** Runs application code, such as a subscriber, outside the scope of {@link whilePersisting}. */
 export function notPersisting<T>(work: () => T): T {
   return persisting.outside(work);
 }
 
-/** @returns the value, if it needs no conversion any more */
+/** @returns the marker, or undefined if the value still needs hydration */
 export function alreadyConverted(value: unknown): { readonly value: unknown } | undefined {
   return value instanceof Converted ? value : undefined;
 }
 
 /**
- * Signs what a statement has generated, where `save()` asked for it.
+ * Marks the values that a statement has generated, if `save()` issued the statement.
  *
- * @param callsListeners what the query builder was told; `save()` calls them itself
+ * @param callsListeners the query builder's setting. It is false for `save()`, which calls the listeners itself.
  */
 export function signConverted(
   metadata: EntityMetadata,

@@ -16,8 +16,8 @@ import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js
 import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.js';
 
 /**
- * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert updated a
- * row. This builder reads each row in the transaction of the INSERT, by a key that is certain to identify it.
+ * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert has
+ * updated a row. This builder reads each row in the transaction of the INSERT, by a key that is certain to identify it.
  */
 export class KnowingInsertQueryBuilder<
   Entity extends ObjectLiteral,
@@ -26,11 +26,11 @@ export class KnowingInsertQueryBuilder<
   private rows: Map<ColumnMetadata, InsertedValue>[] = [];
   /** Set while another statement is built from recorded values. */
   private recorded: readonly InsertedRow[] | undefined;
-  /** Whether a value is SQL of the user's. */
+  /** Whether any value is raw SQL from the application. */
   private hasExpressions = false;
 
   override async execute(): Promise<InsertResult> {
-    // With several rows, it is unknown which of them were ignored.
+    // With several rows, we cannot know which of them were ignored.
     if (this.expressionMap.onIgnore && this.getValueSets().length > 1) this.updateEntity(false);
     const result = await super.execute();
     restoreRaw(result);
@@ -59,7 +59,7 @@ export class KnowingInsertQueryBuilder<
     return columns ? `${sql} RETURNING ${columns}` : sql;
   }
 
-  /** Looks for names of properties only where the user has written a part of the statement. */
+  /** Skips the search for property names unless the application wrote part of the statement. */
   protected override replacePropertyNamesForTheWholeQuery(statement: string): string {
     const { commonTableExpressions, insertFromSelect, onUpdate } = this.expressionMap;
     const isUsersText =
@@ -80,7 +80,7 @@ export class KnowingInsertQueryBuilder<
     return rows.map((row) => `(${[...row.values()].map(({ sql }) => sql).join(', ')})`).join(', ');
   }
 
-  /** The statement for some of the rows. Transformers do not run again, and no new UUID is generated. */
+  /** Builds the statement for a subset of the rows. Transformers do not run again, and no new UUID is generated. */
   private sqlFor(rows: readonly InsertedRow[]): string {
     this.recorded = rows;
     try {
@@ -129,7 +129,7 @@ export class KnowingInsertQueryBuilder<
     return Array.isArray(onUpdate.conflict) ? onUpdate.conflict : [];
   }
 
-  /** Adds the key, as TypeORM does, and leaves out the columns of entities that only share the table. */
+  /** Adds the primary key, as TypeORM does, and omits the columns of child entities that share the table. */
   private chooseReloadedColumns(): void {
     const { extraReturningColumns, mainAlias } = this.expressionMap;
     if (!mainAlias?.hasMetadata) return;
@@ -157,7 +157,7 @@ export class KnowingInsertQueryBuilder<
   }
 
   private complete({ write, rows }: Inserted): QueryResult {
-    // RETURNING yields no row for an ignored one, so its rows belong to the entities only if there are as many.
+    // RETURNING omits ignored rows, so its rows match the entities only if the counts are equal.
     const returned: EntityRows = write.records.length === this.rows.length ? write.records : [];
     const all = this.rows.map((_, at) =>
       returned[at] === undefined ? rows[at] : { ...returned[at], ...rows[at] },

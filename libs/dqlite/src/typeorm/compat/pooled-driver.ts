@@ -1,4 +1,4 @@
-/** TypeORM's abstract SQLite driver, over an engine with a pool instead of a single connection. */
+/** TypeORM's abstract SQLite driver, on an engine with a connection pool instead of a single connection. */
 import {
   type ColumnType,
   type DataSource,
@@ -41,7 +41,7 @@ import { surroundingLevel } from '../transaction-scope.js';
 import { displaySql } from '../display-sql.js';
 import { isSameSql } from '../table-definition.js';
 
-/** The default of its date columns, which has seconds only. */
+/** TypeORM's default for its date columns, which has only seconds. */
 const TYPEORM_NOW_DEFAULT = "datetime('now')";
 
 /** TypeORM's `ColumnType` lists only the types of its own drivers. */
@@ -50,7 +50,7 @@ const OWN_TYPES = [ENUM_TYPE, ARRAY_TYPE] as string[] as ColumnType[];
 export class PooledDriver extends AbstractSqliteDriver {
   private current: SqlEngine | undefined;
 
-  /** @param source the engine, or how to make it when the data source is initialized */
+  /** @param source the engine, or a factory that is called when the data source is initialized */
   constructor(
     dataSource: DataSource,
     private readonly source: SqlEngine | (() => SqlEngine),
@@ -66,7 +66,7 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   /**
-   * The engine, once it is open.
+   * The open engine.
    *
    * @throws DqliteError `NOT_OPEN` before the data source is initialized and after it is destroyed
    */
@@ -99,8 +99,8 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   /**
-   * A runner that takes part in the transaction that surrounds the caller, if there is one. Otherwise mode `slave` makes
-   * one that only reads: its transactions are deferred and refuse to write.
+   * Creates a runner that joins the ambient transaction, if there is one. Otherwise the mode `slave` creates a
+   * read-only runner, whose transactions are deferred and reject writes.
    */
   createQueryRunner(mode: ReplicationMode): PooledQueryRunner {
     const level = surroundingLevel(this);
@@ -111,7 +111,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     const type: unknown = column.type;
     if (InstanceChecker.isColumnMetadata(column)) requireSupportedType(column);
     if ('isArray' in column && column.isArray === true && type !== 'simple-enum') return ARRAY_TYPE;
-    // SQLite increments only a column that is declared exactly so.
+    // SQLite auto-increments only a column that is declared exactly `integer`.
     if (isIncremented(column) && (isBigint(column) || /int/.test(String(type)))) return 'integer';
     if (type === BigInt) return 'bigint';
     if (typeof type === 'function' && type.prototype instanceof Uint8Array) return 'blob';
@@ -124,10 +124,10 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   /**
-   * Calls a column of a table what TypeORM calls it. One that its own driver or an earlier release has made is no different
-   * from one that would be made today.
+   * Translates a loaded column to TypeORM's terms. A column that TypeORM's own driver or an earlier release created
+   * then compares equal to one that this driver would create.
    *
-   * @param metadata the column's, if an entity has it
+   * @param metadata the column's metadata, if an entity has this column
    */
   describeColumn(column: TableColumn, metadata: ColumnMetadata | undefined): void {
     column.type = declaredType(column.type);
@@ -146,7 +146,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     if (isSameDefault) column.default = wanted.default;
   }
 
-  /** Also compares the collations that were mapped from MySQL or PostgreSQL; TypeORM compares none on SQLite. */
+  /** Also compares the collations that were mapped from MySQL or PostgreSQL. TypeORM ignores collations on SQLite. */
   override findChangedColumns(table: TableColumn[], columns: ColumnMetadata[]): ColumnMetadata[] {
     const changed = super.findChangedColumns(table, columns);
     return columns.filter((column) => {
@@ -161,7 +161,7 @@ export class PooledDriver extends AbstractSqliteDriver {
     const codec = codecOf(column);
     if (codec !== undefined) return encodeValue(value, column, codec);
     const prepared: unknown = super.preparePersistentValue(value, column);
-    // A property declared string may hold a 64-bit integer; it is stored and compared as one.
+    // A property declared string may hold a 64-bit integer, which must be stored and compared as an integer.
     return isBigint(column) && typeof prepared === 'string' && /^-?\d{1,19}$/.test(prepared)
       ? BigInt(prepared)
       : prepared;
@@ -175,14 +175,17 @@ export class PooledDriver extends AbstractSqliteDriver {
     return super.prepareHydratedValue(fromDriver(value, column), column);
   }
 
-  /** Shows what the base class does; see {@link displaySql} for what is sent. */
+  /** Returns the same SQL as the base class. See {@link displaySql} for the SQL that is sent. */
   override escapeQueryWithParameters(sql: string, parameters: ObjectLiteral): [string, unknown[]] {
     return displaySql(sql, parameters, (text) =>
       adjustWrite(text, this.dataSource.entityMetadatas),
     );
   }
 
-  /** JSON is stored as text, which every SQLite reads: only 3.45 and later have a binary form, and dqlite is often older. */
+  /**
+   * Stores JSON as text, which every SQLite version reads. The binary form needs 3.45, and dqlite often runs on an
+   * older one.
+   */
   override wrapWithJsonFunction(value: string, column: ColumnMetadata): string {
     return column.type === 'jsonb' ? `json(${value})` : value;
   }
@@ -198,7 +201,7 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   /**
-   * What the database gave to row `index` of `count`.
+   * Maps the values that the database generated for row `index` of `count` to the entity's properties.
    *
    * @param result the row that was read back, or the id of the last row
    */

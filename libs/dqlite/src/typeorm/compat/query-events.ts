@@ -1,13 +1,13 @@
-/** What TypeORM wants around every statement: its log, its subscribers, and its error class. */
+/** Does what TypeORM's drivers do around every statement: logging, notifying subscribers, and wrapping errors. */
 import { QueryFailedError, type QueryResult, type QueryRunner } from 'typeorm';
 import { BroadcasterResult } from 'typeorm/subscriber/BroadcasterResult.js';
 import { toError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 
 /**
- * Runs a statement; what it throws becomes the `driverError` of a `QueryFailedError`.
+ * Runs a statement. Its error becomes the `driverError` of a `QueryFailedError`.
  *
- * @param runner whose data source's logger and subscribers are told
+ * @param runner provides the data source, whose logger and subscribers are notified
  */
 export async function observed(
   runner: QueryRunner,
@@ -52,7 +52,7 @@ export async function observed(
   return result;
 }
 
-/** The error for what a statement threw; logged. */
+/** Logs a statement's error, and wraps it in a `QueryFailedError`. */
 export function failed(
   runner: QueryRunner,
   sql: string,

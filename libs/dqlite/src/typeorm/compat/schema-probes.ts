@@ -18,17 +18,17 @@ const CREATE_INDEX = new RegExp(
   String.raw`^\s*CREATE (?:UNIQUE )?INDEX ${NAME} ON (?<table>${NAME}) \((?<columns>${NAMES})\)\s*(?:WHERE\s(?<where>.*))?$`,
   's',
 );
-/** The copy in a table rebuild, and the one in its `down` migration. */
+/** The statement that copies the rows in a table rebuild, and its counterpart in the `down` migration. */
 const COPY = new RegExp(
   String.raw`^\s*INSERT INTO (?<into>${NAME})\(${NAMES}\)\s+SELECT(?<columns>${NAMES})FROM (?<table>${NAME})\s*$`,
 );
 const MAY_MATCH = /^\s*(?:CREATE |INSERT INTO )/;
 
-/** The words in an expression that are not the name of a column. */
+/** The words in an expression that are not column names. */
 const KEYWORD =
   /^(?:NOT|NULL|IS|ISNULL|NOTNULL|IN|LIKE|GLOB|BETWEEN|AND|TRUE|FALSE|CASE|WHEN|THEN|ELSE|END)$/;
 
-/** A query that fails if `sql` names a missing column; undefined if `sql` needs no such check. */
+/** A query that fails if `sql` names a missing column, or undefined if `sql` needs no such check. */
 export function columnProbe(sql: string): string | undefined {
   if (!MAY_MATCH.test(sql)) return undefined;
   if (CREATE_TABLE.test(sql)) return tableProbe(tableDefinitions(sql));
@@ -71,8 +71,9 @@ function referencedColumns(definition: readonly Token[]): string[] {
 }
 
 /**
- * The quoted names in an expression that must be columns. The application wrote the expression, and may mean a name as a
- * string: `"state" = "open"`. But if a condition has only one name, it would be constant without a column of that name.
+ * The quoted names in an expression that must be columns. The application wrote the expression, and may mean a name as
+ * a string, as in `"state" = "open"`. But a condition with only one name would be constant unless that name is a
+ * column.
  */
 function certainColumns(expression: readonly Token[]): string[] {
   return splitConditions(expression).flatMap((condition) => {

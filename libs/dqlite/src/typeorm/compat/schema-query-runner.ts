@@ -18,7 +18,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
     this.mode = mode;
   }
 
-  /** Adds what TypeORM does not read from the stored definitions, so that a table rebuild keeps it. */
+  /** Adds the details of the stored definitions that TypeORM does not read, so that a table rebuild keeps them. */
   protected override async loadTables(tableNames?: string[]): Promise<Table[]> {
     const tables = await super.loadTables(tableNames);
     if (tables.length === 0) return tables;
@@ -50,7 +50,7 @@ export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
       });
     }
     const declared = Object.assign(column.clone(), { collation: sqliteCollation(column) });
-    // TypeORM writes the members between quotes as they are.
+    // TypeORM does not escape the enum members when it quotes them.
     if (column.type === ENUM_TYPE && column.enum !== undefined) {
       declared.enum = column.enum.map((member) => member.replaceAll("'", "''"));
     }

@@ -5,7 +5,10 @@ import { transactionScopes } from '../transaction-scope.js';
 import type { TransactionalQueryRunner } from '../transactional-query-runner.js';
 import { notPersisting } from './hydrated-values.js';
 
-/** Calls subscribers and listeners inside the transaction of `runner`, which is often one that `save()` has begun. */
+/**
+ * Calls subscribers and listeners inside the transaction of `runner`, which is often a transaction that `save()` has
+ * begun.
+ */
 export function scopedBroadcaster(runner: TransactionalQueryRunner): Broadcaster {
   return new Proxy(new Broadcaster(runner), {
     get(broadcaster, name): unknown {

@@ -21,7 +21,7 @@ import {
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
 
-/** Its INSERTs and UPDATEs know what they stored. */
+/** Creates our INSERT, UPDATE and DELETE builders instead of TypeORM's. */
 export class KnowingSelectQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SelectQueryBuilder<Entity> {
@@ -68,8 +68,9 @@ export class KnowingSelectQueryBuilder<
   }
 
   /**
-   * A write transaction excludes all other writers from its start, which is stronger than any row lock. So a lock needs no
-   * SQL, and no row is ever locked by another transaction. TypeORM itself rejects a lock outside a transaction.
+   * A write transaction excludes all other writers from its start, which is stronger than any row lock. A lock
+   * therefore needs no SQL, and no row is ever locked by another transaction. TypeORM itself rejects a lock outside a
+   * transaction.
    */
   protected override createLockExpression(): string {
     const { lockMode = '' } = this.expressionMap;
@@ -88,9 +89,8 @@ export class KnowingSelectQueryBuilder<
 }
 
 /**
- * Libraries such as `typeorm-transactional` replace `createQueryBuilder()` of a data source by TypeORM's own.
- *
- * @returns what `builder` is, with INSERTs and UPDATEs that know what they stored
+ * Converts a TypeORM query builder to ours. Libraries such as `typeorm-transactional` replace a data source's
+ * `createQueryBuilder()` with TypeORM's own.
  */
 export function knowing<Entity extends ObjectLiteral>(
   builder: SelectQueryBuilder<Entity>,

@@ -1,4 +1,7 @@
-/** Knows when `save()` comes to a single statement, which is a transaction by itself: one trip instead of three. */
+/**
+ * Detects when `save()` needs only one write. That write is atomic by itself, and takes one round trip instead of
+ * three.
+ */
 import {
   type DataSource,
   type EntityMetadata,
@@ -9,8 +12,9 @@ import {
 import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
 
 /**
- * The arguments of `save()`, which say that no transaction is needed where that is certain: one entity, and nobody who
- * would run, or could undo, anything else in that transaction. Whoever has said what he wants gets that.
+ * Adds `transaction: false` to the arguments of `save()` if that is certain to be safe. That requires a single entity,
+ * and no subscriber, listener or cascade that could run other statements or cause a rollback. An explicit `transaction`
+ * option wins.
  */
 export function sparingTransaction(
   dataSource: DataSource,
@@ -27,7 +31,7 @@ export function sparingTransaction(
   return target === undefined ? [entity, settings] : [target, entity, settings];
 }
 
-/** The read of dates, versions and defaults does not count: the engine runs it atomically with the write. */
+/** The read of dates, versions and defaults does not count, because the engine runs it atomically with the write. */
 function isOneStatement(metadata: EntityMetadata, entity: ObjectLiteral): boolean {
   return (
     metadata.treeType === undefined &&
@@ -36,12 +40,12 @@ function isOneStatement(metadata: EntityMetadata, entity: ObjectLiteral): boolea
   );
 }
 
-/** Whether the relation is no more than a column of the entity's own row, or is left as it is. */
+/** Whether the relation is only a column of the entity's own row, or is not being changed. */
 function isColumn(relation: RelationMetadata, entity: ObjectLiteral): boolean {
   if (relation.isLazy) return false;
   const value: unknown = relation.getEntityValue(entity);
   if (value === undefined) return true;
-  // An entity that refers to itself is inserted first and updated then.
+  // An entity that refers to itself needs an INSERT and then an UPDATE.
   return relation.isWithJoinColumn && !cascades(relation) && value !== entity;
 }
 

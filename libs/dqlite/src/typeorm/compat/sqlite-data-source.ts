@@ -68,7 +68,7 @@ function adaptEntity(entity: EntityMetadata): void {
   if (entity.database !== undefined) {
     throw new DqliteError('MISUSE', {
       what: `The entity ${entity.name}`,
-      reason: `it names the database '${entity.database}', and a data source has only its own; leave 'database' out`,
+      reason: `it names the database '${entity.database}', but a data source has only one; remove the option 'database'`,
     });
   }
   // SQLite has no schemas. If the entity has one, TypeORM omits the foreign keys from the migration that creates the table.

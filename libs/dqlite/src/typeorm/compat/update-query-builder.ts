@@ -115,10 +115,10 @@ async function updateAndRead<Entity extends ObjectLiteral>(
   );
 
   const [write, read] = await queryAll(runner, update, [select]);
-  // An entity that a further condition excluded, such as its version, must not get the values of another writer.
+  // If another condition, such as a version check, excluded the entity, it must not get another writer's values.
   const isExcluded = write.affected === 0 && wheres.length > whereEntities.length;
   const rows = toEntityRows(isExcluded ? undefined : read, columns, keys.length);
-  // The rows of RETURNING come in any order, so only a single one can be assigned to its entity.
+  // RETURNING yields rows in any order, so a row can be matched to its entity only if there is exactly one.
   if (keys.length === 1 && write.records.length === 1)
     rows[0] = { ...write.records[0], ...rows[0] };
   return completingResult(write, rows, write.records);

@@ -29,7 +29,7 @@ export function arrayCodec(column: ColumnMetadata, members: Codec | undefined): 
   };
 }
 
-/** MySQL returns the members of a set once each, in the order of their definition. */
+/** MySQL returns each member of a set once, in the order of the definition. */
 function inSetOrder(values: readonly unknown[], column: ColumnMetadata): readonly unknown[] {
   return column.enum?.map(String).filter((member) => values.includes(member)) ?? values;
 }

@@ -54,7 +54,8 @@ export function translateDefault(column: ColumnMetadata, sql: string): string {
 
 /** Whether every UPDATE of a row sets the column to the current time, as MySQL's `ON UPDATE` does. */
 export function isSetOnUpdate(column: ColumnMetadata): boolean {
-  // TypeORM sets its update date itself, except in an upsert on SQLite. Timestamp types follow PostgreSQL there.
+  // TypeORM sets the update date itself, except in an upsert on SQLite. The mapped timestamp types follow PostgreSQL in
+  // that case.
   if (column.isUpdateDate) return mappedType(column.type) === 'datetime';
   if (!holdsTime(column)) return false;
   const clause =
@@ -64,7 +65,7 @@ export function isSetOnUpdate(column: ColumnMetadata): boolean {
 }
 
 function translateExpression(column: ColumnMetadata, sql: string): string {
-  // SQLite has this one too, without milliseconds. It keeps that meaning on SQLite's own types.
+  // SQLite also has CURRENT_TIMESTAMP, without milliseconds. Columns of SQLite's own types keep that meaning.
   const isSqlite = /^[\s(]*current_timestamp[\s)]*$/i.test(sql);
   if (isSqlite && mappedType(column.type) === undefined) return sql;
   const uncast = sql.replace(ON_UPDATE, '').replace(STRING_OR_CAST, '$1');
@@ -98,7 +99,7 @@ function holdsTime({ type, isArray }: ColumnMetadata): boolean {
   return !isArray && (type === Date || /^(?:date|time)/.test(String(type)));
 }
 
-/** @returns undefined if the column stores the value as SQLite's driver writes it */
+/** @returns undefined if the literal from TypeORM's SQLite driver is already correct */
 function toStoredLiteral(column: ColumnMetadata, value: unknown): string | undefined {
   const { type, isArray } = column;
   if (!isArray && (type === Boolean || type === 'boolean' || type === 'bool')) {

@@ -9,7 +9,7 @@ import { DqliteError } from '../../errors/index.js';
 export const ENUM_TYPE = 'enum text';
 export const ARRAY_TYPE = 'text array';
 
-/** For each SQLite type, the types that it stands in for. TypeORM's SQLite drivers reject all of those. */
+/** For each SQLite type, the types that are mapped to it. TypeORM's SQLite drivers reject all of them. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   [ENUM_TYPE]: ['enum'],
   [ARRAY_TYPE]: ['set'],
@@ -53,7 +53,7 @@ const REPLACEMENTS: readonly (readonly [types: RegExp, advice: string])[] = [
   ],
 ];
 
-/** The SQLite type that stands in for `type`; undefined if `type` needs no mapping. */
+/** The SQLite type that `type` is mapped to, or undefined if it needs no mapping. */
 export function mappedType(type: unknown): string | undefined {
   return SQLITE_TYPES.get(type);
 }
@@ -77,7 +77,7 @@ export function isSqliteCollation(name: string): boolean {
   return /^["']?(?:binary|nocase|rtrim)["']?$/i.test(name);
 }
 
-/** The closest collation that SQLite has; undefined for its default, which compares bytes. */
+/** The closest collation that SQLite has, or undefined for its default, which compares bytes. */
 export function sqliteCollation(column: {
   readonly type: unknown;
   readonly collation?: string | undefined;

@@ -1,4 +1,7 @@
-/** Converts the values of PostgreSQL and MySQL column types to what SQLite stores, and back to what those drivers return. */
+/**
+ * Converts values of PostgreSQL and MySQL column types to their stored form, and back to the form that those drivers
+ * return.
+ */
 import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { toDate } from '../column-types.js';
@@ -75,7 +78,7 @@ function serializesItself(column: ColumnMetadata): boolean {
   try {
     return !Array.isArray(transformTo([], column));
   } catch {
-    // The property is not an array, so the transformer is what makes one.
+    // The property is not an array, so the transformer must be converting it to one.
     return false;
   }
 }
