@@ -15,8 +15,8 @@ import {
 import type { IsolationLevel } from 'typeorm/driver/types/IsolationLevel.js';
 import { DqliteError } from '../errors/index.js';
 import { whilePersisting } from './compat/hydrated-values.js';
-import { knowing } from './compat/select-query-builder.js';
-import { sparingTransaction } from './compat/single-statement-save.js';
+import { asDqliteBuilder } from './compat/select-query-builder.js';
+import { skipTransactionIfSingleStatement } from './compat/single-statement-save.js';
 import {
   TransactionalQueryRunner,
   type TransactionWork as Work,
@@ -26,7 +26,7 @@ import {
  * Makes each write transaction ambient for its callback. Read transactions are not ambient, so writes can run
  * concurrently with them.
  */
-export class SurroundingEntityManager extends EntityManager {
+export class AmbientTransactionManager extends EntityManager {
   override createQueryBuilder<Entity extends ObjectLiteral>(
     entityClass: EntityTarget<Entity>,
     alias: string,
@@ -34,8 +34,8 @@ export class SurroundingEntityManager extends EntityManager {
   ): SelectQueryBuilder<Entity>;
   override createQueryBuilder(queryRunner?: QueryRunner): SelectQueryBuilder<ObjectLiteral>;
   /** Returns our query builder, even if a library has replaced the data source's `createQueryBuilder()`. */
-  override createQueryBuilder(...given: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
-    return knowing(Reflect.apply(super.createQueryBuilder, this, given));
+  override createQueryBuilder(...args: readonly unknown[]): SelectQueryBuilder<ObjectLiteral> {
+    return asDqliteBuilder(Reflect.apply(super.createQueryBuilder, this, args));
   }
 
   override save<E>(entities: E[], options?: SaveOptions): Promise<E[]>;
@@ -61,8 +61,8 @@ export class SurroundingEntityManager extends EntityManager {
     options?: SaveOptions,
   ): Promise<T & E>;
   /** Like TypeORM's `save()`, but skips the transaction if only one write is needed. */
-  override save(...given: readonly unknown[]): Promise<unknown> {
-    return Reflect.apply(super.save, this, sparingTransaction(this.dataSource, given));
+  override save(...args: readonly unknown[]): Promise<unknown> {
+    return Reflect.apply(super.save, this, skipTransactionIfSingleStatement(this.dataSource, args));
   }
 
   override transaction<T>(work: Work<T>): Promise<T>;
@@ -94,12 +94,12 @@ export class SurroundingEntityManager extends EntityManager {
 
 // These methods are wrapped in place, because an override would have to repeat TypeORM's many overloads.
 for (const name of ['save', 'remove', 'softRemove', 'recover'] as const) {
-  const method = SurroundingEntityManager.prototype[name];
-  Object.defineProperty(SurroundingEntityManager.prototype, name, {
+  const method = AmbientTransactionManager.prototype[name];
+  Object.defineProperty(AmbientTransactionManager.prototype, name, {
     configurable: true,
     writable: true,
-    value(this: SurroundingEntityManager, ...given: readonly unknown[]): unknown {
-      const persist = (): Promise<unknown> => Reflect.apply(method, this, given);
+    value(this: AmbientTransactionManager, ...args: readonly unknown[]): unknown {
+      const persist = (): Promise<unknown> => Reflect.apply(method, this, args);
       return participating(this.queryRunner, () =>
         name === 'remove' ? persist() : whilePersisting(this.dataSource, persist),
       );

@@ -78,9 +78,9 @@ export function fromDriver(value: unknown, column: ColumnMetadata): unknown {
  * text column.
  */
 export function toDate(value: unknown): unknown {
-  if (typeof value === 'number') return ofNumber(value);
+  if (typeof value === 'number') return fromUnixTime(value);
   if (typeof value !== 'string') return value;
-  if (/^-?\d+$/.test(value)) return ofNumber(Number(value));
+  if (/^-?\d+$/.test(value)) return fromUnixTime(Number(value));
   const match = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)\s*(Z|[+-]\d\d:?\d\d)?$/.exec(
     value,
   );
@@ -92,7 +92,7 @@ export function toDate(value: unknown): unknown {
 /**
  * Reads seconds, as dqlite and Go members store them, up to the year 5138. Larger values are JavaScript's milliseconds.
  */
-function ofNumber(time: number): Date {
+function fromUnixTime(time: number): Date {
   return new Date(Math.abs(time) < 1e11 ? time * 1000 : time);
 }
 

@@ -11,15 +11,15 @@ import {
 } from 'typeorm';
 import type { BaseDataSourceOptions } from 'typeorm/data-source/BaseDataSourceOptions.js';
 import { DqliteError } from '../errors/index.js';
-import { warnOfIgnoredOptions } from './ignored-options.js';
+import { warnAboutIgnoredOptions } from './ignored-options.js';
 import type { SqlCallOptions, SqlEngine } from '../engine/engine.js';
-import { KnowingSelectQueryBuilder } from './compat/select-query-builder.js';
+import { DqliteSelectQueryBuilder } from './compat/select-query-builder.js';
 import { poseAsDataSource, SqliteDataSource } from './compat/sqlite-data-source.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import { currentOptions, withSqlOptions } from './query-options.js';
-import { retryingCalls, type RetryCallOptions } from './retry-calls.js';
-import { SurroundingEntityManager } from './ambient-transaction-manager.js';
-import { outsideOfTransactions, surroundingLevel } from './transaction-scope.js';
+import { retryCalls, type RetryCallOptions } from './retry-calls.js';
+import { AmbientTransactionManager } from './ambient-transaction-manager.js';
+import { withoutAmbientTransaction, ambientLevel } from './transaction-scope.js';
 
 /** TypeORM's common options, with `engine` in place of the type and the connection settings. */
 export interface DqliteDataSourceOptions extends Omit<
@@ -37,7 +37,7 @@ export interface DqliteDataSourceOptions extends Omit<
 type RawResult = InsertResult['raw'];
 
 /** Options that the engine determines, or that belong to TypeORM's other drivers. */
-const OPTIONS_OF_OTHERS = ['type', 'database', 'driver', 'poolSize', 'extra', 'replication'];
+const CONNECTION_OPTIONS = ['type', 'database', 'driver', 'poolSize', 'extra', 'replication'];
 
 /**
  * A `DataSource` that works with TypeORM and the libraries built on it.
@@ -55,19 +55,19 @@ const OPTIONS_OF_OTHERS = ['type', 'database', 'driver', 'poolSize', 'extra', 'r
  * await dataSource.initialize();
  */
 export class DqliteDataSource extends SqliteDataSource {
-  private readonly given: Omit<DqliteDataSourceOptions, 'engine'>;
+  private readonly sharedOptions: Omit<DqliteDataSourceOptions, 'engine'>;
 
   constructor({ engine, ...options }: DqliteDataSourceOptions) {
-    const wrong = OPTIONS_OF_OTHERS.find((name) => Object.hasOwn(options, name));
-    if (wrong !== undefined) {
+    const unsupported = CONNECTION_OPTIONS.find((name) => Object.hasOwn(options, name));
+    if (unsupported !== undefined) {
       throw new DqliteError('MISUSE', {
-        what: `The option '${wrong}' of a DqliteDataSource`,
+        what: `The option '${unsupported}' of a DqliteDataSource`,
         reason: 'the engine determines the database and how to connect to it; remove this option',
       });
     }
     super(options, engine);
-    warnOfIgnoredOptions(options);
-    this.given = options;
+    warnAboutIgnoredOptions(options);
+    this.sharedOptions = options;
   }
 
   /**
@@ -75,7 +75,7 @@ export class DqliteDataSource extends SqliteDataSource {
    * Active record entities stay bound to this data source, and the new one has no subscribers.
    */
   onEngine(engine: SqlEngine): DqliteDataSource {
-    const other = new DqliteDataSource({ ...this.given, subscribers: [], engine });
+    const other = new DqliteDataSource({ ...this.sharedOptions, subscribers: [], engine });
     other.metadataSource = this;
     return other;
   }
@@ -108,7 +108,7 @@ export class DqliteDataSource extends SqliteDataSource {
     fn: (manager: EntityManager) => Promise<T>,
     options: SqlCallOptions = {},
   ): Promise<T> {
-    const runner = outsideOfTransactions(() => this.createQueryRunner('slave'));
+    const runner = withoutAmbientTransaction(() => this.createQueryRunner('slave'));
     try {
       return await withSqlOptions(options, () => runner.manager.transaction(fn));
     } finally {
@@ -132,7 +132,7 @@ export class DqliteDataSource extends SqliteDataSource {
     options: RetryCallOptions = {},
   ): Promise<T> {
     const attempt = (): Promise<T> => this.transaction(fn);
-    return surroundingLevel(this.driver)
+    return ambientLevel(this.driver)
       ? withSqlOptions(options, attempt)
       : this.retrying(attempt, options);
   }
@@ -146,7 +146,7 @@ export class DqliteDataSource extends SqliteDataSource {
    */
   async retrying<T>(fn: () => Promise<T>, options: RetryCallOptions = {}): Promise<T> {
     const { deadlineMs = this.driver.engine.deadlineMs } = currentOptions();
-    return retryingCalls(fn, options, deadlineMs);
+    return retryCalls(fn, options, deadlineMs);
   }
 
   override createQueryBuilder<Entity extends ObjectLiteral>(
@@ -163,7 +163,7 @@ export class DqliteDataSource extends SqliteDataSource {
   ): SelectQueryBuilder<Entity> | SelectQueryBuilder<ObjectLiteral> {
     if (alias === undefined) {
       const runner = isQueryRunner(entityOrRunner) ? entityOrRunner : undefined;
-      return new KnowingSelectQueryBuilder<ObjectLiteral>(this, runner);
+      return new DqliteSelectQueryBuilder<ObjectLiteral>(this, runner);
     }
     if (entityOrRunner === undefined || isQueryRunner(entityOrRunner)) {
       throw new DqliteError('MISUSE', {
@@ -172,7 +172,7 @@ export class DqliteDataSource extends SqliteDataSource {
       });
     }
     const { target } = this.getMetadata(entityOrRunner);
-    return new KnowingSelectQueryBuilder<Entity>(this, queryRunner)
+    return new DqliteSelectQueryBuilder<Entity>(this, queryRunner)
       .select(alias)
       .from(target, alias);
   }
@@ -188,7 +188,7 @@ export class DqliteDataSource extends SqliteDataSource {
   ): Promise<T> {
     if (queryRunner !== undefined) return super.query<T>(sql, parameters, queryRunner);
     const runner = this.createQueryRunner();
-    if (runner instanceof PooledQueryRunner) runner.servesOne = true;
+    if (runner instanceof PooledQueryRunner) runner.isSingleUse = true;
     try {
       return await super.query<T>(sql, parameters, runner);
     } finally {
@@ -197,7 +197,7 @@ export class DqliteDataSource extends SqliteDataSource {
   }
 
   override createEntityManager(queryRunner?: QueryRunner): EntityManager {
-    return new SurroundingEntityManager(this, queryRunner);
+    return new AmbientTransactionManager(this, queryRunner);
   }
 
   /**

@@ -8,18 +8,18 @@ import { clearTimeout, setTimeout } from '../timers.js';
  * The longest allowed pause between two statements of a transaction. It is shorter than the database process's own
  * timeout for idle writers, so that the application gets a clear error instead of a lost connection.
  */
-export const LONGEST_PAUSE_MS = 30_000;
+export const TRANSACTION_IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * Rolls back and releases the connection when its transaction is idle for too long. Later calls reject with `TIMEOUT`.
  */
-export class ImpatientConnection extends ForwardingConnection {
+export class IdleTimeoutConnection extends ForwardingConnection {
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
-  private tooLate: DqliteError | undefined;
+  private timeoutError: DqliteError | undefined;
 
   override run(...call: Parameters<ForwardingConnection['run']>): Promise<SqlResult> {
-    return this.during(() => super.run(...call));
+    return this.withTimerPaused(() => super.run(...call));
   }
 
   override async *stream(
@@ -28,7 +28,7 @@ export class ImpatientConnection extends ForwardingConnection {
     const rows = super.stream(...call)[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const next = await this.during(() => rows.next());
+        const next = await this.withTimerPaused(() => rows.next());
         if (next.done) return;
         yield next.value;
       }
@@ -38,15 +38,15 @@ export class ImpatientConnection extends ForwardingConnection {
   }
 
   override begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
-    return this.during(() => super.begin(mode, options));
+    return this.withTimerPaused(() => super.begin(mode, options));
   }
 
   override commit(options?: SqlCallOptions): Promise<void> {
-    return this.during(() => super.commit(options));
+    return this.withTimerPaused(() => super.commit(options));
   }
 
   override async rollback(options?: SqlCallOptions): Promise<void> {
-    if (this.tooLate === undefined) await this.during(() => super.rollback(options));
+    if (this.timeoutError === undefined) await this.withTimerPaused(() => super.rollback(options));
   }
 
   override release(error?: Error): Promise<void> {
@@ -54,23 +54,24 @@ export class ImpatientConnection extends ForwardingConnection {
     return super.release(error);
   }
 
-  private async during<T>(work: () => Promise<T>): Promise<T> {
-    if (this.tooLate) throw this.tooLate;
+  private async withTimerPaused<T>(work: () => Promise<T>): Promise<T> {
+    if (this.timeoutError) throw this.timeoutError;
     clearTimeout(this.timer);
     this.running += 1;
     try {
       return await work();
     } finally {
       this.running -= 1;
-      if (this.running === 0 && this.inTransaction) this.wait();
+      if (this.running === 0 && this.inTransaction) this.startIdleTimer();
     }
   }
 
-  private wait(): void {
+  private startIdleTimer(): void {
     this.timer = setTimeout(() => {
-      const what = 'The transaction was idle and was rolled back, because waiting for its next statement';
-      this.tooLate = new DqliteError('TIMEOUT', { what, ms: LONGEST_PAUSE_MS });
-      void super.release(this.tooLate);
-    }, LONGEST_PAUSE_MS).unref();
+      const what =
+        'The transaction was idle and was rolled back, because waiting for its next statement';
+      this.timeoutError = new DqliteError('TIMEOUT', { what, ms: TRANSACTION_IDLE_TIMEOUT_MS });
+      void super.release(this.timeoutError);
+    }, TRANSACTION_IDLE_TIMEOUT_MS).unref();
   }
 }

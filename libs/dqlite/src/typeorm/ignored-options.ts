@@ -18,7 +18,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 const warned = new Set<string>();
 
 /** These options are not rejected, because applications that pass them must still start after an upgrade. */
-export function warnOfIgnoredOptions(options: object): void {
+export function warnAboutIgnoredOptions(options: object): void {
   for (const [name, advice] of Object.entries(ADVICE)) {
     if (!Reflect.get(options, name) || warned.has(name)) continue;
     warned.add(name);

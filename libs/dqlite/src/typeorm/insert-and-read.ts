@@ -135,9 +135,9 @@ async function insertReturning(runner: QueryRunner, insert: BuiltInsert): Promis
     try {
       return { write: await runner.query(...query, true), rows: [] };
     } catch (error) {
-      const isRefused =
+      const isRejected =
         error instanceof QueryFailedError && isDqliteError(error.driverError, 'STATEMENT_REFUSED');
-      if (!isRefused) throw error;
+      if (!isRejected) throw error;
     }
   }
   return { write: await runner.query(...insert.query, true), rows: [] };

@@ -14,7 +14,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
   constructor(driver: PooledDriver, joined: TransactionLevel) {
     super(driver, 'master');
     this.base = joined;
-    this.own = joined.connection;
+    this.dedicated = joined.connection;
     this.leave = joined.participate();
     this.isTransactionActive = true;
     this.transactionDepth = joined.depth;
@@ -40,24 +40,24 @@ export class JoinedQueryRunner extends PooledQueryRunner {
     if (leftOpen) await this.rollBack(leftOpen).catch(() => undefined);
     if (this.isReleased) return;
     this.leave();
-    this.own = undefined;
+    this.dedicated = undefined;
     await super.release();
   }
 
   protected override beginNow(): Promise<void> {
-    return refuse('BEGIN');
+    return rejectStatement('BEGIN');
   }
 
   protected override commitNow(): Promise<void> {
-    return refuse('COMMIT');
+    return rejectStatement('COMMIT');
   }
 
   protected override rollbackNow(): Promise<void> {
-    return refuse('ROLLBACK');
+    return rejectStatement('ROLLBACK');
   }
 }
 
-async function refuse(statement: string): Promise<never> {
+async function rejectStatement(statement: string): Promise<never> {
   throw new DqliteError('STATEMENT_REFUSED', {
     statement,
     reason:

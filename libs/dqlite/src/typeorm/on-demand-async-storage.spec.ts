@@ -1,11 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { PassingScopes } from './on-demand-async-storage.js';
+import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 
-describe('PassingScopes', () => {
+describe('OnDemandAsyncStorage', () => {
   it("provides the innermost value until the callback's promise settles", async () => {
-    const scopes = new PassingScopes<string>();
+    const scopes = new OnDemandAsyncStorage<string>();
     await scopes.run('outer', async () => {
       await nextTurn();
       await expect(
@@ -24,7 +24,7 @@ describe('PassingScopes', () => {
   });
 
   it('gives unawaited work the value of the outer scope', async () => {
-    const scopes = new PassingScopes<string>();
+    const scopes = new OnDemandAsyncStorage<string>();
     let left: Promise<string | undefined> | undefined;
     await scopes.run('outer', async () => {
       await scopes.run('inner', async () => {
@@ -36,7 +36,7 @@ describe('PassingScopes', () => {
 
   it('disables its storage when the last scope ends, and enables it for the next', async () => {
     const turnedOff = vi.spyOn(AsyncLocalStorage.prototype, 'disable');
-    const scopes = new PassingScopes<string>();
+    const scopes = new OnDemandAsyncStorage<string>();
     const long = scopes.run('long', () => nextTurn().then(nextTurn));
     await scopes.run('short', () => Promise.resolve());
     expect(turnedOff).not.toHaveBeenCalled();
@@ -48,7 +48,7 @@ describe('PassingScopes', () => {
   });
 
   it('keeps the scope open for pending work if the callback returns no promise', async () => {
-    const scopes = new PassingScopes<string>();
+    const scopes = new OnDemandAsyncStorage<string>();
     const { later } = scopes.run('kept', () => ({ later: nextTurn().then(() => scopes.get()) }));
     await nextTurn();
     expect(await later).toBe('kept');

@@ -4,14 +4,14 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 interface Scope<T> {
   readonly value: T;
   outer: Scope<T> | undefined;
-  isOver: boolean;
+  hasEnded: boolean;
 }
 
 /**
  * An `AsyncLocalStorage` that is disabled while no scope is open. Before version 24, Node tracks every promise and
  * callback in the process while a storage is enabled, which costs a fifth of the time of an HTTP request.
  */
-export class PassingScopes<T> {
+export class OnDemandAsyncStorage<T> {
   private readonly storage = new AsyncLocalStorage<Scope<T> | undefined>();
   private open = 0;
 
@@ -21,9 +21,9 @@ export class PassingScopes<T> {
   }
 
   /** The value of the caller's innermost matching scope, even if that scope has ended. */
-  find(matches: (value: T, isOver: boolean) => boolean): T | undefined {
+  find(matches: (value: T, hasEnded: boolean) => boolean): T | undefined {
     for (let scope = this.storage.getStore(); scope !== undefined; scope = scope.outer) {
-      if (matches(scope.value, scope.isOver)) return scope.value;
+      if (matches(scope.value, scope.hasEnded)) return scope.value;
     }
     return undefined;
   }
@@ -42,10 +42,10 @@ export class PassingScopes<T> {
    * the end of its work is unknown, so the scope stays open for any asynchronous work that `fn` has started.
    */
   run<R>(value: T, fn: () => R): R {
-    const scope: Scope<T> = { value, outer: this.innermost(), isOver: false };
+    const scope: Scope<T> = { value, outer: this.innermost(), hasEnded: false };
     const release = this.keepEnabled();
     const end = () => {
-      scope.isOver = true;
+      scope.hasEnded = true;
       release();
     };
     let result: R;
@@ -60,13 +60,13 @@ export class PassingScopes<T> {
   }
 
   /** Calls `fn` as if no scope were open. */
-  outside<R>(make: () => R): R {
-    return this.innermost() === undefined ? make() : this.storage.run(undefined, make);
+  outside<R>(fn: () => R): R {
+    return this.innermost() === undefined ? fn() : this.storage.run(undefined, fn);
   }
 
   private innermost(): Scope<T> | undefined {
     const scope = this.storage.getStore();
-    return scope?.isOver === true ? openAround(scope) : scope;
+    return scope?.hasEnded === true ? openOuterScope(scope) : scope;
   }
 }
 
@@ -74,9 +74,9 @@ export class PassingScopes<T> {
  * Finds the nearest open outer scope, and unlinks the ended ones. Otherwise continuously overlapping work would build
  * an endless chain.
  */
-function openAround<T>(scope: Scope<T>): Scope<T> | undefined {
+function openOuterScope<T>(scope: Scope<T>): Scope<T> | undefined {
   let { outer } = scope;
-  while (outer?.isOver === true) ({ outer } = outer);
+  while (outer?.hasEnded === true) ({ outer } = outer);
   scope.outer = outer;
   return outer;
 }

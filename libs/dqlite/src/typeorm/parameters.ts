@@ -32,8 +32,7 @@ function toSqlParameter(value: unknown, index: number): SqlParameter {
       }
       return value;
     case 'number':
-      if (Number.isNaN(value))
-        throw invalid(index, 'it is NaN, which SQLite would store as NULL');
+      if (Number.isNaN(value)) throw invalid(index, 'it is NaN, which SQLite would store as NULL');
       return value;
     case 'boolean':
       return value ? 1 : 0;

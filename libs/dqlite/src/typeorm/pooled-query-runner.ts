@@ -7,18 +7,18 @@ import type { SqlCallOptions, SqlResult, SqlRow } from '../engine/engine.js';
 import { BoundStatement } from '../engine/rewrites/bound-statement.js';
 import { rewrite } from '../engine/rewrites/rewrites.js';
 import { cacheable } from './compat/bigint-json.js';
-import { failed, observed } from './compat/query-events.js';
+import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import type { BuiltQuery, FollowedResult } from './read-back.js';
 import { RowStream } from './row-stream.js';
 import { columnProbe } from './compat/schema-probes.js';
 import type { TransactionLevel } from './transaction-level.js';
 import { TransactionalQueryRunner } from './transactional-query-runner.js';
 import { toSqlParameters } from './parameters.js';
-import { parameterizedSql } from './display-sql.js';
+import { parameterizedSql } from './compat/display-sql.js';
 
 export class PooledQueryRunner extends TransactionalQueryRunner {
   /** Whether the runner is released after one statement, so that any state left on its connection would be lost. */
-  servesOne = false;
+  isSingleUse = false;
 
   override query(
     sql: string,
@@ -42,11 +42,13 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     useStructuredResult = false,
     following?: readonly BuiltQuery[],
   ): Promise<unknown> {
-    this.refuseReleased();
+    this.assertNotReleased();
     if (!Array.isArray(parameters)) throw new NamedPlaceholdersNotSupportedError();
     void this.driver.engine;
     const values: unknown[] = parameters;
-    const result = await observed(this, sql, values, () => this.execute(sql, values, following));
+    const result = await runWithEvents(this, sql, values, () =>
+      this.execute(sql, values, following),
+    );
     return useStructuredResult ? result : result.raw;
   }
 
@@ -56,17 +58,17 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     onEnd?: () => unknown,
     onError?: (error: Error) => unknown,
   ): Promise<RowStream> {
-    this.refuseReleased();
-    const executor = this.own ?? this.driver.engine;
+    this.assertNotReleased();
+    const executor = this.dedicated ?? this.driver.engine;
     const createdIn = this.levelOfRead();
     this.dataSource.logger.logQuery(sql, parameters, this);
-    const rows = this.failing(sql, parameters, () => {
+    const rows = this.withQueryErrors(sql, parameters, () => {
       const sent = toEngineStatement(sql, parameters);
       const source = executor.stream(sent.sql, sent.parameters, this.readOptions());
       // The statement starts with the first read, which may come from a nested transaction.
       const readIn = this.levelOfRead();
       const level = readIn?.isWithin(createdIn) ? readIn : (createdIn ?? readIn);
-      return level ? level.stream(this.waitLimit, source) : source;
+      return level ? level.stream(this.createDeadline, source) : source;
     });
     return new RowStream(rows, async (error) => {
       await (error ? onError?.(error) : onEnd?.());
@@ -94,7 +96,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
   ): Promise<QueryResult> {
     const bound = toEngineStatement(given, values);
     const { sql, parsed: statement } = bound;
-    if (this.servesOne && !this.isTransactionActive && belongsToConnection(statement)) {
+    if (this.isSingleUse && !this.isTransactionActive && changesConnectionState(statement)) {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: statement.sql,
         reason:
@@ -137,7 +139,9 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   private run(...call: Parameters<PooledQueryRunner['runNow']>): Promise<SqlResult> {
     const level = call[0].parsed.kind === 'read' ? this.levelOfRead() : this.currentLevel();
-    return level ? level.run(this.waitLimit, () => this.runNow(...call)) : this.runNow(...call);
+    return level
+      ? level.run(this.createDeadline, () => this.runNow(...call))
+      : this.runNow(...call);
   }
 
   /**
@@ -161,23 +165,24 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     if (!this.isTransactionActive && statement.kind === 'savepoint') {
       throw new DqliteError('STATEMENT_REFUSED', {
         statement: 'A savepoint outside of a transaction',
-        reason: 'it would start a deferred transaction, which may need a retry; begin a transaction first',
+        reason:
+          'it would start a deferred transaction, which may need a retry; begin a transaction first',
       });
     }
-    if (!this.own && statement.taints) this.keepsOwn = true;
-    const executor = this.keepsOwn
-      ? await this.ownConnection(false)
-      : (this.own ?? this.driver.engine);
+    if (!this.dedicated && statement.taints) this.isPinned = true;
+    const executor = this.isPinned
+      ? await this.dedicatedConnection(false)
+      : (this.dedicated ?? this.driver.engine);
     const options = this.readOptions();
     if (followedBy) return executor.run(sql, parameters, { ...options, followedBy });
-    if (!isAboutSchema(statement)) return executor.run(sql, parameters, options);
-    const connection = this.own ?? (await this.driver.engine.acquire(options));
+    if (!usesCachedSchema(statement)) return executor.run(sql, parameters, options);
+    const connection = this.dedicated ?? (await this.driver.engine.acquire(options));
     try {
       // SQLite runs such a statement against the connection's cached schema. An ordinary read refreshes that cache.
-      await connection.run(ANY_READ, [], options);
+      await connection.run(REFRESH_SCHEMA, [], options);
       return await connection.run(sql, parameters, options);
     } finally {
-      if (connection !== this.own) await connection.release();
+      if (connection !== this.dedicated) await connection.release();
     }
   }
 
@@ -196,10 +201,10 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
 
   /** TypeORM and applications expect the values as SQLite stores them. */
   private readOptions(): SqlCallOptions {
-    return { ...this.limits(), asStored: true };
+    return { ...this.callOptions(), asStored: true };
   }
 
-  private async *failing(
+  private async *withQueryErrors(
     sql: string,
     parameters: unknown[],
     open: () => AsyncIterable<SqlRow>,
@@ -207,7 +212,7 @@ export class PooledQueryRunner extends TransactionalQueryRunner {
     try {
       yield* open();
     } catch (thrown) {
-      throw failed(this, sql, parameters, thrown);
+      throw toQueryFailedError(this, sql, parameters, thrown);
     }
   }
 
@@ -224,15 +229,15 @@ function toEngineStatement(sql: string, values: readonly unknown[]): BoundStatem
   return rewrite(new BoundStatement(query.sql, toSqlParameters(query.values)), 'typeorm');
 }
 
-const ANY_READ = 'SELECT 1 FROM sqlite_master LIMIT 1';
+const REFRESH_SCHEMA = 'SELECT 1 FROM sqlite_master LIMIT 1';
 
 /** Whether the statement changes the schema, or is a pragma that may read it. */
-function isAboutSchema({ kind, useQuery }: Statement): boolean {
+function usesCachedSchema({ kind, useQuery }: Statement): boolean {
   return kind === 'ddl' || (kind === 'pragma' && useQuery);
 }
 
 /** Whether the statement begins or ends a transaction, changes a setting, or creates a temporary table. */
-function belongsToConnection({ kind, taints, sql }: Statement): boolean {
+function changesConnectionState({ kind, taints, sql }: Statement): boolean {
   if (kind === 'begin' || kind === 'commit' || kind === 'rollback') return true;
   return taints && !ALWAYS_ON.test(sql);
 }

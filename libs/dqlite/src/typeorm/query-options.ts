@@ -4,7 +4,7 @@
  */
 import type { SqlCallOptions } from '../engine/engine.js';
 import { performance } from '../timers.js';
-import { PassingScopes } from './on-demand-async-storage.js';
+import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 
 interface Scope {
   readonly signal: AbortSignal | undefined;
@@ -14,7 +14,7 @@ interface Scope {
   readonly internal: boolean | undefined;
 }
 
-const scopes = new PassingScopes<Scope>();
+const scopes = new OnDemandAsyncStorage<Scope>();
 const UNLIMITED: SqlCallOptions = {};
 
 /**

@@ -2,11 +2,14 @@ import { QueryFailedError } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { DqliteError } from '../errors/index.js';
 import { currentOptions } from './query-options.js';
-import { retryingCalls } from './retry-calls.js';
+import { retryCalls } from './retry-calls.js';
 
 const DEADLINE_MS = 10_000;
 const busy = new DqliteError('BUSY', { address: 'a:1', reason: 'database is locked' });
-const unknown = new DqliteError('OUTCOME_UNKNOWN', { address: 'a:1', reason: 'the connection closed' });
+const unknown = new DqliteError('OUTCOME_UNKNOWN', {
+  address: 'a:1',
+  reason: 'the connection closed',
+});
 
 function failed(driverError: Error): QueryFailedError {
   return new QueryFailedError('COMMIT', [], driverError);
@@ -28,7 +31,7 @@ describe('retryCalls', () => {
     ['a QueryFailedError', failed(busy)],
     ['the cause of an application error', new Error('no note was added', { cause: failed(busy) })],
   ])('retries a failure without effect that is reported as %s', async (_how, error) => {
-    expect(await retryingCalls(failingWith(error, error), {}, DEADLINE_MS)).toBe(3);
+    expect(await retryCalls(failingWith(error, error), {}, DEADLINE_MS)).toBe(3);
   });
 
   it.each([
@@ -36,18 +39,18 @@ describe('retryCalls', () => {
     ['a constraint violation', failed(new DqliteError('CONSTRAINT', { reason: 'UNIQUE' }))],
     ['an unknown outcome', failed(unknown)],
   ])('does not retry after %s, and rethrows it', async (_what, error) => {
-    await expect(retryingCalls(failingWith(error), {}, DEADLINE_MS)).rejects.toBe(error);
+    await expect(retryCalls(failingWith(error), {}, DEADLINE_MS)).rejects.toBe(error);
   });
 
   it('retries idempotent work after an unknown outcome', async () => {
     const work = failingWith(failed(unknown));
-    expect(await retryingCalls(work, { idempotent: true }, DEADLINE_MS)).toBe(2);
+    expect(await retryCalls(work, { idempotent: true }, DEADLINE_MS)).toBe(2);
   });
 
   it('reports an unknown outcome even if a later attempt fails without effect', async () => {
     const first = failed(unknown);
     const work = failingWith(first, failed(new DqliteError('ABORTED', { what: 'A request' })));
-    await expect(retryingCalls(work, { idempotent: true }, DEADLINE_MS)).rejects.toBe(first);
+    await expect(retryCalls(work, { idempotent: true }, DEADLINE_MS)).rejects.toBe(first);
   });
 
   it('shares one deadline between all attempts, and then throws the last error', async () => {
@@ -57,7 +60,7 @@ describe('retryCalls', () => {
       left.push(currentOptions().deadlineMs);
       return Promise.reject(lost);
     };
-    await expect(retryingCalls(work, { deadlineMs: 50 }, DEADLINE_MS)).rejects.toBe(lost);
+    await expect(retryCalls(work, { deadlineMs: 50 }, DEADLINE_MS)).rejects.toBe(lost);
     expect(left.length).toBeGreaterThan(1);
     expect(left).toEqual(left.toSorted((a, b) => (b ?? 0) - (a ?? 0)));
     expect(left[0]).toBeLessThanOrEqual(50);
@@ -72,7 +75,7 @@ describe('retryCalls', () => {
       return Promise.reject(failed(busy));
     };
     await expect(
-      retryingCalls(work, { signal: cancelling.signal }, DEADLINE_MS),
+      retryCalls(work, { signal: cancelling.signal }, DEADLINE_MS),
     ).rejects.toMatchObject({ code: 'ABORTED' });
     expect(calls).toBe(1);
   });

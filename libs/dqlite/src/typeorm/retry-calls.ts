@@ -18,7 +18,7 @@ export interface RetryCallOptions extends SqlCallOptions {
  * @throws the unchanged error of the last attempt, or of an earlier attempt whose outcome is unknown. Throws the
  * DqliteError `TIMEOUT` if the database stayed busy until the deadline, and `ABORTED` if the signal aborts.
  */
-export async function retryingCalls<T>(
+export async function retryCalls<T>(
   work: () => Promise<T>,
   { idempotent, ...options }: RetryCallOptions,
   defaultMs: number,

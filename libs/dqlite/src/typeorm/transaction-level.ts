@@ -9,7 +9,7 @@ import type { Deadline } from '../client/deadline.js';
 import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlConnection, SqlRow } from '../engine/engine.js';
 import { DqliteError } from '../errors/index.js';
-import { nextTurn as turn } from '../timers.js';
+import { nextTurn } from '../timers.js';
 import { BufferedRows } from './buffered-rows.js';
 
 /** Subjects of the message when a wait times out. */
@@ -27,7 +27,7 @@ export interface LevelOwner {
 }
 
 /** Creates the deadline of a wait. It is a function because most calls never wait. */
-export type WaitLimit = () => Deadline;
+export type DeadlineFactory = () => Deadline;
 
 /** A `failed` level accepts nothing but its rollback. */
 type State = 'open' | 'committing' | 'committed' | 'failed' | 'rolled-back';
@@ -108,8 +108,8 @@ export class TransactionLevel {
   }
 
   /** Runs a statement as soon as no child is open. */
-  async run<T>(limit: WaitLimit, statement: () => Promise<T>): Promise<T> {
-    const level = this.tryLock() ? this : await this.lockEffective(limit());
+  async run<T>(createDeadline: DeadlineFactory, statement: () => Promise<T>): Promise<T> {
+    const level = this.tryLock() ? this : await this.lockEffective(createDeadline());
     try {
       level.requireOpen();
       return level.track(statement());
@@ -122,10 +122,13 @@ export class TransactionLevel {
    * Starts a stream like any statement. An open stream does not block a later child, which buffers the remaining rows
    * instead.
    */
-  async *stream(limit: WaitLimit, source: AsyncIterable<SqlRow>): AsyncGenerator<SqlRow, void> {
+  async *stream(
+    createDeadline: DeadlineFactory,
+    source: AsyncIterable<SqlRow>,
+  ): AsyncGenerator<SqlRow, void> {
     const rows = new BufferedRows(source);
     try {
-      let next = await this.run(limit, () => {
+      let next = await this.run(createDeadline, () => {
         this.streams.add(rows);
         return rows.next();
       });
@@ -137,12 +140,12 @@ export class TransactionLevel {
   }
 
   /** Opens a child once the connection is free. The caller sends its SAVEPOINT, and must end it. */
-  async nest(limit: WaitLimit, owner: LevelOwner): Promise<TransactionLevel> {
-    const level = this.tryLock() ? this : await this.lockEffective(limit());
+  async nest(createDeadline: DeadlineFactory, owner: LevelOwner): Promise<TransactionLevel> {
+    const level = this.tryLock() ? this : await this.lockEffective(createDeadline());
     try {
       await Promise.allSettled(this.running);
       // The embedded engine reads rows on demand, so a stream would see what the child writes.
-      for (const rows of this.streams) await rows.bufferAll(limit());
+      for (const rows of this.streams) await rows.bufferAll(createDeadline());
       level.requireOpen();
     } catch (error) {
       level.lock.release();
@@ -158,9 +161,9 @@ export class TransactionLevel {
    *
    * @throws DqliteError `TIMEOUT` or `ABORTED`, after which the level has failed
    */
-  async settle(limit: WaitLimit): Promise<void> {
+  async settle(createDeadline: DeadlineFactory): Promise<void> {
     if (!this.isBusy || !this.isOpen) return;
-    const deadline = limit();
+    const deadline = createDeadline();
     try {
       do {
         if (!this.tryLock()) await this.waitForLock(deadline);
@@ -168,7 +171,7 @@ export class TransactionLevel {
         deadline.check(WAITING_FOR_WORK);
         await Promise.allSettled(this.running);
         // After one turn of the event loop, an active participant has started its next statement.
-        await turn();
+        await nextTurn();
       } while (this.isOpen && (this.lock.taken > 0 || this.running.size > 0));
     } catch (error) {
       this.fail(error);
@@ -177,9 +180,9 @@ export class TransactionLevel {
   }
 
   /** @param send commits or releases the savepoint; if it fails, the level stays open */
-  async commit(limit: WaitLimit, send: () => Promise<unknown>): Promise<void> {
-    if (this.isBusy) await this.settle(limit);
-    if (!this.tryLock()) await this.waitForLock(limit());
+  async commit(createDeadline: DeadlineFactory, send: () => Promise<unknown>): Promise<void> {
+    if (this.isBusy) await this.settle(createDeadline);
+    if (!this.tryLock()) await this.waitForLock(createDeadline());
     try {
       this.requireOpen();
       this.state = 'committing';
@@ -194,9 +197,9 @@ export class TransactionLevel {
   }
 
   /** Waits like a commit, but rolls back even if the wait times out. */
-  async rollBack(limit: WaitLimit, send: () => Promise<unknown>): Promise<void> {
+  async rollBack(createDeadline: DeadlineFactory, send: () => Promise<unknown>): Promise<void> {
     if (this.state === 'committing') throw transactionEnded();
-    if (this.isBusy) await this.settle(limit).catch(() => undefined);
+    if (this.isBusy) await this.settle(createDeadline).catch(() => undefined);
     if (this.hasEnded) throw transactionEnded();
     this.close('rolled-back');
     // An ancestor has failed or rolled back, which undoes this level too.

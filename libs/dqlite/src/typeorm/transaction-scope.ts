@@ -5,7 +5,7 @@
  * repository's write and the transaction would deadlock.
  */
 import type { Driver } from 'typeorm';
-import { PassingScopes } from './on-demand-async-storage.js';
+import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionalQueryRunner } from './transactional-query-runner.js';
 
@@ -16,18 +16,18 @@ export interface TransactionScope {
   level: TransactionLevel | undefined;
 }
 
-export const transactionScopes = new PassingScopes<TransactionScope>();
+export const transactionScopes = new OnDemandAsyncStorage<TransactionScope>();
 
 /** The transaction that a new query runner of `driver` joins. Read transactions are never joined. */
-export function surroundingLevel(driver: Driver): TransactionLevel | undefined {
+export function ambientLevel(driver: Driver): TransactionLevel | undefined {
   const scope = transactionScopes.find(
-    ({ runner }, isOver) =>
-      !isOver && runner.driver === driver && runner.getReplicationMode() !== 'slave',
+    ({ runner }, hasEnded) =>
+      !hasEnded && runner.driver === driver && runner.getReplicationMode() !== 'slave',
   );
   return scope?.runner.levelToJoin(scope.level);
 }
 
 /** Calls `fn` without an ambient transaction. */
-export function outsideOfTransactions<T>(make: () => T): T {
-  return transactionScopes.outside(make);
+export function withoutAmbientTransaction<T>(fn: () => T): T {
+  return transactionScopes.outside(fn);
 }

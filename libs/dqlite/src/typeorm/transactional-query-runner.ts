@@ -13,7 +13,7 @@ import { FifoLock } from '../client/fifo-lock.js';
 import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { isDqliteError } from '../errors/index.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
-import { failed, observed } from './compat/query-events.js';
+import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
 import type { PooledDriver } from './compat/pooled-driver.js';
 import { scopedBroadcaster } from './compat/scoped-broadcaster.js';
 import { validateIsolationLevel } from './compat/utilities.js';
@@ -21,12 +21,12 @@ import {
   type LevelOwner,
   transactionEnded,
   TransactionLevel,
-  type WaitLimit,
+  type DeadlineFactory,
 } from './transaction-level.js';
 import { type TransactionScope, transactionScopes } from './transaction-scope.js';
 
 /** Rollbacks ignore the caller's signal and deadline, because aborted work must be rolled back too. */
-const NO_LIMITS: SqlCallOptions = {};
+const ROLLBACK_OPTIONS: SqlCallOptions = {};
 const SQLITE_AUTH = 23;
 
 export type TransactionWork<T> = (manager: EntityManager) => Promise<T>;
@@ -45,8 +45,8 @@ type TransactionEvent = Extract<
 export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** The outermost level of this runner: the level that it began or joined. */
   protected base: TransactionLevel | undefined;
-  protected readonly waitLimit: WaitLimit = () =>
-    new Deadline(this.limits(), this.driver.engine.deadlineMs);
+  protected readonly createDeadline: DeadlineFactory = () =>
+    new Deadline(this.callOptions(), this.driver.engine.deadlineMs);
   /** Serializes the outermost `transaction()` calls on a runner that the application shares between them. */
   private outermostCalls: FifoLock | undefined;
   private releaseScopes: (() => void) | undefined;
@@ -79,12 +79,12 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     const isSibling = !isInScope && (this.outermostCalls?.taken ?? 0) > 0;
     const parent = isSibling ? undefined : this.currentLevel();
     if (parent) return this.runNested(parent, work, call);
-    const needsNoTurn = call.isDedicated || isInScope || this.mode === 'slave';
-    if (needsNoTurn) return this.runOutermost(work, call);
+    const needsNoLock = call.isDedicated || isInScope || this.mode === 'slave';
+    if (needsNoLock) return this.runOutermost(work, call);
     const lock = (this.outermostCalls ??= new FifoLock(
       'Waiting for another transaction of the same query runner',
     ));
-    if (!lock.tryAcquire()) await lock.acquire(this.waitLimit());
+    if (!lock.tryAcquire()) await lock.acquire(this.createDeadline());
     try {
       return await this.runOutermost(work, call);
     } finally {
@@ -97,7 +97,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
    * savepoint.
    */
   override async startTransaction(isolationLevel?: IsolationLevel): Promise<void> {
-    this.refuseReleased();
+    this.assertNotReleased();
     const isolation = this.checkedIsolation(isolationLevel);
     const parent = this.currentLevel();
     if (parent) {
@@ -110,7 +110,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     try {
       await this.broadcast('BeforeTransactionStart', undefined);
       await this.query(this.mode === 'slave' ? 'BEGIN DEFERRED TRANSACTION' : 'BEGIN TRANSACTION');
-      if (isolation === 'READ UNCOMMITTED') await this.noteReadUncommitted();
+      if (isolation === 'READ UNCOMMITTED') await this.setReadUncommitted();
     } catch (error) {
       this.isTransactionActive = this.base !== undefined;
       throw error;
@@ -150,14 +150,18 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Executes BEGIN. */
   protected async beginNow(mode: TransactionMode): Promise<void> {
     if (this.currentLevel()?.isOpen === false) throw transactionEnded();
-    const own = await this.ownConnection(mode === 'immediate');
+    const dedicated = await this.dedicatedConnection(mode === 'immediate');
     try {
-      await own.begin(mode, this.limits());
+      await dedicated.begin(mode, this.callOptions());
     } catch (error) {
-      if (this.base === undefined) await this.letGo();
+      if (this.base === undefined) await this.releaseUnlessPinned();
       throw error;
     }
-    this.base = new TransactionLevel(own, { runner: this, isExplicit: true, capturesRunner: true });
+    this.base = new TransactionLevel(dedicated, {
+      runner: this,
+      isExplicit: true,
+      capturesRunner: true,
+    });
     this.isTransactionActive = true;
     this.transactionDepth = 1;
   }
@@ -165,10 +169,10 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Executes COMMIT, which includes the savepoints that this runner has left open. */
   protected async commitNow(base: TransactionLevel): Promise<void> {
     for (let level = this.innermostOwn(base); level.parent; level = level.parent) {
-      await level.commit(this.waitLimit, () => Promise.resolve());
+      await level.commit(this.createDeadline, () => Promise.resolve());
     }
-    await base.commit(this.waitLimit, async () => {
-      await base.connection.commit(this.limits());
+    await base.commit(this.createDeadline, async () => {
+      await base.connection.commit(this.callOptions());
       await this.leaveTransaction();
     });
   }
@@ -176,9 +180,9 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   /** Executes ROLLBACK. */
   protected async rollbackNow(base: TransactionLevel): Promise<void> {
     this.failIfUnbalanced(base);
-    await base.rollBack(this.waitLimit, async () => {
+    await base.rollBack(this.createDeadline, async () => {
       try {
-        await base.connection.rollback(NO_LIMITS);
+        await base.connection.rollback(ROLLBACK_OPTIONS);
       } finally {
         await this.leaveTransaction();
       }
@@ -189,7 +193,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     if (level.hasEnded) throw new TransactionNotStartedError();
     const sql = `ROLLBACK TO SAVEPOINT ${savepointOf(level)}`;
     const undo = (): Promise<void> =>
-      level.rollBack(this.waitLimit, () => level.connection.run(sql, [], NO_LIMITS));
+      level.rollBack(this.createDeadline, () => level.connection.run(sql, [], ROLLBACK_OPTIONS));
     try {
       await this.broadcast('BeforeTransactionRollback', level);
       await (level.parent ? this.endSavepoint(level, sql, undo) : this.query('ROLLBACK'));
@@ -206,7 +210,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     if (level.parent) {
       const sql = `RELEASE SAVEPOINT ${savepointOf(level)}`;
       await this.endSavepoint(level, sql, () =>
-        level.commit(this.waitLimit, () => level.connection.run(sql, [], this.limits())),
+        level.commit(this.createDeadline, () => level.connection.run(sql, [], this.callOptions())),
       );
     } else {
       await this.query('COMMIT');
@@ -262,7 +266,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
       this.failIfUnbalanced(level);
       throw error;
     }
-    if (level.isBusy) await this.reporting('COMMIT', level.settle(this.waitLimit));
+    if (level.isBusy) await this.asQueryError('COMMIT', level.settle(this.createDeadline));
     return result;
   }
 
@@ -270,13 +274,13 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     parent: TransactionLevel,
     owner: LevelOwner,
   ): Promise<TransactionLevel> {
-    const level = await this.reporting('SAVEPOINT', parent.nest(this.waitLimit, owner));
+    const level = await this.asQueryError('SAVEPOINT', parent.nest(this.createDeadline, owner));
     try {
       await this.broadcast('BeforeTransactionStart', level);
       await this.within(level, () => this.query(`SAVEPOINT ${savepointOf(level)}`));
     } catch (error) {
       level.fail(error);
-      await level.rollBack(this.waitLimit, () => Promise.resolve());
+      await level.rollBack(this.createDeadline, () => Promise.resolve());
       throw error;
     }
     this.transactionDepth = level.depth;
@@ -289,7 +293,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     end: () => Promise<void>,
   ): Promise<void> {
     await this.within(level, () =>
-      observed(this, sql, [], async () => {
+      runWithEvents(this, sql, [], async () => {
         await end();
         this.transactionDepth = Math.min(this.transactionDepth, level.depth - 1);
         return new QueryResult();
@@ -306,7 +310,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
     this.isTransactionActive = false;
     this.transactionDepth = 0;
     try {
-      await this.letGo();
+      await this.releaseUnlessPinned();
     } finally {
       this.base = undefined;
     }
@@ -349,9 +353,9 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   }
 
   /** Reports a failed wait as a failure of the statement that was waiting. */
-  private reporting<T>(sql: string, wait: Promise<T>): Promise<T> {
+  private asQueryError<T>(sql: string, wait: Promise<T>): Promise<T> {
     return wait.catch((error: unknown) => {
-      throw failed(this, sql, [], error);
+      throw toQueryFailedError(this, sql, [], error);
     });
   }
 
@@ -365,7 +369,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
    * The pragma has no effect without a shared cache, but applications can read it back. Unpatched libdqlite 1.18.7
    * denies it.
    */
-  private async noteReadUncommitted(): Promise<void> {
+  private async setReadUncommitted(): Promise<void> {
     try {
       await this.query('PRAGMA read_uncommitted = true');
     } catch (error) {

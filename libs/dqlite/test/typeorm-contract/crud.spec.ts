@@ -203,7 +203,7 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
       const items = dataSource.getRepository(Item);
       await items.insert({ name: 'a' });
       const builder = () => items.createQueryBuilder();
-      const expectRefusals = async (): Promise<void> => {
+      const expectRejections = async (): Promise<void> => {
         for (const write of [
           () => dataSource.query('DELETE FROM item RETURNING id'),
           () => builder().insert().values({ name: 'b' }).returning(['name']).execute(),
@@ -215,9 +215,9 @@ describe.each(ENGINES)('CRUD on $name', (engine) => {
         }
       };
 
-      await expectRefusals();
+      await expectRejections();
       await dataSource.transaction(async () => {
-        await expectRefusals();
+        await expectRejections();
         await items.insert({ name: 'c' });
       });
       expect(await items.find()).toMatchObject([

@@ -65,10 +65,10 @@ describe.each(ENGINES)('the schema on $name', (engine) => {
 
   it('matches the entities right after the migrations have run', async () => {
     const entities = [Author, Book, Tag, Item];
-    const made = await databases.open({ entities });
-    const { upQueries } = await made.driver.createSchemaBuilder().log();
+    const created = await databases.open({ entities });
+    const { upQueries } = await created.driver.createSchemaBuilder().log();
     expect(upQueries).toEqual([]);
-    const statements: { sql: string }[] = await made.query(
+    const statements: { sql: string }[] = await created.query(
       "SELECT sql FROM sqlite_master WHERE sql IS NOT NULL AND name NOT LIKE 'sqlite_%'",
     );
     class MakeAll1700000000000 implements MigrationInterface {

@@ -190,8 +190,8 @@ describe.each(ENGINES)('limits on $name', (engine) => {
 
   it('names the column whose type SQLite does not support', async () => {
     const engine = databases.engine(databases.fresh());
-    const refused = new DqliteDataSource({ engine, entities: [Wrong] }).buildMetadatasEarly();
-    await expect(refused).rejects.toThrow('Data type "Object" in "Wrong.thing" is not supported');
+    const rejected = new DqliteDataSource({ engine, entities: [Wrong] }).buildMetadatasEarly();
+    await expect(rejected).rejects.toThrow('Data type "Object" in "Wrong.thing" is not supported');
   });
 
   it('rejects connection options', () => {

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { QueryFailedError } from 'typeorm';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
-import { LONGEST_PAUSE_MS } from '../../src/typeorm/idle-timeout-connection.js';
+import { TRANSACTION_IDLE_TIMEOUT_MS } from '../../src/typeorm/idle-timeout-connection.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Audited, Author, Book, Item, Tag } from './entities.fixture.js';
 
@@ -71,15 +71,17 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     });
   });
 
-  it('reports the requested isolation level, and resets it for the next transaction', async ({ skip }) => {
+  it('reports the requested isolation level, and resets it for the next transaction', async ({
+    skip,
+  }) => {
     const read = 'PRAGMA read_uncommitted';
     await dataSource.query(read).catch((error: unknown) => {
       skip(String(error).includes('not authorized'), 'the server denies the pragma');
     });
-    const asked = await dataSource.transaction('READ UNCOMMITTED', (manager) =>
+    const requested = await dataSource.transaction('READ UNCOMMITTED', (manager) =>
       manager.query(read),
     );
-    expect(asked).toEqual([{ read_uncommitted: 1 }]);
+    expect(requested).toEqual([{ read_uncommitted: 1 }]);
     const next = await dataSource.transaction((manager) => manager.query(read));
     expect(next).toEqual([{ read_uncommitted: 0 }]);
   });
@@ -241,11 +243,11 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
       await runner.startTransaction();
       await runner.manager.insert(Item, { name: 'forgotten' });
       for (let i = 0; i < 2; i += 1) {
-        vi.advanceTimersByTime(LONGEST_PAUSE_MS - 1);
+        vi.advanceTimersByTime(TRANSACTION_IDLE_TIMEOUT_MS - 1);
         expect(await runner.manager.count(Item)).toBe(1);
       }
 
-      vi.advanceTimersByTime(LONGEST_PAUSE_MS);
+      vi.advanceTimersByTime(TRANSACTION_IDLE_TIMEOUT_MS);
 
       await dataSource.getRepository(Item).insert({ name: 'next' });
       await expect(runner.commitTransaction()).rejects.toMatchObject({
@@ -264,7 +266,7 @@ describe.each(ENGINES)('transactions on $name', (engine) => {
     try {
       await dataSource.readTransaction(async (manager) => {
         await manager.count(Item);
-        vi.advanceTimersByTime(2 * LONGEST_PAUSE_MS);
+        vi.advanceTimersByTime(2 * TRANSACTION_IDLE_TIMEOUT_MS);
         expect(await manager.count(Item)).toBe(0);
       });
     } finally {

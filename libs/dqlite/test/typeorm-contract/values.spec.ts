@@ -4,7 +4,7 @@ import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
 import { Everything, LargeKey } from './entities.fixture.js';
 
-const NOTHING = {
+const ALL_NULL = {
   flag: null,
   moment: null,
   precise: null,
@@ -34,7 +34,7 @@ describe.each(ENGINES)('values on $name', (engine) => {
   it('keeps NULL in every type', async () => {
     const rows = dataSource.getRepository(Everything);
     await dataSource.query('INSERT INTO everything (id, jsonb) VALUES (1, NULL)');
-    expect(await rows.findOneByOrFail({ id: 1 })).toEqual({ id: 1, ...NOTHING });
+    expect(await rows.findOneByOrFail({ id: 1 })).toEqual({ id: 1, ...ALL_NULL });
   });
 
   it('keeps a value of every type', async () => {

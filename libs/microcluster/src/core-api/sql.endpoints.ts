@@ -3,7 +3,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { refuseLostTables } from '../database/schema/cluster-tables.js';
+import { rejectClusterTableChanges } from '../database/schema/cluster-tables.js';
 import { dumpDatabase } from '../database/schema/sql-dump.js';
 import { runSqlBatch } from '../database/sql/sql-batch.js';
 import { UNIX_LISTENER } from '../http/access/listener-names.js';
@@ -72,7 +72,7 @@ export class SqlEndpoints {
 
   private async batch({ body, query, signal }: CoreRequest): Promise<unknown> {
     const { query: text } = parseValue(sqlQuerySchema, body, 'SQLQuery');
-    refuseLostTables(text);
+    rejectClusterTableChanges(text);
     const results = await runSqlBatch(this.runtime.opened.sql, text, {
       transaction: query.get('transaction') === '1',
       signal: this.limit(signal),

@@ -7,7 +7,7 @@ import {
   ApplicationDataSource,
   type DataSourceSettings,
 } from '../database/application/application-data-source.js';
-import { DatabaseDoor } from '../database/application/database-door.js';
+import { GatedEngine } from '../database/application/gated-engine.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { featureEntities } from './application-classes.js';
@@ -35,13 +35,13 @@ export async function makeApplicationDataSource(
   deps: DataSourceDeps & { readonly startHooks: StartHooks; readonly life: DaemonState },
 ): Promise<ApplicationDataSource> {
   const { slot, startHooks, life } = deps;
-  const door = new DatabaseDoor({
+  const gate = new GatedEngine({
     engine: slot.current,
     admits: (signal) => startHooks.admits(signal),
     waitInBackground: (reason, signal) => startHooks.waitInBackground(reason, signal),
     reason: () => (startHooks.areToCome ? TOO_EARLY : life.databaseStatus().text),
   });
-  return ApplicationDataSource.behind(door, settingsOf(deps));
+  return ApplicationDataSource.create(gate, settingsOf(deps));
 }
 
 function settingsOf({ args, modules }: DataSourceDeps): DataSourceSettings {

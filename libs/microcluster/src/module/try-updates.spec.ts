@@ -6,7 +6,7 @@ import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { Injectable, Module, type OnModuleInit } from '@nestjs/common';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ENGINES } from '../database/engine/engines.fixture.js';
-import { applySchemaUpdates } from '../database/schema/schema-updates.js';
+import { applyMigrations } from '../database/schema/migrations.js';
 import { sessionsOf } from '../database/sql/typeorm-session.js';
 import { takeBackup } from '../operations/backup/take-backup.js';
 import type { SchemaUpdate } from '../settings/schema-update.js';
@@ -62,7 +62,7 @@ beforeEach(async () => {
   if (database === undefined) throw new Error('there is no engine');
   try {
     await sessionsOf(database.dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: [], external: [createNotes] }),
+      applyMigrations(session, { extensions: [], external: [createNotes] }),
     );
     const source = {
       sql: database.engine,

@@ -9,8 +9,8 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
-import type { AppliedUpdates } from '../database/schema/schema-updates.js';
-import { withCopy } from '../database/update-trial/copy-of-data.js';
+import type { AppliedMigrations } from '../database/schema/migrations.js';
+import { withCopy } from '../database/migration-dry-run/database-copy.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
 import { backupContents } from '../operations/backup/backup-contents.js';
@@ -105,7 +105,7 @@ async function makeApplication(
   return { app, stateDir };
 }
 
-function describe({ internal, external }: AppliedUpdates, ms: number): string {
+function describe({ internal, external }: AppliedMigrations, ms: number): string {
   if (internal.length + external.length === 0) {
     return 'The data has all schema updates of this release';
   }

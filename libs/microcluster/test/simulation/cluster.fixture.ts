@@ -3,7 +3,7 @@
  * it.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { applySchemaUpdates } from '../../src/database/schema/schema-updates.js';
+import { applyMigrations } from '../../src/database/schema/migrations.js';
 import type { FixtureSession } from '../../src/database/sql/sqlite-session.fixture.js';
 import { ExposedKeysTable } from '../../src/database/tables/exposed-keys-table.js';
 import { MembersTable } from '../../src/database/tables/members-table.js';
@@ -87,7 +87,7 @@ export class SimulatedCluster {
     keyPairs: KeyPairs,
     size: number,
   ): Promise<SimulatedCluster> {
-    await applySchemaUpdates(session, { extensions: [], external: [] });
+    await applyMigrations(session, { extensions: [], external: [] });
     const cluster = new SimulatedCluster(session, keyPairs);
     for (const member of cluster.members.slice(0, size)) await cluster.found(member);
     await cluster.rest();

@@ -9,7 +9,7 @@
  *
  * - Before it, `escapeQueryWithParameters()` in the TypeORM driver adjusts the output of query builders. It replaces
  *   `CURRENT_TIMESTAMP`, quotes columns and adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
- *   named parameters into `?` (`typeorm/display-sql.ts`). This needs entity metadata, must not touch raw queries, and
+ *   named parameters into `?` (`typeorm/compat/display-sql.ts`). This needs entity metadata, must not touch raw queries, and
  *   works on a template that is not valid SQL yet (`:...ids`).
  * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
  *   sqlite3 may have rounded (`../sqlite/exact-integers.ts`). This needs the result.

@@ -7,7 +7,7 @@ import type { SqlRow } from '../../engine/engine.js';
 import { requireApi } from './require-api.js';
 
 const METHOD = 'hashEntityIds';
-let isDone = false;
+let isPatched = false;
 
 /**
  * Lets TypeORM load the relation ids of an entity with a bigint key, which `save()` does to detect changes.
@@ -16,27 +16,27 @@ let isDone = false;
  * process. It affects only calls that would otherwise throw.
  */
 export function allowBigintKeys(): void {
-  if (isDone) return;
+  if (isPatched) return;
   const { prototype } = RawSqlResultsToEntityTransformer;
   const original: unknown = Reflect.get(prototype, METHOD);
   requireApi(typeof original === 'function', `RawSqlResultsToEntityTransformer.${METHOD}()`);
-  isDone = true;
+  isPatched = true;
   Object.defineProperty(prototype, METHOD, {
     configurable: true,
     writable: true,
     value(this: unknown, relation: unknown, ids: object): unknown {
-      return Reflect.apply(original, this, [relation, withDigits(ids)]);
+      return Reflect.apply(original, this, [relation, stringifyBigints(ids)]);
     },
   });
 }
 
 /** Makes rows with bigints serializable for the query cache, without changing their values. */
 export function cacheable(rows: SqlRow[]): SqlRow[] {
-  const toJSON = (): object[] => rows.map(withDigits);
+  const toJSON = (): object[] => rows.map(stringifyBigints);
   return Object.defineProperty(rows, 'toJSON', { value: toJSON });
 }
 
-function withDigits(values: object): object {
+function stringifyBigints(values: object): object {
   const entries: [string, unknown][] = Object.entries(values);
   if (!entries.some(([, value]) => typeof value === 'bigint')) return values;
   return Object.fromEntries(

@@ -16,16 +16,13 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { SqliteEngine } from '../../engine/sqlite/sqlite-engine.js';
 import { DqliteDataSource } from '../data-source.js';
 import { checkBehavior, REQUIRED_METHODS } from './check.js';
-import { KnowingDeleteQueryBuilder } from './delete-query-builder.js';
-import { KnowingInsertQueryBuilder } from './insert-query-builder.js';
+import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
+import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
 import { PooledDriver } from './pooled-driver.js';
 import { SchemaQueryRunner } from './schema-query-runner.js';
-import { KnowingSelectQueryBuilder } from './select-query-builder.js';
+import { DqliteSelectQueryBuilder } from './select-query-builder.js';
 import { SqliteDataSource } from './sqlite-data-source.js';
-import {
-  KnowingSoftDeleteQueryBuilder,
-  KnowingUpdateQueryBuilder,
-} from './update-query-builder.js';
+import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 function engine(): SqliteEngine {
   const directory = mkdtempSync(join(tmpdir(), 'microcluster-compat-'));
@@ -87,11 +84,11 @@ describe('the check of TypeORM methods', () => {
       SqliteDataSource,
       PooledDriver,
       SchemaQueryRunner,
-      KnowingSelectQueryBuilder,
-      KnowingInsertQueryBuilder,
-      KnowingUpdateQueryBuilder,
-      KnowingSoftDeleteQueryBuilder,
-      KnowingDeleteQueryBuilder,
+      DqliteSelectQueryBuilder,
+      DqliteInsertQueryBuilder,
+      DqliteUpdateQueryBuilder,
+      DqliteSoftDeleteQueryBuilder,
+      DqliteDeleteQueryBuilder,
     ].flatMap(({ prototype }) => {
       const base: object = Object.getPrototypeOf(prototype);
       const checked = REQUIRED_METHODS.find(([, target]) => target === base)?.[2] ?? [];

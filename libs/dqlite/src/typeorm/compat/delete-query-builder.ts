@@ -4,7 +4,7 @@ import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js'
 import { storedCondition } from './find-conditions.js';
 
 /** Converts the operands of conditions to their stored form. */
-export class KnowingDeleteQueryBuilder<
+export class DqliteDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends DeleteQueryBuilder<Entity> {
   protected override getWherePredicateCondition(

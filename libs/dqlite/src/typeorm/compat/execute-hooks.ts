@@ -7,7 +7,7 @@ import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMa
 import type { BuiltQuery, EntityRows } from '../read-back.js';
 
 /** Whether the caller has requested rows with `returning()`. */
-export function asksForReturning({ returning }: QueryExpressionMap): boolean {
+export function hasReturningClause({ returning }: QueryExpressionMap): boolean {
   return typeof returning === 'string' || (Array.isArray(returning) && returning.length > 0);
 }
 
@@ -17,7 +17,7 @@ export function asksForReturning({ returning }: QueryExpressionMap): boolean {
  * @param isOwned whether the builder created the runner. TypeORM releases every runner except the one that it was
  * given, so it would also release the wrapper.
  */
-export function intercepting(
+export function interceptQuery(
   runner: QueryRunner,
   isOwned: boolean,
   query: (write: BuiltQuery) => Promise<QueryResult>,

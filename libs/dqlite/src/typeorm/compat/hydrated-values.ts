@@ -5,38 +5,38 @@
 import type { DataSource, ObjectLiteral } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { EntityMetadata } from 'typeorm/metadata/EntityMetadata.js';
-import { PassingScopes } from '../on-demand-async-storage.js';
+import { OnDemandAsyncStorage } from '../on-demand-async-storage.js';
 
-const persisting = new PassingScopes<true>();
+const persisting = new OnDemandAsyncStorage<true>();
 /**
  * Whether any entity of a data source has such a column. If none has, no async scope is opened, because a scope slows
  * down every promise.
  */
-const haveConverted = new WeakMap<readonly EntityMetadata[], boolean>();
+const hasMarkedColumns = new WeakMap<readonly EntityMetadata[], boolean>();
 
 /** A value that already has the form of the entity's property. */
-class Converted {
+class Hydrated {
   constructor(readonly value: unknown) {}
 }
 
 /** Runs an entity manager method that saves entities. */
 export function whilePersisting<T>({ entityMetadatas }: DataSource, save: () => T): T {
-  let isNeeded = haveConverted.get(entityMetadatas);
+  let isNeeded = hasMarkedColumns.get(entityMetadatas);
   if (isNeeded === undefined) {
-    isNeeded = entityMetadatas.some(({ columns }) => columns.some(isConvertedOnce));
-    haveConverted.set(entityMetadatas, isNeeded);
+    isNeeded = entityMetadatas.some(({ columns }) => columns.some(needsMarker));
+    hasMarkedColumns.set(entityMetadatas, isNeeded);
   }
   return isNeeded ? persisting.run(true, save) : save();
 }
 
 /** Runs application code, such as a subscriber, outside the scope of {@link whilePersisting}. */
-export function notPersisting<T>(work: () => T): T {
+export function outsidePersisting<T>(work: () => T): T {
   return persisting.outside(work);
 }
 
 /** @returns the marker, or undefined if the value still needs hydration */
-export function alreadyConverted(value: unknown): { readonly value: unknown } | undefined {
-  return value instanceof Converted ? value : undefined;
+export function asHydrated(value: unknown): { readonly value: unknown } | undefined {
+  return value instanceof Hydrated ? value : undefined;
 }
 
 /**
@@ -44,23 +44,23 @@ export function alreadyConverted(value: unknown): { readonly value: unknown } | 
  *
  * @param callsListeners the query builder's setting. It is false for `save()`, which calls the listeners itself.
  */
-export function signConverted(
+export function markHydrated(
   metadata: EntityMetadata,
   generatedMaps: readonly (ObjectLiteral | undefined)[],
   callsListeners: boolean,
 ): void {
   if (callsListeners || persisting.get() !== true) return;
-  const columns = metadata.columns.filter(isConvertedOnce);
+  const columns = metadata.columns.filter(needsMarker);
   for (const map of generatedMaps) {
     if (map === undefined) continue;
     for (const column of columns) {
       const value: unknown = column.getEntityValue(map);
       if (value === undefined || value === null) continue;
-      column.setEntityValue(map, new Converted(value));
+      column.setEntityValue(map, new Hydrated(value));
     }
   }
 }
 
-function isConvertedOnce({ transformer, type }: ColumnMetadata): boolean {
+function needsMarker({ transformer, type }: ColumnMetadata): boolean {
   return transformer !== undefined || type === 'simple-json' || type === 'json' || type === 'jsonb';
 }

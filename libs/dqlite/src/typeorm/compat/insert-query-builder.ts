@@ -8,8 +8,13 @@ import {
   type QueryRunner,
 } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
-import { asksForReturning, completingResult, intercepting, restoreRaw } from './execute-hooks.js';
-import { signConverted } from './hydrated-values.js';
+import {
+  hasReturningClause,
+  completingResult,
+  interceptQuery,
+  restoreRaw,
+} from './execute-hooks.js';
+import { markHydrated } from './hydrated-values.js';
 import { type BuiltInsert, insertAndRead, type Inserted } from '../insert-and-read.js';
 import { hasComputedValues } from '../insert-raw.js';
 import { type InsertedRow, type InsertedValue, keyOf } from '../inserted-keys.js';
@@ -19,7 +24,7 @@ import { type BuiltQuery, type EntityRows, withKeyColumns } from '../read-back.j
  * TypeORM's SQLite drivers read defaults and dates with a separate statement, and report a wrong id when an upsert has
  * updated a row. This builder reads each row in the transaction of the INSERT, by a key that is certain to identify it.
  */
-export class KnowingInsertQueryBuilder<
+export class DqliteInsertQueryBuilder<
   Entity extends ObjectLiteral,
 > extends InsertQueryBuilder<Entity> {
   /** The values of each row, recorded while TypeORM builds the statement. */
@@ -36,7 +41,7 @@ export class KnowingInsertQueryBuilder<
     restoreRaw(result);
     const { mainAlias, callListeners } = this.expressionMap;
     if (mainAlias?.hasMetadata) {
-      signConverted(mainAlias.metadata, result.generatedMaps, callListeners);
+      markHydrated(mainAlias.metadata, result.generatedMaps, callListeners);
     }
     return result;
   }
@@ -45,7 +50,7 @@ export class KnowingInsertQueryBuilder<
     const runner = super.obtainQueryRunner();
     const { mainAlias, updateEntity, insertFromSelect } = this.expressionMap;
     if (!updateEntity || insertFromSelect || !mainAlias?.hasMetadata) return runner;
-    return intercepting(runner, runner !== this.queryRunner, async (insert) => {
+    return interceptQuery(runner, runner !== this.queryRunner, async (insert) => {
       if (this.expressionMap.extraReturningColumns.length === 0)
         return runner.query(...insert, true);
       return this.complete(await insertAndRead(runner, this.describe(insert, mainAlias.metadata)));
@@ -62,13 +67,13 @@ export class KnowingInsertQueryBuilder<
   /** Skips the search for property names unless the application wrote part of the statement. */
   protected override replacePropertyNamesForTheWholeQuery(statement: string): string {
     const { commonTableExpressions, insertFromSelect, onUpdate } = this.expressionMap;
-    const isUsersText =
+    const hasApplicationSql =
       commonTableExpressions.length > 0 ||
       insertFromSelect ||
       onUpdate ||
       this.hasExpressions ||
       this.hasReturning;
-    return isUsersText ? super.replacePropertyNamesForTheWholeQuery(statement) : statement;
+    return hasApplicationSql ? super.replacePropertyNamesForTheWholeQuery(statement) : statement;
   }
 
   protected override createValuesExpression(): string {
@@ -115,7 +120,7 @@ export class KnowingInsertQueryBuilder<
   }
 
   private get hasReturning(): boolean {
-    return asksForReturning(this.expressionMap);
+    return hasReturningClause(this.expressionMap);
   }
 
   private get hasConflictClause(): boolean {

@@ -22,7 +22,7 @@ import {
   safeDeclaration,
   wasDeclaredAs,
 } from '../column-types.js';
-import { alreadyConverted } from './hydrated-values.js';
+import { asHydrated } from './hydrated-values.js';
 import { translateDefault } from '../dialects/defaults.js';
 import {
   ARRAY_TYPE,
@@ -37,8 +37,8 @@ import type { SqlEngine } from '../../engine/engine.js';
 import { JoinedQueryRunner } from '../joined-query-runner.js';
 import { PooledQueryRunner } from '../pooled-query-runner.js';
 import { currentOptions } from '../query-options.js';
-import { surroundingLevel } from '../transaction-scope.js';
-import { displaySql } from '../display-sql.js';
+import { ambientLevel } from '../transaction-scope.js';
+import { displaySql } from './display-sql.js';
 import { isSameSql } from '../table-definition.js';
 
 /** TypeORM's default for its date columns, which has only seconds. */
@@ -103,7 +103,7 @@ export class PooledDriver extends AbstractSqliteDriver {
    * read-only runner, whose transactions are deferred and reject writes.
    */
   createQueryRunner(mode: ReplicationMode): PooledQueryRunner {
-    const level = surroundingLevel(this);
+    const level = ambientLevel(this);
     return level ? new JoinedQueryRunner(this, level) : new PooledQueryRunner(this, mode);
   }
 
@@ -168,8 +168,8 @@ export class PooledDriver extends AbstractSqliteDriver {
   }
 
   override prepareHydratedValue(value: unknown, column: ColumnMetadata): unknown {
-    const converted = alreadyConverted(value);
-    if (converted !== undefined) return converted.value;
+    const hydrated = asHydrated(value);
+    if (hydrated !== undefined) return hydrated.value;
     const codec = codecOf(column);
     if (codec !== undefined) return decodeValue(value, column, codec);
     return super.prepareHydratedValue(fromDriver(value, column), column);

@@ -9,7 +9,7 @@ import { performance } from '../../timers.js';
  *
  * @param runner provides the data source, whose logger and subscribers are notified
  */
-export async function observed(
+export async function runWithEvents(
   runner: QueryRunner,
   sql: string,
   parameters: unknown[],
@@ -23,11 +23,11 @@ export async function observed(
   const startedAt = performance.now();
   const after = async (result: QueryResult | undefined, error?: Error): Promise<void> => {
     if (!isSubscribed) return;
-    const told = new BroadcasterResult();
+    const broadcastResult = new BroadcasterResult();
     const elapsed = performance.now() - startedAt;
     const succeeded = result !== undefined;
     broadcaster.broadcastAfterQueryEvent(
-      told,
+      broadcastResult,
       sql,
       parameters,
       succeeded,
@@ -35,13 +35,13 @@ export async function observed(
       result?.raw,
       error,
     );
-    await told.wait();
+    await broadcastResult.wait();
   };
   let result: QueryResult;
   try {
     result = await run();
   } catch (thrown) {
-    const failure = failed(runner, sql, parameters, thrown);
+    const failure = toQueryFailedError(runner, sql, parameters, thrown);
     await after(undefined, failure.driverError);
     throw failure;
   }
@@ -53,7 +53,7 @@ export async function observed(
 }
 
 /** Logs a statement's error, and wraps it in a `QueryFailedError`. */
-export function failed(
+export function toQueryFailedError(
   runner: QueryRunner,
   sql: string,
   parameters: unknown[],

@@ -3,7 +3,7 @@ import type { DataSource } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
 import { transactionScopes } from '../transaction-scope.js';
 import type { TransactionalQueryRunner } from '../transactional-query-runner.js';
-import { notPersisting } from './hydrated-values.js';
+import { outsidePersisting } from './hydrated-values.js';
 
 /**
  * Calls subscribers and listeners inside the transaction of `runner`, which is often a transaction that `save()` has
@@ -18,7 +18,7 @@ export function scopedBroadcaster(runner: TransactionalQueryRunner): Broadcaster
         const call = (): unknown => Reflect.apply(member, broadcaster, args);
         if (!hasListeners(runner.dataSource)) return call();
         const scope = { runner, level: runner.currentLevel() };
-        return notPersisting(() => transactionScopes.run(scope, call));
+        return outsidePersisting(() => transactionScopes.run(scope, call));
       };
     },
   });

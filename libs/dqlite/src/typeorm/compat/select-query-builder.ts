@@ -11,23 +11,20 @@ import type { QueryDeepPartialEntity } from 'typeorm/query-builder/QueryPartialE
 import type { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
 import { DqliteError } from '../../errors/index.js';
-import { KnowingDeleteQueryBuilder } from './delete-query-builder.js';
+import { DqliteDeleteQueryBuilder } from './delete-query-builder.js';
 import { storedCondition } from './find-conditions.js';
-import { KnowingInsertQueryBuilder } from './insert-query-builder.js';
-import {
-  KnowingSoftDeleteQueryBuilder,
-  KnowingUpdateQueryBuilder,
-} from './update-query-builder.js';
+import { DqliteInsertQueryBuilder } from './insert-query-builder.js';
+import { DqliteSoftDeleteQueryBuilder, DqliteUpdateQueryBuilder } from './update-query-builder.js';
 
 const PESSIMISTIC_LOCK = /^(?:pessimistic_|for_)/;
 
 /** Creates our INSERT, UPDATE and DELETE builders instead of TypeORM's. */
-export class KnowingSelectQueryBuilder<
+export class DqliteSelectQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SelectQueryBuilder<Entity> {
   override insert(): InsertQueryBuilder<Entity> {
     this.expressionMap.queryType = 'insert';
-    return new KnowingInsertQueryBuilder<Entity>(this);
+    return new DqliteInsertQueryBuilder<Entity>(this);
   }
 
   override update(): UpdateQueryBuilder<Entity>;
@@ -41,20 +38,20 @@ export class KnowingSelectQueryBuilder<
     tableName: string,
     updateSet?: QueryDeepPartialEntity<Entity>,
   ): UpdateQueryBuilder<Entity>;
-  override update(...given: readonly unknown[]): UpdateQueryBuilder<ObjectLiteral> {
-    return new KnowingUpdateQueryBuilder(Reflect.apply(super.update, this, given));
+  override update(...args: readonly unknown[]): UpdateQueryBuilder<ObjectLiteral> {
+    return new DqliteUpdateQueryBuilder(Reflect.apply(super.update, this, args));
   }
 
   override delete(): DeleteQueryBuilder<Entity> {
-    return new KnowingDeleteQueryBuilder<Entity>(super.delete());
+    return new DqliteDeleteQueryBuilder<Entity>(super.delete());
   }
 
   override softDelete(): SoftDeleteQueryBuilder<Entity> {
-    return new KnowingSoftDeleteQueryBuilder<Entity>(super.softDelete());
+    return new DqliteSoftDeleteQueryBuilder<Entity>(super.softDelete());
   }
 
   override restore(): SoftDeleteQueryBuilder<Entity> {
-    return new KnowingSoftDeleteQueryBuilder<Entity>(super.restore());
+    return new DqliteSoftDeleteQueryBuilder<Entity>(super.restore());
   }
 
   protected override getWherePredicateCondition(
@@ -92,10 +89,10 @@ export class KnowingSelectQueryBuilder<
  * Converts a TypeORM query builder to ours. Libraries such as `typeorm-transactional` replace a data source's
  * `createQueryBuilder()` with TypeORM's own.
  */
-export function knowing<Entity extends ObjectLiteral>(
+export function asDqliteBuilder<Entity extends ObjectLiteral>(
   builder: SelectQueryBuilder<Entity>,
 ): SelectQueryBuilder<Entity> {
-  return builder instanceof KnowingSelectQueryBuilder
+  return builder instanceof DqliteSelectQueryBuilder
     ? builder
-    : new KnowingSelectQueryBuilder<Entity>(builder);
+    : new DqliteSelectQueryBuilder<Entity>(builder);
 }

@@ -16,23 +16,23 @@ import type { RelationMetadata } from 'typeorm/metadata/RelationMetadata.js';
  * and no subscriber, listener or cascade that could run other statements or cause a rollback. An explicit `transaction`
  * option wins.
  */
-export function sparingTransaction(
+export function skipTransactionIfSingleStatement(
   dataSource: DataSource,
-  given: readonly unknown[],
+  args: readonly unknown[],
 ): readonly unknown[] {
-  const target = given.length > 1 && isTarget(given[0]) ? given[0] : undefined;
-  const [entity, options] = target === undefined ? given : given.slice(1);
-  if (!isEntity(entity) || dataSource.subscribers.length > 0) return given;
+  const target = args.length > 1 && isTarget(args[0]) ? args[0] : undefined;
+  const [entity, options] = target === undefined ? args : args.slice(1);
+  if (!isEntity(entity) || dataSource.subscribers.length > 0) return args;
   const type = target ?? entity.constructor;
-  if (!dataSource.hasMetadata(type)) return given;
+  if (!dataSource.hasMetadata(type)) return args;
   const metadata = dataSource.getMetadata(type).findInheritanceMetadata(entity);
-  if (!isOneStatement(metadata, entity)) return given;
+  if (!isSingleStatement(metadata, entity)) return args;
   const settings = { transaction: false, ...(isEntity(options) ? options : {}) };
   return target === undefined ? [entity, settings] : [target, entity, settings];
 }
 
 /** The read of dates, versions and defaults does not count, because the engine runs it atomically with the write. */
-function isOneStatement(metadata: EntityMetadata, entity: ObjectLiteral): boolean {
+function isSingleStatement(metadata: EntityMetadata, entity: ObjectLiteral): boolean {
   return (
     metadata.treeType === undefined &&
     metadata.listeners.every(({ type }) => type === 'after-load') &&

@@ -12,8 +12,13 @@ import type { QueryBuilder } from 'typeorm/query-builder/QueryBuilder.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { SoftDeleteQueryBuilder } from 'typeorm/query-builder/SoftDeleteQueryBuilder.js';
 import type { WhereClauseCondition } from 'typeorm/query-builder/WhereClause.js';
-import { asksForReturning, completingResult, intercepting, restoreRaw } from './execute-hooks.js';
-import { signConverted } from './hydrated-values.js';
+import {
+  hasReturningClause,
+  completingResult,
+  interceptQuery,
+  restoreRaw,
+} from './execute-hooks.js';
+import { markHydrated } from './hydrated-values.js';
 import { storedCondition } from './find-conditions.js';
 import { isSetOnUpdate } from '../dialects/defaults.js';
 import {
@@ -24,22 +29,22 @@ import {
   withKeyColumns,
 } from '../read-back.js';
 
-export class KnowingUpdateQueryBuilder<
+export class DqliteUpdateQueryBuilder<
   Entity extends ObjectLiteral,
 > extends UpdateQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finished(this, await super.execute());
+    return finishResult(this, await super.execute());
   }
 
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
-    return intercepting(runner, runner !== this.queryRunner, (update) =>
+    return interceptQuery(runner, runner !== this.queryRunner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
   }
 
   protected override createReturningExpression(type: ReturningType): string {
-    return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
+    return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
 
   protected override getWherePredicateCondition(
@@ -53,22 +58,22 @@ export class KnowingUpdateQueryBuilder<
   }
 }
 
-export class KnowingSoftDeleteQueryBuilder<
+export class DqliteSoftDeleteQueryBuilder<
   Entity extends ObjectLiteral,
 > extends SoftDeleteQueryBuilder<Entity> {
   override async execute(): Promise<UpdateResult> {
-    return finished(this, await super.execute());
+    return finishResult(this, await super.execute());
   }
 
   protected override obtainQueryRunner(): QueryRunner {
     const runner = super.obtainQueryRunner();
-    return intercepting(runner, runner !== this.queryRunner, (update) =>
+    return interceptQuery(runner, runner !== this.queryRunner, (update) =>
       updateAndRead(this, runner, update, this.getTableName(this.getMainTableName())),
     );
   }
 
   protected override createReturningExpression(type: ReturningType): string {
-    return asksForReturning(this.expressionMap) ? super.createReturningExpression(type) : '';
+    return hasReturningClause(this.expressionMap) ? super.createReturningExpression(type) : '';
   }
 
   protected override getWherePredicateCondition(
@@ -94,10 +99,10 @@ async function updateAndRead<Entity extends ObjectLiteral>(
   if (reloaded.length === 0 || !mainAlias?.hasMetadata) return runner.query(...update, true);
   const { metadata } = mainAlias;
   const { primaryColumns } = metadata;
-  const asked = Array.isArray(returning)
+  const requested = Array.isArray(returning)
     ? returning.flatMap((path) => metadata.findColumnsWithPropertyPath(path))
     : [];
-  const columns = withKeyColumns(primaryColumns, [...reloaded, ...asked]);
+  const columns = withKeyColumns(primaryColumns, [...reloaded, ...requested]);
   const parameters: ObjectLiteral = {};
   const keys = whereEntities.map((entity, row) =>
     primaryColumns.map((column, at) => {
@@ -133,12 +138,11 @@ function reloadedColumns(map: QueryExpressionMap): ColumnMetadata[] {
   return [...extraReturningColumns, ...mainAlias.metadata.columns.filter(isSetOnUpdate)];
 }
 
-function finished<Entity extends ObjectLiteral>(
+function finishResult<Entity extends ObjectLiteral>(
   { expressionMap: { mainAlias, callListeners } }: QueryBuilder<Entity>,
   result: UpdateResult,
 ): UpdateResult {
   restoreRaw(result);
-  if (mainAlias?.hasMetadata)
-    signConverted(mainAlias.metadata, result.generatedMaps, callListeners);
+  if (mainAlias?.hasMetadata) markHydrated(mainAlias.metadata, result.generatedMaps, callListeners);
   return result;
 }

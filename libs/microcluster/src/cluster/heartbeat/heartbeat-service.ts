@@ -195,7 +195,7 @@ export class HeartbeatService {
           heartbeat: answered.has(row.name) ? now : undefined,
         })),
       );
-      await tokens.settle();
+      await tokens.reconcile();
       await tokens.purgeExpired(now);
     });
     this.last = this.monotonicMs();

@@ -1,6 +1,6 @@
 /** Member rows, and a cluster of heartbeat services that share one database and a virtual clock. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import type { SqlSession } from '../../database/sql/sql-session.js';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
@@ -60,7 +60,7 @@ export class VirtualCluster {
   private constructor(private readonly session: SqlSession) {}
 
   static async create(session: SqlSession, names: readonly string[]): Promise<VirtualCluster> {
-    await applySchemaUpdates(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+    await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
     const cluster = new VirtualCluster(session);
     for (const name of names) await cluster.admit(name);
     return cluster;

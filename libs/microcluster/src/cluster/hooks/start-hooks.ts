@@ -259,7 +259,7 @@ export class StartHooks {
 
   /**
    * Everybody is admitted once the application has started, whoever asks. To go on noting that would cost each request
-   * (see `PassingScopes` of the data source).
+   * (see `OnDemandAsyncStorage` of the data source).
    */
   private forgetAskers(): void {
     if (this.running === 0 && (this.hasStarted || this.isDisposed)) this.context.disable();

@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { LosingEngine } from '../../database/engine/losing-engine.fixture.js';
+import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { zeroTime } from '../../protocol/time.js';
@@ -21,7 +21,7 @@ const never = new AbortController().signal;
 const leader = await generateKeyPair({ commonName: 'c1' });
 const joiner = await generateKeyPair({ commonName: 'c2' });
 
-let engine: LosingEngine;
+let engine: LeaderLossEngine;
 let dataSource: DqliteDataSource;
 let records: ClusterRecords;
 
@@ -30,11 +30,11 @@ afterEach(() => dataSource.destroy());
 
 /** Creates an empty cluster that has issued a token for the joiner. */
 async function open(): Promise<void> {
-  engine = new LosingEngine(new SqliteEngine({ file: ':memory:' }));
+  engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = new DqliteDataSource({ engine, entities: [] });
   await dataSource.initialize();
   await sessionsOf(dataSource)((session) =>
-    applySchemaUpdates(session, { extensions: [], external: [], now: new Date() }),
+    applyMigrations(session, { extensions: [], external: [], now: new Date() }),
   );
   records = new ClusterRecords(
     dataSource,

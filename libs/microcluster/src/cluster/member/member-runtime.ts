@@ -27,7 +27,7 @@ export interface RuntimeDeps {
   readonly servers: ServerListeners;
   readonly slot: EngineSlot;
   readonly dataSource: DqliteDataSource;
-  readonly application: Pick<ApplicationDataSource, 'shut'>;
+  readonly application: Pick<ApplicationDataSource, 'shutDown'>;
   readonly logger: LoggerService;
 }
 
@@ -181,7 +181,7 @@ export class MemberRuntime {
     this.engine = undefined;
     this.unfollowTrust?.();
     this.unfollowTrust = undefined;
-    await this.deps.application.shut();
+    await this.deps.application.shutDown();
     if (this.deps.dataSource.isInitialized) {
       await this.deps.dataSource.destroy();
     }

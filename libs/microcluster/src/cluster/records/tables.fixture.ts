@@ -1,5 +1,5 @@
 /** The framework's tables in a separate test database. */
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import {
   openFixtureSession,
   type FixtureSession,
@@ -23,7 +23,7 @@ export interface FixtureTables {
 /** Creates empty tables for a release with these extensions. */
 export async function openTables(extensions: readonly string[] = []): Promise<FixtureTables> {
   const session = await openFixtureSession();
-  await applySchemaUpdates(session, { extensions, external: [] });
+  await applyMigrations(session, { extensions, external: [] });
   const tables = {
     members: new MembersTable(session),
     tokens: new TokensTable(session),

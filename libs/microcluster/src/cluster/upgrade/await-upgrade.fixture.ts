@@ -1,7 +1,7 @@
 /** A cluster whose members run different releases, with an in-memory database and the test's fake clock. */
 import {
   checkRelease,
-  membersThatCount,
+  relevantMembers,
   type MemberRelease,
   type UpgradePhase,
 } from '../../database/schema/check-versions.js';
@@ -188,7 +188,7 @@ export class VirtualCluster {
     const own = { versions: versionsOf(release), extensions: [] };
     const rows = [...this.rows.values()];
     if (self === undefined) return checkRelease(phase, own, rows);
-    const counting = membersThatCount({ ...own, name: self }, versionsOf(this.schema), rows);
+    const counting = relevantMembers({ ...own, name: self }, versionsOf(this.schema), rows);
     return checkRelease(
       phase,
       own,

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { DqliteDataSource, SqliteEngine } from '@microcluster/dqlite';
 import { ConsoleLogger } from '@nestjs/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LosingEngine } from '../../database/engine/losing-engine.fixture.js';
+import { LeaderLossEngine } from '../../database/engine/leader-loss-engine.fixture.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { executorOf } from '../../database/sql/typeorm-session.js';
 import { MembersTable } from '../../database/tables/members-table.js';
@@ -17,7 +17,7 @@ import { UpgradeNotices } from './upgrade-notices.js';
 const NAME = 'n1';
 const application = { open: () => Promise.resolve() };
 let stateDir: string;
-let engine: LosingEngine;
+let engine: LeaderLossEngine;
 let dataSource: DqliteDataSource;
 
 beforeEach(async () => {
@@ -31,7 +31,7 @@ afterEach(async () => {
 });
 
 async function open(): Promise<void> {
-  engine = new LosingEngine(new SqliteEngine({ file: ':memory:' }));
+  engine = new LeaderLossEngine(new SqliteEngine({ file: ':memory:' }));
   dataSource = new DqliteDataSource({ engine, entities: [] });
   await dataSource.initialize();
 }

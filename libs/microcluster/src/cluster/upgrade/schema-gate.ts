@@ -10,20 +10,20 @@ import type { ApplicationDataSource } from '../../database/application/applicati
 import {
   checkRelease,
   isNewer,
-  membersThatCount,
+  relevantMembers,
   type MemberRelease,
   type Release,
   type UpgradePhase,
 } from '../../database/schema/check-versions.js';
 import { applyGlobalPatch, hasGlobalPatch } from '../../database/schema/global-patch.js';
-import { refillVersions } from '../../database/schema/lost-versions.js';
+import { restoreSchemaVersions } from '../../database/schema/lost-versions.js';
 import { exchangeReleases, storedVersions } from '../../database/schema/release-exchange.js';
-import { guardSchema, isRefusedByGuard } from '../../database/schema/schema-guard.js';
-import { applySchemaUpdates, type AppliedUpdates } from '../../database/schema/schema-updates.js';
+import { guardSchema, isRejectedByGuard } from '../../database/schema/schema-guard.js';
+import { applyMigrations, type AppliedMigrations } from '../../database/schema/migrations.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
-import { tryOnCopy } from '../../database/update-trial/try-on-copy.js';
+import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { awaitUpgrade } from './await-upgrade.js';
@@ -83,7 +83,7 @@ export class SchemaGate implements Release {
    * @param engine is closed afterwards
    * @throws SchemaUpdateError if a migration fails
    */
-  async applyOn(engine: SqlEngine, signal: AbortSignal): Promise<AppliedUpdates> {
+  async applyOn(engine: SqlEngine, signal: AbortSignal): Promise<AppliedMigrations> {
     const source = this.dataSource.onEngine(engine);
     await source.initialize();
     try {
@@ -105,7 +105,7 @@ export class SchemaGate implements Release {
    */
   async pass(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
     await this.applyPatch();
-    await this.refillVersions();
+    await this.restoreSchemaVersions();
     const before = await this.storedVersions(name);
     const { versions: release, notices } = this;
     const { stateDir, logger } = this.args;
@@ -135,9 +135,9 @@ export class SchemaGate implements Release {
     await awaitUpgrade(steps, this.notices, signal, waiting);
   }
 
-  private updateThrough(source: DqliteDataSource): Promise<AppliedUpdates> {
+  private updateThrough(source: DqliteDataSource): Promise<AppliedMigrations> {
     return sessionsOf(source)((session) =>
-      applySchemaUpdates(session, {
+      applyMigrations(session, {
         extensions: this.extensions,
         external: this.args.migrations,
       }),
@@ -145,12 +145,13 @@ export class SchemaGate implements Release {
   }
 
   /** The operator may have emptied all tables, including the one with the schema versions. */
-  private async refillVersions(): Promise<void> {
+  private async restoreSchemaVersions(): Promise<void> {
     const look = () =>
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
     const { internal } = await this.dataSource.retrying(look, AS_OFTEN_AS_NEEDED);
     if (internal > 0) return;
-    const refill = (manager: EntityManager) => refillVersions(executorOf(manager), currentDate());
+    const refill = (manager: EntityManager) =>
+      restoreSchemaVersions(executorOf(manager), currentDate());
     const versions = await this.dataSource.retryableTransaction(refill, AS_OFTEN_AS_NEEDED);
     if (versions === undefined) return;
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });
@@ -210,10 +211,10 @@ export class SchemaGate implements Release {
   }
 
   private async tryUpdates(signal: AbortSignal): Promise<void> {
-    const { stateDir, minimumFreeBytes, updateTrialTimeout: limitMs, logger } = this.args;
+    const { stateDir, minimumFreeBytes, updateTrialTimeout: timeoutMs, logger } = this.args;
     const apply = (copy: SqlEngine, limit: AbortSignal) => this.applyOn(copy, limit);
-    const deps = { stateDir, minimumFreeBytes, limitMs, logger, apply };
-    await tryOnCopy(deps, this.dataSource, signal);
+    const deps = { stateDir, minimumFreeBytes, timeoutMs, logger, apply };
+    await dryRunMigrations(deps, this.dataSource, signal);
   }
 
   private async applyUnlessRefused(): Promise<boolean> {
@@ -221,7 +222,7 @@ export class SchemaGate implements Release {
       await this.apply();
       return true;
     } catch (error) {
-      if (!isRefusedByGuard(error)) throw error;
+      if (!isRejectedByGuard(error)) throw error;
       return false;
     }
   }
@@ -234,7 +235,7 @@ export class SchemaGate implements Release {
       const before = await storedVersions(executor, name);
       const members = await exchangeReleases(executor, own);
       const schema = await readSchemaVersions(executor);
-      const check = checkRelease(phase, own, membersThatCount(own, schema, members));
+      const check = checkRelease(phase, own, relevantMembers(own, schema, members));
       if (check.kind === 'behind') {
         this.args.logger.warn({ event: 'release-behind', newer: check.newer });
         // Throwing rolls back, so that no member waits for the version that this release would have stored.

@@ -1,7 +1,7 @@
 /** Handles a release whose migration fails on the cluster's data. */
 import type { LoggerService } from '@nestjs/common';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
-import { blamesUpdate } from '../../database/update-trial/blames-update.js';
+import { isMigrationFault } from '../../database/migration-dry-run/migration-fault.js';
 import { WAIT_LIMIT } from './await-upgrade.js';
 import type { FailedUpdates } from './failed-updates.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
@@ -40,7 +40,7 @@ export async function untilPossible(
       await failed.forget();
       return;
     } catch (error) {
-      if (!blamesUpdate(error)) throw error;
+      if (!isMigrationFault(error)) throw error;
       if (!hasFailed) {
         await failed.remember(release);
         throw error;

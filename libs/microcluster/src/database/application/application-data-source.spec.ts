@@ -80,7 +80,7 @@ const release = (updates: 1 | 2, providers: (new (...args: never[]) => object)[]
     { providers },
   );
 
-const NOT_YET = { code: 'NOT_OPEN' };
+const NOT_OPEN = { code: 'NOT_OPEN' };
 
 async function within<T>(
   source: DataSource,
@@ -95,7 +95,7 @@ async function within<T>(
 }
 
 /** Every way to query the database. */
-const questions: [string, (source: DataSource) => Promise<unknown>][] = [
+const queries: [string, (source: DataSource) => Promise<unknown>][] = [
   ['a repository', (source) => source.getRepository(Sale).count()],
   ['an active record', () => Sale.create({ amount: 500 }).save()],
   ['a statement', (source) => source.query('SELECT 1')],
@@ -107,34 +107,34 @@ const questions: [string, (source: DataSource) => Promise<unknown>][] = [
   ],
 ];
 
-describe.each(questions)('%s', (_way, ask) => {
+describe.each(queries)('%s', (_how, runQuery) => {
   it('is rejected before initialization and after removal', async () => {
-    await using made = await release(1);
-    await made.app.init();
-    const source = made.app.get(DataSource);
-    const refusal = { ...NOT_YET, message: expect.stringContaining('not yet initialized') };
-    await expect(ask(source)).rejects.toMatchObject(refusal);
+    await using application = await release(1);
+    await application.app.init();
+    const source = application.app.get(DataSource);
+    const rejection = { ...NOT_OPEN, message: expect.stringContaining('not yet initialized') };
+    await expect(runQuery(source)).rejects.toMatchObject(rejection);
     expect(source.isInitialized).toBe(false);
 
-    await made.bootstrap();
-    await ask(source);
+    await application.bootstrap();
+    await runQuery(source);
     expect(source.isInitialized).toBe(true);
 
-    await made.app.get(MemberReset).run();
-    await expect(ask(source)).rejects.toMatchObject(refusal);
+    await application.app.get(MemberReset).run();
+    await expect(runQuery(source)).rejects.toMatchObject(rejection);
     expect(source.isInitialized).toBe(false);
   });
 });
 
 it('aborts an open transaction when the member is removed', async () => {
-  await using made = await release(1);
-  await made.app.init();
-  await made.bootstrap();
-  const runner = made.app.get(DataSource).createQueryRunner();
+  await using application = await release(1);
+  await application.app.init();
+  await application.bootstrap();
+  const runner = application.app.get(DataSource).createQueryRunner();
   await runner.startTransaction();
   await runner.query('INSERT INTO sales (amount) VALUES (5)');
 
-  await made.app.get(MemberReset).run();
+  await application.app.get(MemberReset).run();
 
   await expect(runner.query('SELECT 1')).rejects.toThrow('cancelled');
   await runner.release();
@@ -154,18 +154,19 @@ it('blocks a member that waits for an upgrade from using the old schema', async 
     await Sale.create({ amount: 5 }).save();
     await addMember(old);
   }
-  await using made = await release(2, [OpeningSale]);
-  const started = made.app.init();
-  const source = made.app.get(DataSource);
+  await using application = await release(2, [OpeningSale]);
+  const started = application.app.init();
+  const source = application.app.get(DataSource);
   const sell = () => Sale.create({ amount: 500 }).save();
   await expect
     .poll(() => sell().catch(String))
     .toMatch(/waiting for an upgrade: 1 cluster members have not yet received the update/);
-  for (const [, ask] of questions) await expect(ask(source)).rejects.toMatchObject(NOT_YET);
+  for (const [, runQuery] of queries)
+    await expect(runQuery(source)).rejects.toMatchObject(NOT_OPEN);
 
-  const { sql } = made.app.get(MemberRuntime).opened;
+  const { sql } = application.app.get(MemberRuntime).opened;
   await sql.run("UPDATE core_cluster_members SET schema_external = 2 WHERE name = 'c2'");
-  made.app.get(UpgradeNotices).give();
+  application.app.get(UpgradeNotices).give();
   await started;
 
   await sell();
@@ -174,24 +175,24 @@ it('blocks a member that waits for an upgrade from using the old schema', async 
 
 describe('the schema', () => {
   it('supports views from a generated TypeORM migration', async () => {
-    await using made = await TestApplication.create({
+    await using application = await TestApplication.create({
       stateDir,
       entities: [Sale, LargeSale],
       extensionsSchema: [createSales, CreateLargeSales3],
     });
-    await made.app.init();
-    await made.bootstrap();
+    await application.app.init();
+    await application.bootstrap();
     await Sale.insert([{ amount: 5 }, { amount: 500 }]);
-    expect(await made.app.get(DataSource).getRepository(LargeSale).find()).toEqual([
+    expect(await application.app.get(DataSource).getRepository(LargeSale).find()).toEqual([
       { amount: 500 },
     ]);
   });
 
   it("can be recreated in a test without losing the cluster's tables", async () => {
-    await using made = await release(1);
-    await made.app.init();
-    await made.bootstrap();
-    const source = made.app.get(DataSource);
+    await using application = await release(1);
+    await application.app.init();
+    await application.bootstrap();
+    const source = application.app.get(DataSource);
     await Sale.create({ amount: 5 }).save();
     const updates = await source.query('SELECT * FROM schemas');
 
@@ -203,17 +204,17 @@ describe('the schema', () => {
   });
 
   it('can only be changed by migrations outside tests', async () => {
-    await using made = await release(1);
-    await made.app.init();
-    await made.bootstrap();
-    const source = made.app.get(DataSource);
+    await using application = await release(1);
+    await application.app.init();
+    await application.bootstrap();
+    const source = application.app.get(DataSource);
     for (const name of ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT', 'NODE_ENV']) {
       vi.stubEnv(name, undefined);
     }
     try {
-      const refusal = /would change the schema under members.*extensionsSchema/;
-      await expect(source.synchronize()).rejects.toThrow(refusal);
-      await expect(source.dropDatabase()).rejects.toThrow(refusal);
+      const rejection = /would change the schema under members.*extensionsSchema/;
+      await expect(source.synchronize()).rejects.toThrow(rejection);
+      await expect(source.dropDatabase()).rejects.toThrow(rejection);
     } finally {
       vi.unstubAllEnvs();
     }
@@ -221,8 +222,8 @@ describe('the schema', () => {
 });
 
 it('has the class name DataSource, which other libraries rely on', async () => {
-  await using made = await release(1);
-  expect(made.app.get(DataSource).constructor.name).toBe('DataSource');
+  await using application = await release(1);
+  expect(application.app.get(DataSource).constructor.name).toBe('DataSource');
 });
 
 /** Adds a second, offline member on the same release. */

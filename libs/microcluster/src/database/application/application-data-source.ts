@@ -8,7 +8,7 @@ import {
 import { poseAsDataSource } from '@microcluster/dqlite/internal';
 import { isTestProcess } from '../../settings/test-process.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
-import type { DatabaseDoor } from './database-door.js';
+import type { GatedEngine } from './gated-engine.js';
 
 /** The options of a data source, without the engine. */
 export type DataSourceSettings = Omit<DqliteDataSourceOptions, 'engine'>;
@@ -19,34 +19,34 @@ const VIEWS_AND_TABLES = `SELECT type, name FROM sqlite_master
 /** An ordinary data source that is initialized only while the database is open and has this release's schema. */
 export class ApplicationDataSource extends DqliteDataSource {
   private constructor(
-    private readonly door: DatabaseDoor,
+    private readonly gate: GatedEngine,
     settings: DataSourceSettings,
   ) {
-    super({ ...settings, engine: door });
+    super({ ...settings, engine: gate });
   }
 
   /**
    * Creates a data source whose repositories can be injected right away. `gate` decides when its statements may run.
    */
-  static async behind(
-    door: DatabaseDoor,
+  static async create(
+    gate: GatedEngine,
     settings: DataSourceSettings,
   ): Promise<ApplicationDataSource> {
-    const made = new ApplicationDataSource(door, settings);
-    await made.buildMetadatasEarly();
-    await made.driver.connect();
-    return made;
+    const created = new ApplicationDataSource(gate, settings);
+    await created.buildMetadatasEarly();
+    await created.driver.connect();
+    return created;
   }
 
   /** Lets the application use the database, which must be open and have this release's schema. */
   async open(): Promise<void> {
-    this.door.unlock();
+    this.gate.unlock();
     if (!this.isInitialized) await this.initialize();
   }
 
   /** Rejects all further statements until the next {@link open}. Idempotent. */
-  async shut(): Promise<void> {
-    this.door.lock();
+  async shutDown(): Promise<void> {
+    this.gate.lock();
     if (!this.isInitialized) return;
     await this.destroy();
     await this.driver.connect();
@@ -83,7 +83,7 @@ export class ApplicationDataSource extends DqliteDataSource {
 
   /** Waits for the gate first, so that the default deadline starts when the database is open. */
   override async retrying<T>(fn: () => Promise<T>, options: RetryCallOptions = {}): Promise<T> {
-    return super.retrying(fn, await this.door.enter(options, (_engine, left) => left));
+    return super.retrying(fn, await this.gate.enter(options, (_engine, remaining) => remaining));
   }
 }
 

@@ -5,7 +5,7 @@ import { splice } from '@microcluster/dqlite/internal';
 import type { OpenEngine } from './engine-runtime.js';
 
 /** Timeout for connecting to the local engine. */
-const DIAL_LIMIT = 10_000;
+const DIAL_TIMEOUT_MS = 10_000;
 
 /** A tunnel whose upgrade request was accepted. */
 export interface GrantedTunnel {
@@ -27,7 +27,7 @@ export async function acceptTunnel(engine: OpenEngine, tunnel: GrantedTunnel): P
     return;
   }
   try {
-    splice(socket, await engine.dialLocal(timeLimit(DIAL_LIMIT)));
+    splice(socket, await engine.dialLocal(timeLimit(DIAL_TIMEOUT_MS)));
   } catch (error) {
     socket.destroy();
     throw error;

@@ -14,17 +14,19 @@ export interface MemoryUse {
  * and the copy for a snapshot. A snapshot temporarily moves memory from free to used, so the decision uses the sum of
  * both.
  */
-export const TIMES_IN_MEMORY = 2.5;
+export const MEMORY_FACTOR = 2.5;
 /** Inserts resume only when the thresholds are exceeded by this factor, which prevents flapping. */
-const RELIEF = 1.1;
+const HYSTERESIS = 1.1;
 /** With at least this much space in free pages, new rows do not make the database larger. */
-const REUSED = 1024 * 1024;
+const MIN_REUSABLE_BYTES = 1024 * 1024;
 
 /** Whether to reject new rows. `before` is the previous decision. */
 export function lacksMemory(
   before: boolean,
   { reachable, database, reusable }: MemoryUse,
 ): boolean {
-  const relief = before ? RELIEF : 1;
-  return reachable < database * TIMES_IN_MEMORY * relief && reusable < REUSED * relief;
+  const hysteresis = before ? HYSTERESIS : 1;
+  return (
+    reachable < database * MEMORY_FACTOR * hysteresis && reusable < MIN_REUSABLE_BYTES * hysteresis
+  );
 }

@@ -16,22 +16,26 @@ export interface DiskSpace {
 export type SpaceState = 'enough' | 'low' | 'exhausted';
 
 /** The reserve is at most this share of the file system. Otherwise a small file system could never accept a write. */
-const LARGEST_SHARE = 0.1;
+const MAX_RESERVE_SHARE = 0.1;
 /** Writes resume only when the free space exceeds the reserve by this factor, which prevents flapping. */
-const RELIEF = 1.25;
+const HYSTERESIS = 1.25;
 /** The share of the reserve that replicated writes may use. The rest is for writes in flight until the node stops. */
-const FOLLOWED_SHARE = 0.5;
+const REPLICATION_SHARE = 0.5;
 
 /** The number of bytes to keep free, given the configured minimum. */
-export function reserveOf({ size }: DiskSpace, wished: number): number {
-  return Math.min(wished, Math.floor(size * LARGEST_SHARE));
+export function reserveOf({ size }: DiskSpace, minimumFreeBytes: number): number {
+  return Math.min(minimumFreeBytes, Math.floor(size * MAX_RESERVE_SHARE));
 }
 
 /** The state that follows `before` when the file system has `space`. */
-export function decideSpace(before: SpaceState, space: DiskSpace, wished: number): SpaceState {
-  const reserve = reserveOf(space, wished);
-  if (space.free < reserve * (1 - FOLLOWED_SHARE)) return 'exhausted';
+export function decideSpace(
+  before: SpaceState,
+  space: DiskSpace,
+  minimumFreeBytes: number,
+): SpaceState {
+  const reserve = reserveOf(space, minimumFreeBytes);
+  if (space.free < reserve * (1 - REPLICATION_SHARE)) return 'exhausted';
   if (before === 'enough') return space.free < reserve ? 'low' : 'enough';
   // Keep the previous state until the free space has passed the hysteresis.
-  return space.free < reserve * RELIEF ? before : 'enough';
+  return space.free < reserve * HYSTERESIS ? before : 'enough';
 }

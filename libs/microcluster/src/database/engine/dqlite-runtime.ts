@@ -16,7 +16,7 @@ import { guardedEngine } from './guarded-engine.js';
 import { logDatabaseProcess } from './log-database-process.js';
 import { MemoryGuard } from './memory-guard.js';
 import type { SpaceGuard } from './space-guard.js';
-import { yieldToFullDisk } from './yield-to-full-disk.js';
+import { handleFullDisk } from './full-disk.js';
 
 /** The name of the only database in dqlite (protocol.md, "Tables"). */
 export const DATABASE_NAME = 'db.bin';
@@ -48,7 +48,7 @@ export async function openDqlite(
           trusted: trust.trustedServers,
           signal,
         });
-  const limit = timeLimit(args.timeouts.ready);
+  const timeout = timeLimit(args.timeouts.ready);
   const app = await DqliteApp.open(
     {
       directory: options.directory,
@@ -66,8 +66,8 @@ export async function openDqlite(
       onRound: ({ isLeader, leader, members }) =>
         onRound({ isLeader, leader: leader.address, members }),
     },
-    { signal: AbortSignal.any([options.signal, limit]) },
-  ).catch(tooLate(limit, args));
+    { signal: AbortSignal.any([options.signal, timeout]) },
+  ).catch(explainTimeout(timeout, args));
   const { logger, timeouts } = args;
   const client = app.client(DATABASE_NAME, {
     deadlineMs: timeouts.statement,
@@ -76,7 +76,7 @@ export async function openDqlite(
   });
   const sql = new DqliteEngine({ client });
   const memory = new MemoryGuard({ processId: () => host.pid, sql, logger });
-  yieldToFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
+  handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
   return {
     name: 'dqlite',
     get processId() {
@@ -92,7 +92,8 @@ export async function openDqlite(
       return host.stalls;
     },
     sql: guardedEngine(sql, guard, memory),
-    ready: (signal) => app.ready(AbortSignal.any([signal, limit])).catch(tooLate(limit, args)),
+    ready: (signal) =>
+      app.ready(AbortSignal.any([signal, timeout])).catch(explainTimeout(timeout, args)),
     async leader(signal) {
       return (await app.leader(signal))?.address;
     },
@@ -124,13 +125,17 @@ export async function openDqlite(
 }
 
 /** A handler for `promise.catch()` that tells the operator which timeout expired and that it can be raised. */
-function tooLate(limit: AbortSignal, { timeouts }: ParsedDaemonArgs): (error: unknown) => never {
+function explainTimeout(
+  timeout: AbortSignal,
+  { timeouts }: ParsedDaemonArgs,
+): (error: unknown) => never {
   return (error) => {
-    if (!limit.aborted) throw error;
+    if (!timeout.aborted) throw error;
     throw new MicroclusterError(
       'UNAVAILABLE',
       {
-        reason: `The database was not ready within ${timeouts.ready} ms. Check for a slow disk or offline members, or ` +
+        reason:
+          `The database was not ready within ${timeouts.ready} ms. Check for a slow disk or offline members, or ` +
           'raise timeouts.ready',
       },
       { cause: error },

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { applyGlobalPatch } from '../schema/global-patch.js';
-import { applySchemaUpdates } from '../schema/schema-updates.js';
+import { applyMigrations } from '../schema/migrations.js';
 import { runSqlBatch } from '../sql/sql-batch.js';
 import { dumpDatabase } from '../schema/sql-dump.js';
 import type { SqlSession } from '../sql/sql-session.js';
@@ -69,7 +69,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
 
   function update(external: readonly ExternalUpdate[]) {
     return sessionsOf(database.dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: INTERNAL_EXTENSIONS, external, now: NOW }),
+      applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external, now: NOW }),
     );
   }
   const signal = () => AbortSignal.timeout(60_000);
@@ -203,10 +203,10 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
     );
 
     expect(outcomes.filter((outcome) => outcome.status === 'fulfilled')).toHaveLength(1);
-    const refused = outcomes.flatMap((outcome) =>
+    const rejected = outcomes.flatMap((outcome) =>
       outcome.status === 'rejected' ? [outcome.reason] : [],
     );
-    expect(refused).toEqual([1, 2, 3].map(() => expect.objectContaining({ status: 409 })));
+    expect(rejected).toEqual([1, 2, 3].map(() => expect.objectContaining({ status: 409 })));
   });
 
   it('runs batches and dumps itself', async () => {
@@ -226,33 +226,36 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
   it.each([
     ['took', 'after'],
     ['did not take', 'before'],
-  ])('runs a global patch exactly once if its commit %s effect before a crash', async (_what, moment) => {
-    const file = path.join(directory, 'patch.global.sql');
-    await database.dataSource.query('CREATE TABLE runs (patch TEXT)');
-    await writeFile(file, `INSERT INTO runs VALUES ('p') -- without an end`);
-    await sessionsOf(database.dataSource)(async (session) => {
-      const dying: SqlSession = {
-        ...session,
-        async transaction(work) {
-          await session.transaction(async () => {
-            await work();
-            if (moment === 'before') throw new Error('it was killed');
-          });
-          throw new Error('it was killed');
-        },
-      };
-      await expect(applyGlobalPatch(dying, file)).rejects.toThrow('it was killed');
-    });
-    expect(await readdir(directory)).toEqual(['patch.global.sql.applying']);
+  ])(
+    'runs a global patch exactly once if its commit %s effect before a crash',
+    async (_what, moment) => {
+      const file = path.join(directory, 'patch.global.sql');
+      await database.dataSource.query('CREATE TABLE runs (patch TEXT)');
+      await writeFile(file, `INSERT INTO runs VALUES ('p') -- without an end`);
+      await sessionsOf(database.dataSource)(async (session) => {
+        const dying: SqlSession = {
+          ...session,
+          async transaction(work) {
+            await session.transaction(async () => {
+              await work();
+              if (moment === 'before') throw new Error('it was killed');
+            });
+            throw new Error('it was killed');
+          },
+        };
+        await expect(applyGlobalPatch(dying, file)).rejects.toThrow('it was killed');
+      });
+      expect(await readdir(directory)).toEqual(['patch.global.sql.applying']);
 
-    const patch = () =>
-      sessionsOf(database.dataSource)((session) => applyGlobalPatch(session, file));
-    expect(await patch()).toBe(true);
-    expect(await patch()).toBe(false);
-    expect(await readdir(directory)).toEqual([]);
-    expect(await database.dataSource.query('SELECT patch FROM runs')).toEqual([{ patch: 'p' }]);
-    await database.dataSource.query('DROP TABLE runs');
-  });
+      const patch = () =>
+        sessionsOf(database.dataSource)((session) => applyGlobalPatch(session, file));
+      expect(await patch()).toBe(true);
+      expect(await patch()).toBe(false);
+      expect(await readdir(directory)).toEqual([]);
+      expect(await database.dataSource.query('SELECT patch FROM runs')).toEqual([{ patch: 'p' }]);
+      await database.dataSource.query('DROP TABLE runs');
+    },
+  );
 
   it('runs the global patch once, and keeps it when it fails', async () => {
     const file = path.join(directory, 'patch.global.sql');

@@ -74,15 +74,15 @@ describe('an engine on a disk that fills up', () => {
     await insert();
     const connection = await engine.acquire();
     await filled();
-    const refusal = {
+    const rejection = {
       code: 'DISK_FULL',
       status: 507,
       message: `The file system of ${directory} has only 5 MiB left, of which 64 MiB are kept free, so writes are rejected; delete what is not needed, or enlarge it`,
     };
-    await expect(insert()).rejects.toMatchObject(refusal);
-    await expect(connection.run('DELETE FROM t')).rejects.toMatchObject(refusal);
-    await expect(connection.begin('immediate')).rejects.toMatchObject(refusal);
-    await expect(engine.acquire({ write: true })).rejects.toMatchObject(refusal);
+    await expect(insert()).rejects.toMatchObject(rejection);
+    await expect(connection.run('DELETE FROM t')).rejects.toMatchObject(rejection);
+    await expect(connection.begin('immediate')).rejects.toMatchObject(rejection);
+    await expect(engine.acquire({ write: true })).rejects.toMatchObject(rejection);
     expect((await engine.run('SELECT count(*) FROM t')).rows).toEqual([[1]]);
     expect((await connection.run('PRAGMA integrity_check')).rows).toEqual([['ok']]);
     await connection.release();
@@ -117,7 +117,7 @@ describe.skipIf(process.getuid?.() !== 0)('a real file system of 32 MiB', () => 
       logger: silentLogger,
       intervalMs: 10,
     });
-    const answer = (): string => {
+    const spaceStatus = (): string => {
       try {
         guard.requireSpace();
         return 'space';
@@ -128,9 +128,9 @@ describe.skipIf(process.getuid?.() !== 0)('a real file system of 32 MiB', () => 
     try {
       const file = path.join(directory, 'filler');
       await writeFile(file, Buffer.alloc(30 * MIB));
-      await expect.poll(answer).toContain('has only 2 MiB left, of which 4 MiB are kept free');
+      await expect.poll(spaceStatus).toContain('has only 2 MiB left, of which 4 MiB are kept free');
       await rm(file);
-      await expect.poll(answer).toBe('space');
+      await expect.poll(spaceStatus).toBe('space');
     } finally {
       await guard.close();
       execFileSync('umount', [directory]);

@@ -23,18 +23,18 @@ export interface WriteGate {
 
 /** Checked before each statement that inserts rows. */
 export interface GrowthGate {
-  readonly isShort: boolean;
+  readonly isMemoryLow: boolean;
   /** @throws if the database currently must not grow */
   requireMemory(): void;
 }
 
-const ENDLESS: GrowthGate = { isShort: false, requireMemory: () => undefined };
+const UNLIMITED_GROWTH: GrowthGate = { isMemoryLow: false, requireMemory: () => undefined };
 
 /** Wraps `engine`, so that writes must pass `gate`, and inserts must also pass `growth`. */
 export function guardedEngine(
   engine: SqlEngine,
   gate: WriteGate,
-  growth: GrowthGate = ENDLESS,
+  growth: GrowthGate = UNLIMITED_GROWTH,
 ): SqlEngine {
   return new GuardedEngine(engine, gate, growth);
 }
@@ -96,7 +96,7 @@ function requireRoomFor(
   growth: GrowthGate,
 ): void {
   if (!inTransaction && isWrite(sql)) gate.requireSpace();
-  if (!growth.isShort) return;
+  if (!growth.isMemoryLow) return;
   if (addsRows(sql) || options?.followedBy?.some((next) => addsRows(next.sql)))
     growth.requireMemory();
 }

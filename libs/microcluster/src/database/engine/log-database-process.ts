@@ -2,7 +2,7 @@
 import type { DqliteProcess } from '@microcluster/dqlite';
 import { repairFor } from '../../errors/hints.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { libraryLabel } from './library-advice.js';
+import { libraryLabel } from './library-label.js';
 
 /** Call this before `host` starts. */
 export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs['logger']): void {

@@ -69,7 +69,7 @@ describe('a database that outgrows the available memory', () => {
   it('rejects inserts inside and outside transactions, and allows all other statements', async () => {
     await insert();
     available = MIB;
-    await expect.poll(() => guard.isShort).toBe(true);
+    await expect.poll(() => guard.isMemoryLow).toBe(true);
     await expect(insert()).rejects.toMatchObject({
       code: 'MEMORY_FULL',
       status: 507,
@@ -90,13 +90,13 @@ describe('a database that outgrows the available memory', () => {
 
   it('accepts inserts again after rows are deleted or memory is added', async () => {
     available = MIB;
-    await expect.poll(() => guard.isShort).toBe(true);
+    await expect.poll(() => guard.isMemoryLow).toBe(true);
     await engine.run('DELETE FROM items');
-    await expect.poll(() => guard.isShort).toBe(false);
+    await expect.poll(() => guard.isMemoryLow).toBe(false);
     await insert();
     await engine.run('INSERT INTO items (body) VALUES (zeroblob(4000000))');
-    await expect.poll(() => guard.isShort).toBe(true);
+    await expect.poll(() => guard.isMemoryLow).toBe(true);
     available = 100 * MIB;
-    await expect.poll(() => guard.isShort).toBe(false);
+    await expect.poll(() => guard.isMemoryLow).toBe(false);
   });
 });

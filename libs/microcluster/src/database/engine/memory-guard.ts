@@ -3,12 +3,12 @@ import type { LoggerService } from '@nestjs/common';
 import type { SqlExecutor } from '@microcluster/dqlite';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { lacksMemory, TIMES_IN_MEMORY, type MemoryUse } from './decide-memory.js';
+import { lacksMemory, MEMORY_FACTOR, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';
 
 /** Each poll reads a few small files. It queries the database only if memory is low. */
-const INTERVAL = 1000;
-const STATEMENT_LIMIT = 5000;
+const POLL_INTERVAL_MS = 1000;
+const STATEMENT_TIMEOUT_MS = 5000;
 const MEBIBYTE = 1024 * 1024;
 const SIZES = `SELECT page_count * page_size, freelist_count * page_size
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size`;
@@ -30,11 +30,11 @@ export class MemoryGuard {
   private running: Promise<void>;
 
   constructor(private readonly deps: MemoryGuardDeps) {
-    this.running = this.look();
+    this.running = this.poll();
   }
 
   /** Whether new rows are currently rejected. */
-  get isShort(): boolean {
+  get isMemoryLow(): boolean {
     return this.use !== undefined;
   }
 
@@ -45,7 +45,7 @@ export class MemoryGuard {
     const { database, reachable } = this.use;
     throw new MicroclusterError('MEMORY_FULL', {
       database: inMib(database),
-      needed: inMib(database * TIMES_IN_MEMORY),
+      needed: inMib(database * MEMORY_FACTOR),
       reachable: inMib(reachable),
     });
   }
@@ -57,19 +57,19 @@ export class MemoryGuard {
     await this.running;
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     try {
       const use = await this.measure();
-      const isShort = use !== undefined && lacksMemory(this.isShort, use);
-      if (isShort !== this.isShort) this.tell(isShort, use);
-      this.use = isShort ? use : undefined;
+      const isMemoryLow = use !== undefined && lacksMemory(this.isMemoryLow, use);
+      if (isMemoryLow !== this.isMemoryLow) this.logChange(isMemoryLow, use);
+      this.use = isMemoryLow ? use : undefined;
     } catch {
       // The process has just exited, or there is no leader. Keep the current state until the next poll.
     }
     if (this.closing.signal.aborted) return;
     this.timer = setTimeout(() => {
-      this.running = this.look();
-    }, this.deps.intervalMs ?? INTERVAL).unref();
+      this.running = this.poll();
+    }, this.deps.intervalMs ?? POLL_INTERVAL_MS).unref();
   }
 
   /** Returns `undefined` if no process is running, or if there is clearly enough memory. */
@@ -80,15 +80,15 @@ export class MemoryGuard {
     const { used, available } = await read(pid);
     const reachable = used + available;
     // The process holds the whole database in memory, so `used` is an upper bound of the database's size.
-    if (!this.isShort && reachable >= used * TIMES_IN_MEMORY) return undefined;
+    if (!this.isMemoryLow && reachable >= used * MEMORY_FACTOR) return undefined;
     const { signal } = this.closing;
-    const { rows } = await sql.run(SIZES, [], { signal, deadlineMs: STATEMENT_LIMIT });
+    const { rows } = await sql.run(SIZES, [], { signal, deadlineMs: STATEMENT_TIMEOUT_MS });
     const [database, reusable] = (rows[0] ?? []).map(Number);
     return { reachable, database: database ?? 0, reusable: reusable ?? 0 };
   }
 
-  private tell(isShort: boolean, use: MemoryUse | undefined): void {
-    if (isShort) this.deps.logger.error({ event: 'memory-short', ...use });
+  private logChange(isMemoryLow: boolean, use: MemoryUse | undefined): void {
+    if (isMemoryLow) this.deps.logger.error({ event: 'memory-short', ...use });
     else this.deps.logger.log({ event: 'memory-regained', ...use });
   }
 }

@@ -11,7 +11,7 @@ import type { OpenEngine } from './engine-runtime.js';
 import { moveToDqlite } from './move-to-dqlite.js';
 import { openEngine } from './open-engine.js';
 import { recordedEngine, recordEngine } from './recorded-engine.js';
-import { openSolitaryNode } from './solitary-node.js';
+import { openStandaloneNode } from './standalone-node.js';
 
 const ADDRESS = '127.0.0.1:1';
 const signal = AbortSignal.timeout(120_000);
@@ -64,7 +64,7 @@ async function restart(directory: string): Promise<OpenEngine> {
 /** The member's state after the move. */
 async function outcome(directory: string): Promise<unknown> {
   const engine = await recordedEngine(directory);
-  const node = await openSolitaryNode(directory, ADDRESS);
+  const node = await openStandaloneNode(directory, ADDRESS);
   try {
     const { rows } = await node.sql.run(
       'SELECT CAST(items.id AS TEXT), name, count(parts.item) FROM items JOIN parts ON parts.item = items.id',

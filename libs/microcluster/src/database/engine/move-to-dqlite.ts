@@ -7,9 +7,9 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
 import { readContents } from '../schema/read-contents.js';
 import { writeContents } from '../schema/write-contents.js';
-import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
+import { BULK_STATEMENT_TIMEOUT_MS, inBulkTransaction } from '../sql/bulk-transaction.js';
 import { recordEngine } from './recorded-engine.js';
-import { openSolitaryNode } from './solitary-node.js';
+import { openStandaloneNode } from './standalone-node.js';
 import { EMBEDDED_FILE } from './sqlite-runtime.js';
 
 /** The subdirectory of the database directory in which the new node is built. */
@@ -29,7 +29,7 @@ export interface MoveOptions {
 }
 
 /** Whether a move was interrupted after its commit point, so that it must be completed. */
-export function isMoveDecided(directory: string): Promise<boolean> {
+export function isMoveCommitted(directory: string): Promise<boolean> {
   return isPresent(path.join(directory, STAGING, COMPLETE));
 }
 
@@ -75,7 +75,7 @@ async function copyInto(staging: string, options: MoveOptions): Promise<void> {
   const original = new SqliteEngine({ file: path.join(directory, EMBEDDED_FILE) });
   try {
     await original.open();
-    const node = await openSolitaryNode(staging, address, signal);
+    const node = await openStandaloneNode(staging, address, signal);
     try {
       await copy(original, node.sql, signal);
     } finally {
@@ -88,7 +88,7 @@ async function copyInto(staging: string, options: MoveOptions): Promise<void> {
 
 /** Copies everything in one transaction on each side, and compares the two databases before it commits. */
 async function copy(original: SqlEngine, target: SqlEngine, signal: AbortSignal): Promise<void> {
-  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const from = await original.acquire({ signal });
   try {
     await from.begin('deferred', options);
@@ -107,12 +107,14 @@ async function requireEqual(
   to: SqlConnection,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const { rows } = await to.run('PRAGMA integrity_check', [], options);
-  if (String(rows[0]?.[0]) !== 'ok') throw differs(`it failed the integrity check: ${String(rows[0]?.[0])}`);
+  if (String(rows[0]?.[0]) !== 'ok')
+    throw differs(`it failed the integrity check: ${String(rows[0]?.[0])}`);
   const [expected, found] = [await countsOf(from, signal), await countsOf(to, signal)];
   for (const [table, count] of expected) {
-    if (found.get(table) !== count) throw differs(`the table "${table}" has a different number of rows`);
+    if (found.get(table) !== count)
+      throw differs(`the table "${table}" has a different number of rows`);
   }
 }
 
@@ -120,7 +122,7 @@ async function countsOf(
   connection: SqlConnection,
   signal: AbortSignal,
 ): Promise<Map<string, number>> {
-  const options = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const options = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const counts = new Map<string, number>();
   for await (const record of readContents(connection, options)) {
     if (record.kind === 'header') continue;
@@ -132,7 +134,8 @@ async function countsOf(
 }
 
 function differs(detail: string): MicroclusterError {
-  const reason = `The embedded database could not be moved to dqlite, because the copy is invalid: ${detail}. The member was ` +
+  const reason =
+    `The embedded database could not be moved to dqlite, because the copy is invalid: ${detail}. The member was ` +
     'not changed';
   return new MicroclusterError('FAILED', { reason });
 }

@@ -54,12 +54,15 @@ describe('the recorded engine', () => {
     expect(second.name).toBe('sqlite');
   });
 
-  it.each(['', 'postgres', 'sqlite dqlite'])('is rejected if the file contains %j', async (text) => {
-    await record(text);
-    await expect(recordedEngine(directory)).rejects.toMatchObject({
-      code: 'STATE_FILE_UNREADABLE',
-    });
-  });
+  it.each(['', 'postgres', 'sqlite dqlite'])(
+    'is rejected if the file contains %j',
+    async (text) => {
+      await record(text);
+      await expect(recordedEngine(directory)).rejects.toMatchObject({
+        code: 'STATE_FILE_UNREADABLE',
+      });
+    },
+  );
 
   it.each([
     ['sqlite', 'dqlite'],

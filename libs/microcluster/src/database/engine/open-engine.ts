@@ -5,7 +5,7 @@ import type { EngineName } from '../../settings/daemon-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { openDqlite, type OnRound } from './dqlite-runtime.js';
 import type { OpenEngine, OpenOptions } from './engine-runtime.js';
-import { isMoveDecided, moveToDqlite, ORIGINAL_FILE } from './move-to-dqlite.js';
+import { isMoveCommitted, moveToDqlite, ORIGINAL_FILE } from './move-to-dqlite.js';
 import { recordedEngine, recordEngine } from './recorded-engine.js';
 import { SpaceGuard } from './space-guard.js';
 import { openSqlite } from './sqlite-runtime.js';
@@ -30,7 +30,7 @@ async function open(
   options: OpenOptions,
   onRound: OnRound,
 ): Promise<OpenEngine> {
-  const recorded = await settledEngine(args, options);
+  const recorded = await resolveEngine(args, options);
   const name = args.engine ?? recorded ?? 'dqlite';
   if (recorded !== undefined && recorded !== name) {
     throw new MicroclusterError('ENGINE_MISMATCH', {
@@ -59,14 +59,14 @@ async function open(
 }
 
 /** Returns the recorded engine, after completing a move to dqlite that is configured or was already committed. */
-async function settledEngine(
+async function resolveEngine(
   { engine, logger }: ParsedDaemonArgs,
   options: OpenOptions,
 ): Promise<EngineName | undefined> {
   const { directory } = options;
   const recorded = await recordedEngine(directory);
   if (recorded !== 'sqlite' || options.plan.kind !== 'restart') return recorded;
-  if (engine !== 'dqlite' && !(await isMoveDecided(directory))) return recorded;
+  if (engine !== 'dqlite' && !(await isMoveCommitted(directory))) return recorded;
   logger.log({ event: 'moving-to-dqlite', directory });
   await moveToDqlite(options);
   logger.log({ event: 'moved-to-dqlite', originalKeptAs: ORIGINAL_FILE });

@@ -19,7 +19,7 @@ export async function processMemory(pid: number): Promise<ProcessMemory> {
   const available = fieldOf(machine, 'MemAvailable:') * KIB;
   return {
     used: fieldOf(status, 'VmRSS:') * KIB,
-    available: Math.min(available, await leftInGroups(groups)),
+    available: Math.min(available, await availableInCgroups(groups)),
   };
 }
 
@@ -27,15 +27,15 @@ export async function processMemory(pid: number): Promise<ProcessMemory> {
  * The smallest remaining allowance of the process's cgroup and its ancestors. A cgroup v1 line names its controller,
  * and a v2 line does not.
  */
-async function leftInGroups(groups: string): Promise<number> {
+async function availableInCgroups(groups: string): Promise<number> {
   let least = Infinity;
   for (const line of groups.split('\n')) {
     const [, controllers = '-', group = '/'] = line.split(':');
-    const isSecond = controllers === '';
-    if (!isSecond && !controllers.split(',').includes('memory')) continue;
-    const root = isSecond ? CGROUPS : path.join(CGROUPS, 'memory');
+    const isV2 = controllers === '';
+    if (!isV2 && !controllers.split(',').includes('memory')) continue;
+    const root = isV2 ? CGROUPS : path.join(CGROUPS, 'memory');
     for (let at = group; ; at = path.dirname(at)) {
-      least = Math.min(least, await leftIn(path.join(root, at), isSecond));
+      least = Math.min(least, await availableInCgroup(path.join(root, at), isV2));
       if (at === '/' || at === '.') break;
     }
   }
@@ -43,8 +43,8 @@ async function leftInGroups(groups: string): Promise<number> {
 }
 
 /** The inactive page cache counts as usage, but the kernel reclaims it before it kills a process. */
-async function leftIn(directory: string, isSecond: boolean): Promise<number> {
-  const [limit, usage, cache] = isSecond
+async function availableInCgroup(directory: string, isV2: boolean): Promise<number> {
+  const [limit, usage, cache] = isV2
     ? ['memory.max', 'memory.current', 'inactive_file']
     : ['memory.limit_in_bytes', 'memory.usage_in_bytes', 'total_inactive_file'];
   try {

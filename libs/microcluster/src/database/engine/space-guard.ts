@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';
 
 /** Each poll is one system call of a few microseconds. */
-const INTERVAL = 250;
+const POLL_INTERVAL_MS = 250;
 const MEBIBYTE = 1024 * 1024;
 
 export interface SpaceGuardDeps {
@@ -31,7 +31,7 @@ export class SpaceGuard {
   private readonly regainedListeners = new Set<() => void>();
 
   constructor(private readonly deps: SpaceGuardDeps) {
-    this.running = deps.minimumFreeBytes > 0 ? this.look() : Promise.resolve();
+    this.running = deps.minimumFreeBytes > 0 ? this.poll() : Promise.resolve();
   }
 
   /** Calls `listener` each time the space becomes low. */
@@ -68,7 +68,7 @@ export class SpaceGuard {
     await this.running;
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     const { directory, minimumFreeBytes, logger, read = readSpace } = this.deps;
     try {
       this.space = await read(directory);
@@ -81,8 +81,8 @@ export class SpaceGuard {
     }
     if (this.closed) return;
     this.timer = setTimeout(() => {
-      this.running = this.look();
-    }, this.deps.intervalMs ?? INTERVAL).unref();
+      this.running = this.poll();
+    }, this.deps.intervalMs ?? POLL_INTERVAL_MS).unref();
   }
 
   private enter(next: SpaceState): void {

@@ -5,23 +5,23 @@ import type { SqlSession } from '../sql/sql-session.js';
 
 /** Go members do not use this table. It is created with its first row, so it may be missing. */
 const CREATE = `CREATE TABLE IF NOT EXISTS core_patches (id TEXT PRIMARY KEY NOT NULL, applied INTEGER NOT NULL)`;
-const MARK = /\n-- patch ([0-9a-f-]{36})\n$/;
+const PATCH_ID = /\n-- patch ([0-9a-f-]{36})\n$/;
 
-/** Appends `id` to the statements as a comment, which {@link markOf} reads. */
-export function withMark(text: string, id: string): string {
+/** Appends `id` to the statements as a comment, which {@link patchIdOf} reads. */
+export function withPatchId(text: string, id: string): string {
   return `${text}\n-- patch ${id}\n`;
 }
 
 /** The id that was appended last, or `undefined` for a file that an earlier release left. */
-export function markOf(text: string): string | undefined {
-  return MARK.exec(text)?.[1];
+export function patchIdOf(text: string): string | undefined {
+  return PATCH_ID.exec(text)?.[1];
 }
 
 /**
  * Records the patch. Call it in the transaction that applies the patch. @throws a constraint error if
  * {@link wasApplied} has already claimed the id
  */
-export async function noteApplied(session: SqlSession, id: string): Promise<void> {
+export async function recordApplied(session: SqlSession, id: string): Promise<void> {
   await session.execute(CREATE);
   await session.execute('INSERT INTO core_patches (id, applied) VALUES (?, 1)', [id]);
 }

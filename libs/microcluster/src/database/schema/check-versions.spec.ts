@@ -5,11 +5,11 @@ import {
   checkRelease,
   checkVersions,
   isHalfJoined,
-  membersThatCount,
+  relevantMembers,
   type MemberRelease,
 } from './check-versions.js';
 
-const OWN = { internal: 6, external: 2 };
+const LOCAL = { internal: 6, external: 2 };
 const HALF_JOINED = { role: 'PENDING', heartbeat: zeroTime() };
 
 function member(name: string, differences: Partial<MemberRelease> = {}): MemberRelease {
@@ -54,7 +54,7 @@ describe('schema versions', () => {
       { kind: 'proceed' },
     ],
   ])('%s', (_what, members, expected) => {
-    expect(checkVersions(OWN, members)).toEqual(expected);
+    expect(checkVersions(LOCAL, members)).toEqual(expected);
   });
 });
 
@@ -88,45 +88,49 @@ describe('a half-joined member', () => {
     ['is pending and has no heartbeat', HALF_JOINED, true],
     ['has fully joined once it has a heartbeat', { role: 'PENDING' }, false],
     ['has fully joined if it has a role', { heartbeat: zeroTime() }, false],
-    ['is never the bootstrap member, even before its first round', { ...HALF_JOINED, id: 1 }, false],
+    [
+      'is never the bootstrap member, even before its first round',
+      { ...HALF_JOINED, id: 1 },
+      false,
+    ],
   ])('%s', (_what, differences, expected) => {
     expect(isHalfJoined(member('b', differences))).toBe(expected);
   });
 });
 
 describe('a member that has announced a newer release', () => {
-  const own = { name: 'me', versions: OWN, extensions: ['a', 'b'] };
+  const local = { name: 'me', versions: LOCAL, extensions: ['a', 'b'] };
   const older = member('old', { schemaExternal: 1 });
   const newer = member('new', { schemaExternal: 3, extensions: ['a', 'b', 'c'] });
 
   it.each<[string, { internal: number; external: number }, Partial<MemberRelease>, string[]]>([
-    ['is ignored while the database has the local schema', OWN, {}, ['me', 'old']],
+    ['is ignored while the database has the local schema', LOCAL, {}, ['me', 'old']],
     ['counts after the migrations', { internal: 6, external: 3 }, {}, ['me', 'old', 'new']],
     ['counts before the local migrations', { internal: 6, external: 1 }, {}, ['me', 'old', 'new']],
-    ['counts for a member that is still joining', OWN, HALF_JOINED, ['me', 'old', 'new']],
+    ['counts for a member that is still joining', LOCAL, HALF_JOINED, ['me', 'old', 'new']],
   ])('%s', (_what, schema, self, expected) => {
-    const counting = membersThatCount(own, schema, [member('me', self), older, newer]);
+    const counting = relevantMembers(local, schema, [member('me', self), older, newer]);
     expect(counting.map(({ name }) => name)).toEqual(expected);
   });
 });
 
 describe('a release', () => {
-  const own = { versions: OWN, extensions: ['a', 'b'] };
+  const local = { versions: LOCAL, extensions: ['a', 'b'] };
 
   it('waits for schema versions first, regardless of the extensions of older members', () => {
     const old = member('b', { schemaExternal: 1, extensions: ['a', 'b', 'dropped'] });
-    expect(checkRelease('schema', own, [old])).toEqual({ kind: 'wait', blockedBy: ['b'] });
+    expect(checkRelease('schema', local, [old])).toEqual({ kind: 'wait', blockedBy: ['b'] });
   });
 
   it('is rejected before the migrations if its extensions would be rejected after them', () => {
     const newer = member('b', { extensions: ['a', 'b', 'c'] });
-    expect(checkRelease('schema', own, [newer]).kind).toBe('behind');
-    expect(checkRelease('extensions', own, [newer]).kind).toBe('behind');
+    expect(checkRelease('schema', local, [newer]).kind).toBe('behind');
+    expect(checkRelease('extensions', local, [newer]).kind).toBe('behind');
   });
 
   it('does not wait for extensions before the migrations, because one of those may store them', () => {
     const older = member('b', { extensions: undefined });
-    expect(checkRelease('schema', own, [older]).kind).toBe('proceed');
-    expect(checkRelease('extensions', own, [older])).toEqual({ kind: 'wait', blockedBy: ['b'] });
+    expect(checkRelease('schema', local, [older]).kind).toBe('proceed');
+    expect(checkRelease('extensions', local, [older])).toEqual({ kind: 'wait', blockedBy: ['b'] });
   });
 });

@@ -41,7 +41,7 @@ export type VersionCheck =
 /** The `schema` phase comes before the migrations are applied, and the `extensions` phase after them. */
 export type UpgradePhase = 'schema' | 'extensions';
 
-const FOUNDER_ID = 1;
+const BOOTSTRAP_MEMBER_ID = 1;
 
 /**
  * Compares this member's release with all members' releases, in one of the two phases of a start.
@@ -53,12 +53,12 @@ const FOUNDER_ID = 1;
  */
 export function checkRelease(
   phase: UpgradePhase,
-  own: Release,
+  local: Release,
   members: readonly MemberRelease[],
 ): VersionCheck {
-  const extensions = checkExtensions(own.extensions, members);
+  const extensions = checkExtensions(local.extensions, members);
   if (phase === 'extensions') return extensions;
-  const versions = checkVersions(own.versions, members);
+  const versions = checkVersions(local.versions, members);
   return versions.kind === 'proceed' && extensions.kind === 'behind' ? extensions : versions;
 }
 
@@ -72,14 +72,14 @@ export function checkRelease(
  * @param schema the versions of the database
  * @param members all rows. If this member is still joining, no member waits for it, so all of them matter.
  */
-export function membersThatCount(
-  own: Release & { readonly name: string },
+export function relevantMembers(
+  local: Release & { readonly name: string },
   schema: SchemaVersions,
   members: readonly MemberRelease[],
 ): readonly MemberRelease[] {
-  const self = members.find(({ name }) => name === own.name);
+  const self = members.find(({ name }) => name === local.name);
   if (self === undefined || isHalfJoined(self)) return members;
-  const { internal, external } = own.versions;
+  const { internal, external } = local.versions;
   if (schema.internal !== internal || schema.external !== external) return members;
   return members.filter(
     ({ schemaInternal, schemaExternal }) =>
@@ -99,13 +99,13 @@ export function isNewer(release: SchemaVersions, other: SchemaVersions): boolean
  * @param own the number of migrations of each kind that this release has
  */
 export function checkVersions(
-  own: SchemaVersions,
+  local: SchemaVersions,
   members: readonly MemberRelease[],
 ): VersionCheck {
   return decide(
     members,
-    (member) => member.schemaInternal > own.internal || member.schemaExternal > own.external,
-    (member) => member.schemaInternal < own.internal || member.schemaExternal < own.external,
+    (member) => member.schemaInternal > local.internal || member.schemaExternal > local.external,
+    (member) => member.schemaInternal < local.internal || member.schemaExternal < local.external,
     `This node's version is behind, please upgrade`,
   );
 }
@@ -117,20 +117,21 @@ export function checkVersions(
  * @param own this daemon's extensions
  */
 export function checkExtensions(
-  own: readonly string[],
+  local: readonly string[],
   members: readonly MemberRelease[],
 ): VersionCheck {
   const check = decide(
     members,
-    (member) => compareExtensions(own, member.extensions) === 'own-behind',
-    (member) => compareExtensions(own, member.extensions) === 'member-behind',
+    (member) => compareExtensions(local, member.extensions) === 'own-behind',
+    (member) => compareExtensions(local, member.extensions) === 'member-behind',
     `This node's API extensions are behind, please upgrade`,
   );
   if (check.kind !== 'behind') return check;
   // This release may be newer and have dropped an extension, which an upgrade would not fix.
   const theirs = members.find(({ name }) => name === check.newer[0])?.extensions ?? [];
-  const lacking = theirs.find((name, index) => own[index] !== name);
-  const message = `${check.message}: this release lacks "${lacking}", or lists it in a different position than ` +
+  const lacking = theirs.find((name, index) => local[index] !== name);
+  const message =
+    `${check.message}: this release lacks "${lacking}", or lists it in a different position than ` +
     `${check.newer.join(', ')}. Only append names to apiExtensions; never remove or reorder them`;
   return { ...check, message };
 }
@@ -145,7 +146,7 @@ export function isHalfJoined({
   role,
   heartbeat,
 }: Pick<MemberRelease, 'id' | 'role' | 'heartbeat'>): boolean {
-  return role === PENDING && isZeroTime(heartbeat) && id !== FOUNDER_ID;
+  return role === PENDING && isZeroTime(heartbeat) && id !== BOOTSTRAP_MEMBER_ID;
 }
 
 function decide(

@@ -3,14 +3,14 @@ import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.f
 import { ExposedKeysTable } from '../tables/exposed-keys-table.js';
 import { RemovalsTable } from '../tables/removals-table.js';
 import { TokensTable } from '../tables/tokens-table.js';
-import { clusterTablesIn, refuseLostTables } from './cluster-tables.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { clusterTablesIn, rejectClusterTableChanges } from './cluster-tables.js';
+import { applyMigrations } from './migrations.js';
 import { TABLE_REGISTRY } from './table-registry.js';
 
 let session: FixtureSession;
 beforeEach(async () => {
   session = await openFixtureSession();
-  await applySchemaUpdates(session, { extensions: [], external: [] });
+  await applyMigrations(session, { extensions: [], external: [] });
 });
 afterEach(() => session.close());
 
@@ -50,7 +50,7 @@ it.each([
   'DROP TABLE main.core_token_records',
   'ALTER TABLE core_cluster_members RENAME TO old',
 ])('rejects %s, which would break the cluster', (sql) => {
-  expect(() => refuseLostTables(sql)).toThrow('no member would start again');
+  expect(() => rejectClusterTableChanges(sql)).toThrow('no member would start again');
 });
 
 it.each([
@@ -59,5 +59,5 @@ it.each([
   "INSERT INTO notes VALUES ('DROP TABLE schemas')",
   'DROP TABLE',
 ])('allows %s', (sql) => {
-  expect(() => refuseLostTables(sql)).not.toThrow();
+  expect(() => rejectClusterTableChanges(sql)).not.toThrow();
 });

@@ -32,12 +32,12 @@ export function clusterTablesIn({ type, sql }: Pick<SchemaObject, 'type' | 'sql'
  * @param text statements written by an operator
  * @throws InvalidValueError for the first statement that drops or alters such a table
  */
-export function refuseLostTables(text: string): void {
-  for (const statement of splitStatements(text)) refuseLostTable(statement);
+export function rejectClusterTableChanges(text: string): void {
+  for (const statement of splitStatements(text)) rejectClusterTableChange(statement);
 }
 
-/** Like {@link refuseLostTables}, for one statement. */
-export function refuseLostTable({ tokens }: StatementText): void {
+/** Like {@link rejectClusterTableChanges}, for one statement. */
+export function rejectClusterTableChange({ tokens }: StatementText): void {
   const [verb, kind, ...rest] = tokens.filter(
     ({ text: word }) => word !== 'IF' && word !== 'EXISTS',
   );

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 import { readSchemaVersions } from '../tables/schema-versions.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { applyMigrations } from './migrations.js';
 
 const NOW = new Date('2024-10-22T11:22:33.000Z');
 const EXTENSIONS = ['internal:runtime_extension_v1', 'internal:rename_core_endpoints'];
@@ -75,7 +75,7 @@ async function readSchemas(): Promise<unknown[]> {
 
 describe('a fresh database', () => {
   it('ends with the columns, constraints and quoted names of internal version 6', async () => {
-    await applySchemaUpdates(session, { extensions: EXTENSIONS, external: [], now: NOW });
+    await applyMigrations(session, { extensions: EXTENSIONS, external: [], now: NOW });
 
     await expectFinalSchema();
     const tables = await session.query(
@@ -96,7 +96,7 @@ describe('a fresh database', () => {
         executor.execute('CREATE TABLE b (id INTEGER)').then(() => undefined),
     ].map((update) => () => update(session));
 
-    const applied = await applySchemaUpdates(session, {
+    const applied = await applyMigrations(session, {
       extensions: EXTENSIONS,
       external,
       now: NOW,
@@ -111,9 +111,9 @@ describe('a fresh database', () => {
 
   it('applies nothing the second time', async () => {
     const target = { extensions: EXTENSIONS, external: [], now: NOW };
-    await applySchemaUpdates(session, target);
+    await applyMigrations(session, target);
 
-    expect(await applySchemaUpdates(session, target)).toEqual({ internal: [], external: [] });
+    expect(await applyMigrations(session, target)).toEqual({ internal: [], external: [] });
   });
 });
 
@@ -146,7 +146,7 @@ describe('a database from before migration 2', () => {
   });
 
   it('ends with the final schema, its members, and split version rows', async () => {
-    await applySchemaUpdates(session, target);
+    await applyMigrations(session, target);
 
     await expectFinalSchema();
     expect(await readSchemas()).toEqual([
@@ -166,7 +166,7 @@ describe('a database from before migration 2', () => {
   });
 
   it('keeps foreign keys, views and the id counter working', async () => {
-    await applySchemaUpdates(session, target);
+    await applyMigrations(session, target);
 
     expect(await session.query('SELECT name FROM names ORDER BY name')).toEqual([
       { name: 'a' },
@@ -197,7 +197,7 @@ describe('a database from before migration 2', () => {
       await session.execute(statement);
     }
 
-    await applySchemaUpdates(session, target);
+    await applyMigrations(session, target);
 
     await expectFinalSchema();
     expect(

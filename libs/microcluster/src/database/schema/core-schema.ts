@@ -5,15 +5,15 @@ import { createSchemas } from '../tables/schema-versions.js';
 import { createSplitMembers } from '../tables/split-members.js';
 
 /** The inputs of an internal migration, other than the database. */
-export interface InternalUpdateContext {
+export interface InternalMigrationContext {
   /** The running daemon's API extensions, internal ones first. */
   readonly extensions: readonly string[];
 }
 
 /** An internal migration. All of them run in one transaction. */
-export type InternalUpdate = (
+export type InternalMigration = (
   executor: SqlExecutor,
-  context: InternalUpdateContext,
+  context: InternalMigrationContext,
 ) => Promise<void>;
 
 /**
@@ -21,21 +21,21 @@ export type InternalUpdate = (
  * database records which versions it has. Each migration runs with foreign keys off, and must leave
  * `legacy_alter_table` off.
  */
-export const INTERNAL_UPDATES: readonly InternalUpdate[] = [
+export const INTERNAL_MIGRATIONS: readonly InternalMigration[] = [
   createFirstTables,
   splitSchemaVersions,
   addExtensionsColumn,
-  storeOwnExtensions,
+  storeLocalExtensions,
   renameToCorePrefix,
   addTokenExpiry,
 ];
 
 /** The internal schema version of this release. */
-export const INTERNAL_VERSION: number = INTERNAL_UPDATES.length;
+export const INTERNAL_VERSION: number = INTERNAL_MIGRATIONS.length;
 
 async function createFirstTables(
   executor: SqlExecutor,
-  context: InternalUpdateContext,
+  context: InternalMigrationContext,
 ): Promise<void> {
   await executor.execute(
     `CREATE TABLE schemas (
@@ -73,7 +73,7 @@ async function createFirstTables(
 
 async function splitSchemaVersions(
   executor: SqlExecutor,
-  _context: InternalUpdateContext,
+  _context: InternalMigrationContext,
 ): Promise<void> {
   if (await hasColumn(executor, 'schemas', 'type')) return;
   await createSchemas(executor, 'schemas_new');
@@ -126,9 +126,9 @@ async function addExtensionsColumn(executor: SqlExecutor): Promise<void> {
 }
 
 /** Gives every member the extensions of the daemon that migrates first, so that the cluster waits only once. */
-async function storeOwnExtensions(
+async function storeLocalExtensions(
   executor: SqlExecutor,
-  context: InternalUpdateContext,
+  context: InternalMigrationContext,
 ): Promise<void> {
   await executor.execute('UPDATE internal_cluster_members SET api_extensions = ?', [
     encodeExtensionsCell(context.extensions),

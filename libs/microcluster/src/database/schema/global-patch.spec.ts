@@ -6,11 +6,11 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { SqlSession } from '../sql/sql-session.js';
 import { applyGlobalPatch, hasGlobalPatch } from './global-patch.js';
 
-const OF_RECOVERY = `UPDATE core_cluster_members SET address = '10.0.0.1:1' WHERE name = 'c1';\n`;
+const RECOVERY_STATEMENT = `UPDATE core_cluster_members SET address = '10.0.0.1:1' WHERE name = 'c1';\n`;
 
 it.each([
-  ['keeps the patch of a recovery in place, so that it runs again', OF_RECOVERY, ''],
-  ['renames the patch of an operator', `${OF_RECOVERY}DELETE FROM notes;\n`, '.applying'],
+  ['keeps the patch of a recovery in place, so that it runs again', RECOVERY_STATEMENT, ''],
+  ['renames the patch of an operator', `${RECOVERY_STATEMENT}DELETE FROM notes;\n`, '.applying'],
 ])('%s', async (_what, text, suffix) => {
   const directory = await mkdtemp(path.join(tmpdir(), 'patch-'));
   onTestFinished(() => rm(directory, { recursive: true }));

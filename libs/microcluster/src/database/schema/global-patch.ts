@@ -13,12 +13,12 @@ import {
 import { errorMessage } from '../../errors/causes.js';
 import { isPresent, readIfPresent, readWithoutLossIfPresent } from '../../state/file-presence.js';
 import type { SqlSession } from '../sql/sql-session.js';
-import { writtenStatements, type SqlStatement } from '../sql/sql-splitter.js';
-import { markOf, noteApplied, wasApplied, withMark } from './applied-patches.js';
-import { refuseLostTables } from './cluster-tables.js';
+import { splitOperatorSql, type SqlStatement } from '../sql/sql-splitter.js';
+import { patchIdOf, recordApplied, wasApplied, withPatchId } from './applied-patches.js';
+import { rejectClusterTableChanges } from './cluster-tables.js';
 
 /** The statements that a recovery writes. They are idempotent, because each sets one value of one member. */
-const OF_RECOVERY =
+const RECOVERY_STATEMENT =
   /^\s*UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*'\s*;?\s*$/;
 
 /** Whether `file` has statements that {@link applyGlobalPatch} has not run yet, or whose outcome is unknown. */
@@ -46,23 +46,24 @@ function asideOf(file: string): string {
  */
 export async function applyGlobalPatch(session: SqlSession, file: string): Promise<boolean> {
   const aside = asideOf(file);
-  const wasInterrupted = (await isPresent(aside)) && (await settle(session, file, aside));
+  const wasInterrupted =
+    (await isPresent(aside)) && (await resolveInterrupted(session, file, aside));
   let isAside = false;
-  let isRepeatable = false;
+  let isIdempotent = false;
   try {
     const text = await readWithoutLossIfPresent(file, 'it');
     if (text === undefined) return wasInterrupted;
-    refuseLostTables(text);
-    const statements = withoutTransaction(writtenStatements(text));
-    isRepeatable = statements.every(({ sql }) => OF_RECOVERY.test(sql));
+    rejectClusterTableChanges(text);
+    const statements = withoutTransaction(splitOperatorSql(text));
+    isIdempotent = statements.every(({ sql }) => RECOVERY_STATEMENT.test(sql));
     const id = randomUUID();
     await session.transaction(async () => {
-      if (!isRepeatable) await noteApplied(session, id);
+      if (!isIdempotent) await recordApplied(session, id);
       for (const { sql, returnsRows } of statements) {
         await (returnsRows ? session.query(sql) : session.execute(sql));
       }
-      if (isRepeatable) return;
-      await writeFileAtomic(file, withMark(text, id), 0o600);
+      if (isIdempotent) return;
+      await writeFileAtomic(file, withPatchId(text, id), 0o600);
       await rename(file, aside);
       isAside = true;
       await syncDirectory(path.dirname(file));
@@ -74,7 +75,7 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
       : '';
     throw new Error(`Failed to execute queries from ${file}: ${detail}${hint}`, { cause });
   }
-  await removeFileDurably(isRepeatable ? file : aside);
+  await removeFileDurably(isIdempotent ? file : aside);
   return true;
 }
 
@@ -83,8 +84,12 @@ export async function applyGlobalPatch(session: SqlSession, file: string): Promi
  *
  * @returns whether the statements took effect
  */
-async function settle(session: SqlSession, file: string, aside: string): Promise<boolean> {
-  const id = markOf((await readIfPresent(aside)) ?? '');
+async function resolveInterrupted(
+  session: SqlSession,
+  file: string,
+  aside: string,
+): Promise<boolean> {
+  const id = patchIdOf((await readIfPresent(aside)) ?? '');
   if (id === undefined || (await isPresent(file))) {
     throw new Error(
       `Failed to execute queries from ${aside}: an earlier start was interrupted while committing them. Check ` +

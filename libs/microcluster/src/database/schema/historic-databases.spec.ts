@@ -6,8 +6,8 @@ import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
 import { recordSchemaVersion } from '../tables/schema-versions.js';
-import { INTERNAL_UPDATES, INTERNAL_VERSION } from './core-schema.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { INTERNAL_MIGRATIONS, INTERNAL_VERSION } from './core-schema.js';
+import { applyMigrations } from './migrations.js';
 
 const EXTENSIONS = ['internal:runtime_extension_v1', 'internal:rename_core_endpoints', 'items'];
 const NOW = new Date('2024-10-22T11:22:33Z');
@@ -93,7 +93,7 @@ async function makeHistoric(
   external: number,
 ): Promise<void> {
   await session.transaction(async () => {
-    for (const [at, update] of INTERNAL_UPDATES.slice(0, internal).entries()) {
+    for (const [at, update] of INTERNAL_MIGRATIONS.slice(0, internal).entries()) {
       await update(session, { extensions: EXTENSIONS });
       await recordSchemaVersion(session, 'internal', at + 1, NOW);
     }
@@ -128,7 +128,7 @@ async function upgraded(
 ): Promise<unknown> {
   return sessionsOf(database.dataSource)(async (session) => {
     await past(session);
-    await applySchemaUpdates(session, { extensions: EXTENSIONS, external: EXTERNAL, now: NOW });
+    await applyMigrations(session, { extensions: EXTENSIONS, external: EXTERNAL, now: NOW });
     return factsOf(session);
   });
 }
@@ -147,11 +147,14 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   afterEach(() => historic.close());
 
   const internals = Array.from({ length: INTERNAL_VERSION }, (_, at) => at + 1);
-  it.each(internals)('migrates a database at internal version %i to the schema of a new one', async (internal) => {
-    const external = internal % (EXTERNAL.length + 1);
-    const past = (session: SqlSession) => makeHistoric(session, internal, external);
-    expect(await upgraded(historic, past)).toEqual(expected);
-  });
+  it.each(internals)(
+    'migrates a database at internal version %i to the schema of a new one',
+    async (internal) => {
+      const external = internal % (EXTERNAL.length + 1);
+      const past = (session: SqlSession) => makeHistoric(session, internal, external);
+      expect(await upgraded(historic, past)).toEqual(expected);
+    },
+  );
 
   it.each(EXTERNAL.map((_, at) => at))(
     'migrates a database from before migration 2, with %i application migrations, to the schema of a new one',

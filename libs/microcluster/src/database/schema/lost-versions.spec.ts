@@ -4,8 +4,8 @@ import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import { MembersTable } from '../tables/members-table.js';
 import { INTERNAL_VERSION } from './core-schema.js';
-import { refillVersions } from './lost-versions.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { restoreSchemaVersions } from './lost-versions.js';
+import { applyMigrations } from './migrations.js';
 
 const updates: readonly SchemaUpdate[] = ['first', 'second', 'third'].map((table) => async (db) => {
   await db.execute(`CREATE TABLE "${table}" (id INTEGER)`);
@@ -14,10 +14,12 @@ const updates: readonly SchemaUpdate[] = ['first', 'second', 'third'].map((table
 let database: OpenDatabase;
 const update = (count: number) =>
   sessionsOf(database.dataSource)((session) =>
-    applySchemaUpdates(session, { extensions: [], external: updates.slice(0, count) }),
+    applyMigrations(session, { extensions: [], external: updates.slice(0, count) }),
   );
 const refill = () =>
-  database.dataSource.transaction((manager) => refillVersions(executorOf(manager), new Date()));
+  database.dataSource.transaction((manager) =>
+    restoreSchemaVersions(executorOf(manager), new Date()),
+  );
 
 beforeEach(async () => {
   const [engine] = ENGINES;

@@ -25,7 +25,7 @@ const lowest = z.object({
  *
  * @returns the versions that were restored, or `undefined` if none were lost
  */
-export async function refillVersions(
+export async function restoreSchemaVersions(
   executor: SqlExecutor,
   now: Date,
 ): Promise<SchemaVersions | undefined> {

@@ -1,7 +1,7 @@
 /** Reads a database as records, in one transaction, which sees a single snapshot however long it takes. */
 import { StoredText } from '@microcluster/dqlite';
 import { z } from 'zod';
-import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
+import type { CallOptions, AnyConnection } from '../sql/any-connection.js';
 import {
   storedRowsQuery,
   tuplesQuery,
@@ -43,7 +43,7 @@ const objectRow = z.tuple([
  */
 export function readContents(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   return readRecords(connection, options, (selection) => readRows(connection, selection, options));
 }
@@ -51,7 +51,7 @@ export function readContents(
 /** Like {@link readContents}, but yields all rows as SQL literals. */
 export function readContentsAsLiterals(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): AsyncGenerator<Exclude<ContentsRecord, TableValues>, void, undefined> {
   return readRecords(connection, options, (selection) =>
     readLiterals(connection, selection, options),
@@ -60,7 +60,7 @@ export function readContentsAsLiterals(
 
 async function* readRecords<Rows>(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
   rowsOf: (selection: RowSelection) => AsyncIterable<Rows>,
 ): AsyncGenerator<SchemaObject | Rows | TableCounter | HeaderField, void, undefined> {
   for (const object of await schemaObjects(connection, options)) {
@@ -77,7 +77,7 @@ async function* readRecords<Rows>(
 export async function selectWholeTable(
   connection: AnyConnection,
   table: string,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<RowSelection> {
   const shape = await tableShape(connection, table, options);
   return { table, columns: copiedColumns(shape), rowid: shape.rowid };
@@ -86,7 +86,7 @@ export async function selectWholeTable(
 /** The objects that have a CREATE statement, in creation order. */
 export async function schemaObjects(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<SchemaObject[]> {
   const { rows } = await connection.run(
     `SELECT type, name, tbl_name, sql FROM sqlite_master
@@ -104,7 +104,7 @@ export async function schemaObjects(
 /** Whether the database has the table of AUTOINCREMENT counters. */
 export async function hasSequences(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<boolean> {
   const { rows } = await connection.run(
     `SELECT count(*) FROM sqlite_master WHERE name = '${SEQUENCES}'`,
@@ -118,7 +118,7 @@ export async function hasSequences(
 export async function* readRows(
   connection: AnyConnection,
   selection: RowSelection,
-  options: CallLimits,
+  options: CallOptions,
 ): AsyncGenerator<TableValues | TableRows, void, undefined> {
   const query = storedRowsQuery(selection);
   if (query === undefined) {
@@ -135,7 +135,7 @@ export async function* readRows(
 async function* readLiterals(
   connection: AnyConnection,
   selection: RowSelection,
-  options: CallLimits,
+  options: CallOptions,
 ): AsyncGenerator<TableRows, void, undefined> {
   const { table, columns, rowid } = selection;
   const hasImplicitRowid = rowid?.isImplicit === true;
@@ -179,7 +179,7 @@ function bytesOf(row: readonly StoredValue[]): number {
 /** The AUTOINCREMENT counters. SQLite reads a counter as an integer, whatever storage class an UPDATE has given it. */
 export async function readCounters(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<TableCounter[]> {
   if (!(await hasSequences(connection, options))) return [];
   const { rows } = await connection.run(
@@ -196,7 +196,7 @@ export async function readCounters(
 
 export async function readHeaderFields(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<HeaderField[]> {
   const fields: HeaderField[] = [];
   for (const name of HEADER_FIELDS) {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 import { checkVersions } from './check-versions.js';
-import { INTERNAL_UPDATES, INTERNAL_VERSION } from './core-schema.js';
+import { INTERNAL_MIGRATIONS, INTERNAL_VERSION } from './core-schema.js';
 import { exchangeReleases, storedVersions } from './release-exchange.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { applyMigrations } from './migrations.js';
 
 const VERSIONS = { internal: INTERNAL_VERSION, external: 1 };
 const TARGET = { extensions: ['a', 'b'], external: [async (): Promise<void> => undefined] };
@@ -40,7 +40,7 @@ async function expectUpgrade(): Promise<void> {
   expect(await start('b')).toEqual({ kind: 'proceed' });
   expect(await start('a')).toEqual({ kind: 'proceed' });
 
-  await applySchemaUpdates(session, TARGET);
+  await applyMigrations(session, TARGET);
 
   expect(await start('a')).toEqual({ kind: 'proceed' });
   expect(
@@ -55,14 +55,14 @@ async function expectUpgrade(): Promise<void> {
 
 describe.each([2, 3, 4, 5, 6])('a cluster at internal version %i', (version) => {
   it('waits for its last member, then proceeds', async () => {
-    for (const [index, update] of INTERNAL_UPDATES.slice(0, Math.min(version, 4)).entries()) {
+    for (const [index, update] of INTERNAL_MIGRATIONS.slice(0, Math.min(version, 4)).entries()) {
       await update(session, TARGET);
       await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
         index + 1,
       ]);
     }
     await insertMembers('schema_internal, schema_external', `${version}, 0`);
-    for (const [index, update] of INTERNAL_UPDATES.slice(4, version).entries()) {
+    for (const [index, update] of INTERNAL_MIGRATIONS.slice(4, version).entries()) {
       await update(session, TARGET);
       await session.execute('INSERT INTO schemas (version, type, updated_at) VALUES (?, 0, 0)', [
         index + 5,
@@ -112,7 +112,7 @@ describe('a cluster from before migration 2', () => {
 });
 
 it('fails the start of a member whose row was deleted', async () => {
-  await applySchemaUpdates(session, TARGET);
+  await applyMigrations(session, TARGET);
 
   await expect(start('a')).rejects.toThrow(/Updated 0 rows instead of 1/);
 });

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { decodeExtensionsCell } from '../../protocol/extensions-cell.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
-import { ownRowMissing } from '../sql/database-errors.js';
+import { localRowMissing } from '../sql/database-errors.js';
 import { decodeTime } from '../sql/sql-time.js';
 import { MembersTable } from '../tables/members-table.js';
 import type { SchemaVersions } from '../tables/schema-versions.js';
@@ -14,7 +14,7 @@ import { createSplitMembers, SPLIT_MEMBER_COLUMNS } from '../tables/split-member
 import type { MemberRelease, Release } from './check-versions.js';
 
 /** The release that this member runs. */
-export interface OwnRelease extends Release {
+export interface LocalRelease extends Release {
   readonly name: string;
 }
 
@@ -29,18 +29,18 @@ export interface OwnRelease extends Release {
  */
 export async function exchangeReleases(
   executor: SqlExecutor,
-  own: OwnRelease,
+  local: LocalRelease,
 ): Promise<MemberRelease[]> {
   if ((await columnsOf(executor, 'core_cluster_members')).size > 0) {
     const members = new MembersTable(executor);
-    await members.updateRelease(own.name, own.versions, own.extensions);
+    await members.updateRelease(local.name, local.versions, local.extensions);
     return members.list();
   }
   const columns = await columnsOf(executor, 'internal_cluster_members');
   if (columns.has('schema_internal'))
-    return exchange(executor, own, 'internal_cluster_members', columns);
+    return exchange(executor, local, 'internal_cluster_members', columns);
   await createSideTable(executor);
-  return exchange(executor, own, SIDE_TABLE, columns);
+  return exchange(executor, local, SIDE_TABLE, columns);
 }
 
 /**
@@ -96,15 +96,15 @@ const releaseRow = z
 /** Only reads the extensions. Migration 4 gives all members the same list, so that the cluster waits only once. */
 async function exchange(
   executor: SqlExecutor,
-  own: OwnRelease,
+  local: LocalRelease,
   table: string,
   columns: ReadonlySet<unknown>,
 ): Promise<MemberRelease[]> {
   const { affected } = await executor.execute(
     `UPDATE ${table} SET schema_internal = ?, schema_external = ? WHERE name = ?`,
-    [own.versions.internal, own.versions.external, own.name],
+    [local.versions.internal, local.versions.external, local.name],
   );
-  if (affected !== 1) throw ownRowMissing(own.name);
+  if (affected !== 1) throw localRowMissing(local.name);
   const extensions = columns.has('api_extensions') ? ', api_extensions' : '';
   const rows = await executor.query(
     `SELECT id, name, role, heartbeat, schema_internal, schema_external${extensions} FROM ${table} ORDER BY name`,

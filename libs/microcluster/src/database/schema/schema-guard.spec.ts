@@ -6,8 +6,8 @@ import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { encodeTime } from '../sql/sql-time.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
 import { INTERNAL_VERSION } from './core-schema.js';
-import { guardSchema, isRefusedByGuard } from './schema-guard.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { guardSchema, isRejectedByGuard } from './schema-guard.js';
+import { applyMigrations } from './migrations.js';
 
 const updates: readonly SchemaUpdate[] = ['first', 'second', 'third'].map((table) => async (db) => {
   await db.execute(`CREATE TABLE "${table}" (id INTEGER)`);
@@ -17,7 +17,7 @@ describe.each(ENGINES)('a guarded schema on $name', ({ open }) => {
   let database: OpenDatabase;
   const update = (count: number) =>
     sessionsOf(database.dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: [], external: updates.slice(0, count) }),
+      applyMigrations(session, { extensions: [], external: updates.slice(0, count) }),
     );
   const addMember = (name: string, version: number, heartbeat: Date) =>
     database.engine.run(
@@ -43,7 +43,7 @@ describe.each(ENGINES)('a guarded schema on $name', ({ open }) => {
     expect(failure).toMatchObject({
       message: expect.stringContaining('a member has gone back to an older release'),
     });
-    expect(isRefusedByGuard(failure)).toBe(true);
+    expect(isRejectedByGuard(failure)).toBe(true);
     const { rows } = await database.engine.run(
       `SELECT name FROM sqlite_master WHERE name = 'second'`,
     );

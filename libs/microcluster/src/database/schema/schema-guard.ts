@@ -1,12 +1,13 @@
 /** Prevents any member, including a Go member, from migrating a schema that another member still uses. */
 import { zeroTime } from '../../protocol/time.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
-import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
+import type { CallOptions, AnyConnection } from '../sql/any-connection.js';
 import { encodeTime } from '../sql/sql-time.js';
 
 const NAME = 'core_schema_guard';
 /** The error of a blocked migration. It is stored in the trigger and matched by other members, so do not change it. */
-const REFUSAL = 'a member has gone back to an older release, and works with the present schema';
+const GUARD_MESSAGE =
+  'a member has gone back to an older release, and works with the present schema';
 
 /**
  * Installs a trigger that rejects a migration unless all members have announced it. A member needs this when it
@@ -21,22 +22,22 @@ export async function guardSchema(executor: SqlExecutor): Promise<void> {
        WHEN EXISTS (SELECT 1 FROM core_cluster_members
          WHERE CASE new.type WHEN 0 THEN schema_internal ELSE schema_external END < new.version
            AND (id = 1 OR heartbeat <> '${encodeTime(zeroTime())}'))
-       BEGIN SELECT RAISE(ABORT, '${REFUSAL}'); END`,
+       BEGIN SELECT RAISE(ABORT, '${GUARD_MESSAGE}'); END`,
   );
 }
 
 /** Removes the trigger from a copy of the database, which no member uses. */
 export async function removeSchemaGuard(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   await connection.run(`DROP TRIGGER IF EXISTS ${NAME}`, [], options);
 }
 
 /** Whether a migration failed because a member has rolled back to its previous release. */
-export function isRefusedByGuard(error: unknown): boolean {
+export function isRejectedByGuard(error: unknown): boolean {
   for (let current = error; current instanceof Error; current = current.cause) {
-    if (current.message.includes(REFUSAL)) return true;
+    if (current.message.includes(GUARD_MESSAGE)) return true;
   }
   return false;
 }

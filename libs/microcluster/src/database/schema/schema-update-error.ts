@@ -34,8 +34,8 @@ export class SchemaUpdateError extends Error {
   }
 
   /** The database has migrations that this release does not know. */
-  static tooNew(kind: SchemaKind, have: number, want: number): SchemaUpdateError {
-    const message = `Schema version ${have} is more recent than expected ${want} (${kind}); start a newer release of this program`;
-    return new SchemaUpdateError(message, kind, have, false);
+  static tooNew(kind: SchemaKind, actual: number, expected: number): SchemaUpdateError {
+    const message = `Schema version ${actual} is more recent than expected ${expected} (${kind}); start a newer release of this program`;
+    return new SchemaUpdateError(message, kind, actual, false);
   }
 }

@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SqliteEngine } from '@microcluster/dqlite';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { applyMigrations } from './migrations.js';
 import { dumpDatabase } from './sql-dump.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 
@@ -86,7 +86,7 @@ async function run(...statements: string[]): Promise<void> {
 
 describe('the core tables', () => {
   it('have the specified layout', async () => {
-    await applySchemaUpdates(session, {
+    await applyMigrations(session, {
       extensions: INTERNAL_EXTENSIONS,
       external: [],
       now: new Date(1_729_596_153_000),
@@ -116,7 +116,7 @@ describe('the core tables', () => {
   });
 
   it('are dumped without rows if schemaOnly is set', async () => {
-    await applySchemaUpdates(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+    await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
 
     const text = await dump(true);
     expect(text).toMatch(

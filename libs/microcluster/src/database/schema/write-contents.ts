@@ -1,6 +1,6 @@
 /** Builds a database from its records, in the caller's transaction. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import type { CallLimits, AnyConnection } from '../sql/any-connection.js';
+import type { CallOptions, AnyConnection } from '../sql/any-connection.js';
 import { foldName, quoteName } from '../sql/sql-literals.js';
 import { splitStatements } from '../sql/sql-splitter.js';
 import type { StoredValue } from '../sql/table-rows.js';
@@ -37,7 +37,7 @@ export async function writeContents(
   connection: AnyConnection,
   records: AsyncIterable<ContentsRecord>,
   isWanted: (table: string) => boolean,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<WrittenContents> {
   let present = await tableNames(connection, options);
   const tables: string[] = [];
@@ -65,7 +65,7 @@ export async function writeContents(
 export async function dropContents(
   connection: AnyConnection,
   isWanted: (table: string) => boolean,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   const objects = (await schemaObjects(connection, options)).filter(({ table }) => isWanted(table));
   // Drop views first, because they may refer to tables. Dropping a virtual table also drops its shadow tables.
@@ -83,14 +83,14 @@ export async function dropContents(
 export function insertRows(
   connection: AnyConnection,
   record: TableValues | TableRows,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<number> {
   return record.kind === 'values'
     ? insertValues(connection, record, options)
     : insertLiterals(connection, record, options);
 }
 
-async function tableNames(connection: AnyConnection, options: CallLimits): Promise<Set<string>> {
+async function tableNames(connection: AnyConnection, options: CallOptions): Promise<Set<string>> {
   const objects = await schemaObjects(connection, options);
   return new Set(objects.filter(({ type }) => type === 'table').map(({ name }) => foldName(name)));
 }
@@ -100,7 +100,7 @@ async function createTable(
   connection: AnyConnection,
   table: SchemaObject,
   present: ReadonlySet<string>,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   if (present.has(foldName(table.name))) {
     await connection.run(`DELETE FROM ${quoteName(table.name)}`, [], options);
@@ -112,7 +112,7 @@ async function createTable(
 async function create(
   connection: AnyConnection,
   object: SchemaObject,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   const { type, name, sql } = object;
   const statements = splitStatements(sql);
@@ -129,7 +129,7 @@ async function create(
 async function isPresent(
   connection: AnyConnection,
   { type, name, table }: SchemaObject,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<boolean> {
   const { rows } = await connection.run(
     'SELECT count(*) FROM sqlite_master WHERE type = ? AND name = ? AND tbl_name = ? COLLATE NOCASE',
@@ -143,7 +143,7 @@ async function isPresent(
 async function insertValues(
   connection: AnyConnection,
   { table, columns, rows }: TableValues,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<number> {
   const { usualParameters = USUAL_PARAMETERS } = connection;
   const most = Math.max(1, Math.floor(usualParameters / columns.length));
@@ -162,7 +162,7 @@ async function insertValues(
 async function insertLiterals(
   connection: AnyConnection,
   { table, columns, rows }: TableRows,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<number> {
   if (rows.length === 0) return 0;
   const names = columns.map(quoteName).join(',');
@@ -182,7 +182,7 @@ export async function replaceCounters(
   connection: AnyConnection,
   tables: readonly string[],
   counters: readonly TableCounter[],
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   if (!(await hasSequences(connection, options))) return;
   for (const table of new Set([...tables, ...counters.map((counter) => counter.table)])) {
@@ -200,7 +200,7 @@ export async function replaceCounters(
 async function setHeaderField(
   connection: AnyConnection,
   { name, value }: HeaderField,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   await connection.run(`PRAGMA ${name} = ${value}`, [], options);
 }

@@ -3,7 +3,7 @@ import type { SqlParameter } from '@microcluster/dqlite';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
 /** The signal and deadline of one call. */
-export interface CallLimits {
+export interface CallOptions {
   readonly signal?: AbortSignal;
   /** The timeout of the call. Default: the engine's. */
   readonly deadlineMs?: number;
@@ -24,22 +24,22 @@ export type BoundValue = Exclude<SqlParameter, boolean | Date>;
 export interface AnyConnection {
   /** The preferred number of parameters per statement. Default: a number that every dqlite server accepts. */
   readonly usualParameters?: number;
-  run(sql: string, parameters?: readonly BoundValue[], options?: CallLimits): Promise<AnyResult>;
+  run(sql: string, parameters?: readonly BoundValue[], options?: CallOptions): Promise<AnyResult>;
   stream(
     sql: string,
     parameters?: readonly BoundValue[],
-    options?: CallLimits,
+    options?: CallOptions,
   ): AsyncIterable<Record<string, unknown>>;
-  begin(mode: 'immediate' | 'deferred', options?: CallLimits): Promise<void>;
-  commit(options?: CallLimits): Promise<void>;
-  rollback(options?: CallLimits): Promise<void>;
+  begin(mode: 'immediate' | 'deferred', options?: CallOptions): Promise<void>;
+  commit(options?: CallOptions): Promise<void>;
+  rollback(options?: CallOptions): Promise<void>;
   /** Rolls back any open transaction. If `error` is given, the connection is not reused. */
   release(error?: Error): Promise<void>;
 }
 
 /** A source of connections, such as an engine. */
 export interface ConnectionSource {
-  acquire(options?: CallLimits): Promise<AnyConnection>;
+  acquire(options?: CallOptions): Promise<AnyConnection>;
 }
 
 /** Runs `work` with a connection from `engine`, and always releases it. */
@@ -59,7 +59,7 @@ export async function withConnection<T>(
 /** An executor that returns rows as objects keyed by column name. */
 export function executorOn(
   connection: AnyConnection,
-  options: CallLimits,
+  options: CallOptions,
 ): Pick<SqlExecutor, 'query' | 'execute'> {
   return {
     async query(sql) {

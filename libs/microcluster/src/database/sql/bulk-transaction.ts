@@ -1,9 +1,9 @@
 /** A write transaction for loading whole tables in any order. */
 import type { SqlConnection, SqlEngine } from '@microcluster/dqlite';
-import type { CallLimits } from './any-connection.js';
+import type { CallOptions } from './any-connection.js';
 
 /** How long a statement that reads, writes or commits whole tables may take, in milliseconds. */
-export const BULK_STATEMENT_LIMIT_MS = 60 * 60_000;
+export const BULK_STATEMENT_TIMEOUT_MS = 60 * 60_000;
 
 /**
  * Runs `work` in one transaction in which foreign keys are not enforced, so `work` must check them. The transaction is
@@ -12,16 +12,16 @@ export const BULK_STATEMENT_LIMIT_MS = 60 * 60_000;
 export async function inBulkTransaction<T>(
   engine: SqlEngine,
   signal: AbortSignal,
-  work: (connection: SqlConnection, limits: CallLimits) => Promise<T>,
+  work: (connection: SqlConnection, callOptions: CallOptions) => Promise<T>,
 ): Promise<T> {
-  const limits = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const callOptions = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const connection = await engine.acquire({ signal });
   try {
     // Has no effect within a transaction.
-    await connection.run('PRAGMA foreign_keys = OFF', [], limits);
-    await connection.begin('immediate', limits);
-    const result = await work(connection, limits);
-    await connection.commit(limits);
+    await connection.run('PRAGMA foreign_keys = OFF', [], callOptions);
+    await connection.begin('immediate', callOptions);
+    const result = await work(connection, callOptions);
+    await connection.commit(callOptions);
     return result;
   } catch (error) {
     await connection.rollback().catch(() => undefined);

@@ -15,7 +15,7 @@ export function memberNotFound(): MicroclusterError {
 }
 
 /** This member has no row, because it was removed while it was offline. Its start fails. */
-export function ownRowMissing(name: string): MicroclusterError {
+export function localRowMissing(name: string): MicroclusterError {
   const reason = `Failed to update schema version when joining cluster: Updated 0 rows instead of 1 (member "${name}" is not in the member table)`;
   return new MicroclusterError('FAILED', { reason });
 }

@@ -45,7 +45,11 @@ it.each(['utf8', 'utf16le'] as const)(
 it.each([
   ['an unclosed quote', Buffer.from(`a;\nb ';${'c;'.repeat(50)}`), 'on line 2 is longer than 40'],
   ['Latin-1', Buffer.from(`a;\nb;\nc;\n'é';`, 'latin1'), 'is not UTF-8 (line 4)'],
-  ['a comment that hides lines', Buffer.from('a; -- note\rb;\r'), 'carriage returns (CR) as line endings'],
+  [
+    'a comment that hides lines',
+    Buffer.from('a; -- note\rb;\r'),
+    'carriage returns (CR) as line endings',
+  ],
 ])('rejects %s', async (_what, script, message) => {
   await expect(split(script, 5, 40)).rejects.toThrow(message);
 });

@@ -1,7 +1,7 @@
 /** Splits a script of any size into statements, holding only a part of it in memory. */
 import { splitStatements, type StatementText } from '@microcluster/dqlite/internal';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
-import { refuseHiddenLines } from './sql-splitter.js';
+import { rejectHiddenLines } from './sql-splitter.js';
 
 /** In characters. A statement is held in memory with all of its tokens. */
 const MAX_STATEMENT_LENGTH = 16 * 1024 * 1024;
@@ -14,7 +14,7 @@ export interface ScriptStatement extends StatementText {
 /**
  * Yields the statements of the script in `chunks`, regardless of where the chunk boundaries fall.
  *
- * @throws InvalidValueError if a statement is too long, or as {@link refuseHiddenLines} does
+ * @throws InvalidValueError if a statement is too long, or as {@link rejectHiddenLines} does
  */
 export async function* scriptStatements(
   chunks: AsyncIterable<string>,
@@ -40,7 +40,7 @@ export async function* scriptStatements(
   for await (const chunk of chunks) {
     pending += chunk;
     if (pending.length < splitAt) continue;
-    refuseHiddenLines(pending);
+    rejectHiddenLines(pending);
     // The last statement may continue in the next chunk.
     yield* take(splitStatements(pending).slice(0, -1));
     if (pending.length > maxLength) {
@@ -52,7 +52,7 @@ export async function* scriptStatements(
     // Doubling keeps the work linear when one statement spans many chunks.
     splitAt = Math.min(2 * pending.length, maxLength);
   }
-  refuseHiddenLines(pending);
+  rejectHiddenLines(pending);
   yield* take(splitStatements(pending));
 }
 

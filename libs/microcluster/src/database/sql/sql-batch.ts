@@ -6,10 +6,10 @@ import { formatTime } from '../../protocol/time.js';
 import {
   withConnection,
   type AnyConnection,
-  type CallLimits,
+  type CallOptions,
   type ConnectionSource,
 } from './any-connection.js';
-import { writtenStatements, type SqlStatement } from './sql-splitter.js';
+import { splitOperatorSql, type SqlStatement } from './sql-splitter.js';
 
 /** The options of a batch. */
 export interface SqlBatchOptions {
@@ -35,7 +35,7 @@ export async function runSqlBatch(
   options: SqlBatchOptions,
 ): Promise<SqlBatch> {
   if (query === '') throw badRequest('No query provided');
-  const statements = writtenStatements(query);
+  const statements = splitOperatorSql(query);
   if (statements.length === 0) return { Results: null };
   return withConnection(engine, options.signal, async (connection) => {
     const batch = new BatchRun(
@@ -62,12 +62,12 @@ export class BatchRun {
   /** @param single whether all statements run in one transaction */
   constructor(
     private readonly connection: AnyConnection,
-    private readonly limits: CallLimits,
+    private readonly callOptions: CallOptions,
     private readonly single: boolean,
   ) {}
 
   async start(): Promise<void> {
-    if (this.single) await this.connection.begin('immediate', this.limits);
+    if (this.single) await this.connection.begin('immediate', this.callOptions);
   }
 
   /** @param position the statement's position in the batch, for the error message */
@@ -80,7 +80,7 @@ export class BatchRun {
   }
 
   async finish(): Promise<void> {
-    if (this.single) await this.connection.commit(this.limits);
+    if (this.single) await this.connection.commit(this.callOptions);
     else if (this.inTransaction) {
       throw badRequest(
         'The query leaves its transaction open, so it was rolled back; end it with COMMIT',
@@ -89,7 +89,7 @@ export class BatchRun {
   }
 
   private async step(statement: SqlStatement): Promise<SqlResult> {
-    const { limits, connection } = this;
+    const { callOptions, connection } = this;
     switch (controlOf(statement)) {
       case 'begin':
         if (this.single || this.inTransaction) {
@@ -97,19 +97,19 @@ export class BatchRun {
         }
         await connection.begin(
           statement.opening[1] === 'DEFERRED' ? 'deferred' : 'immediate',
-          limits,
+          callOptions,
         );
         this.inTransaction = true;
         return NOTHING;
       case 'commit':
         this.requireTransaction('commit');
-        await connection.commit(limits);
+        await connection.commit(callOptions);
         this.hasCommitted = true;
         this.inTransaction = false;
         return NOTHING;
       case 'rollback':
         this.requireTransaction('rollback');
-        await connection.rollback(limits);
+        await connection.rollback(callOptions);
         this.inTransaction = false;
         return NOTHING;
       case 'savepoint':
@@ -119,7 +119,7 @@ export class BatchRun {
         break;
       case undefined:
     }
-    const { columns, rows, rowsAffected } = await connection.run(statement.sql, [], limits);
+    const { columns, rows, rowsAffected } = await connection.run(statement.sql, [], callOptions);
     this.hasCommitted ||= !this.single && !this.inTransaction && !statement.returnsRows;
     if (!statement.returnsRows) return { ...NOTHING, rows_affected: rowsAffected };
     const cells = rows.map((row) => row.map(jsonCell));

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { splitStatements, writtenStatements } from './sql-splitter.js';
+import { splitStatements, splitOperatorSql } from './sql-splitter.js';
 
 function texts(sql: string): string[] {
   return splitStatements(sql).map((statement) => statement.sql);
@@ -111,7 +111,7 @@ describe('SQL written by an operator', () => {
     'SELECT 1; -- one\rSELECT 2',
     'SELECT 1, -- one\r2;\nSELECT 3',
   ])('is rejected if a comment hides the following lines: %j', (text) => {
-    expect(() => writtenStatements(text)).toThrow('Unix line endings');
+    expect(() => splitOperatorSql(text)).toThrow('Unix line endings');
   });
 
   it.each([
@@ -120,6 +120,6 @@ describe('SQL written by an operator', () => {
     ['SELECT 1;\rSELECT 2;\r', 2],
     ['SELECT 1 -- one\r', 1],
   ])('is split if no comment hides a line: %j', (text, count) => {
-    expect(writtenStatements(text)).toHaveLength(count);
+    expect(splitOperatorSql(text)).toHaveLength(count);
   });
 });

@@ -32,10 +32,10 @@ export function describeStatement({ sql, tokens }: StatementText): SqlStatement 
 /**
  * Like {@link splitStatements}, for SQL written by an operator.
  *
- * @throws InvalidValueError as {@link refuseHiddenLines} does
+ * @throws InvalidValueError as {@link rejectHiddenLines} does
  */
-export function writtenStatements(text: string): SqlStatement[] {
-  refuseHiddenLines(text);
+export function splitOperatorSql(text: string): SqlStatement[] {
+  rejectHiddenLines(text);
   return splitStatements(text);
 }
 
@@ -43,7 +43,7 @@ export function writtenStatements(text: string): SqlStatement[] {
  * @throws InvalidValueError if a line comment ends with a lone carriage return. SQLite would treat the following lines
  * as part of the comment.
  */
-export function refuseHiddenLines(text: string): void {
+export function rejectHiddenLines(text: string): void {
   if (!hidesLines(text)) return;
   throw new InvalidValueError(
     'the SQL has carriage returns (CR) as line endings, so a comment hides the lines after it. Save it with ' +

@@ -23,7 +23,7 @@ export interface RowsQuery<Item> {
 export type StoredValue = null | number | bigint | Buffer | StoredText | StoredReal;
 
 /** A dqlite response has room for about 500 column names (dqlite-protocol.md, "Results"). */
-const MOST_VALUES = 400;
+const MAX_VALUE_COLUMNS = 400;
 /** The storage classes of this many columns fit into a 53-bit integer, at two bits each. */
 const CLASSES = 26;
 const TEXT = 1;
@@ -36,7 +36,7 @@ const REAL = 2;
  */
 export function storedRowsQuery(selection: RowSelection): RowsQuery<StoredValue[]> | undefined {
   const { columns } = selection;
-  if (columns.length > MOST_VALUES) return undefined;
+  if (columns.length > MAX_VALUE_COLUMNS) return undefined;
   const cells = columns.map((column, at) => {
     const cell = quoteAlways(column);
     return `CASE typeof(${cell}) WHEN 'text' THEN CAST(${cell} AS BLOB) ELSE ${cell} END AS c${at}`;

@@ -1,6 +1,6 @@
 /** The columns of a table, and how SQL addresses its rowid. */
 import { z } from 'zod';
-import type { AnyConnection, CallLimits } from './any-connection.js';
+import type { AnyConnection, CallOptions } from './any-connection.js';
 import { foldName } from './sql-literals.js';
 
 export interface TableColumn {
@@ -31,7 +31,7 @@ const columnRow = z.tuple([z.string(), z.string(), z.coerce.number(), z.coerce.n
 export async function tableShape(
   connection: AnyConnection,
   table: string,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<TableShape> {
   const { rows } = await connection.run(
     'SELECT name, type, hidden, pk FROM pragma_table_xinfo(?)',
@@ -67,7 +67,7 @@ export function copiedColumns({ columns, rowid }: TableShape): string[] {
 async function primaryKeyIndex(
   connection: AnyConnection,
   table: string,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<'none' | 'separate' | 'table'> {
   const { rows } = await connection.run(
     `SELECT master.name IS NULL FROM pragma_index_list(?) AS list

@@ -30,7 +30,7 @@ const rowSchema = z.object({
 });
 
 /** The number of records to keep. The oldest are deleted first. */
-const REMEMBERED = 100;
+const MAX_RECORDS = 100;
 
 /**
  * Go members do not use this table, and it is not part of any schema version. It is created with its first row, so it
@@ -65,7 +65,7 @@ export class ExposedKeysTable {
     );
     await this.executor.execute(
       'DELETE FROM core_exposed_keys WHERE id <= (SELECT MAX(id) FROM core_exposed_keys) - ?',
-      [REMEMBERED],
+      [MAX_RECORDS],
     );
   }
 

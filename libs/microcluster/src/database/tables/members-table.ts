@@ -5,7 +5,7 @@ import { decodeExtensionsCell, encodeExtensionsCell } from '../../protocol/exten
 import { zeroTime } from '../../protocol/time.js';
 import type { SqlExecutor, SqlInput } from '../../settings/schema-update.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { memberExists, memberNotFound, ownRowMissing } from '../sql/database-errors.js';
+import { memberExists, memberNotFound, localRowMissing } from '../sql/database-errors.js';
 import { decodeTime, encodeTime } from '../sql/sql-time.js';
 import type { SchemaVersions } from './schema-versions.js';
 
@@ -170,7 +170,7 @@ export class MembersTable {
       `UPDATE core_cluster_members SET schema_internal = ?, schema_external = ?, api_extensions = ? WHERE name = ?`,
       [versions.internal, versions.external, encodeExtensionsCell(extensions), name],
     );
-    if (affected !== 1) throw ownRowMissing(name);
+    if (affected !== 1) throw localRowMissing(name);
   }
 
   /** Replaces the PEM certificate of the row with this id. @throws MicroclusterError 404 if there is no such row */

@@ -24,7 +24,7 @@ const rowSchema = z
   }));
 
 /** The number of finished removals to keep. The oldest are deleted first. */
-const REMEMBERED = 1000;
+const MAX_RECORDS = 1000;
 
 /**
  * Removal records by member name. Go members do not use this table, and it is not part of any schema version. It is
@@ -68,7 +68,7 @@ export class RemovalsTable {
     await this.executor.execute('UPDATE core_member_removals SET done = 1 WHERE name = ?', [name]);
     await this.remove(
       'done = 1 AND id <= (SELECT MAX(id) FROM core_member_removals) - ?',
-      REMEMBERED,
+      MAX_RECORDS,
     );
   }
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { INTERNAL_EXTENSIONS } from '../../protocol/extensions.js';
-import { applySchemaUpdates } from '../schema/schema-updates.js';
+import { applyMigrations } from '../schema/migrations.js';
 import { openFixtureSession, type FixtureSession } from '../sql/sqlite-session.fixture.js';
 import { MembersTable, type NewMember } from './members-table.js';
 import { TokensTable, type StoredToken } from './tokens-table.js';
@@ -15,7 +15,7 @@ let members: MembersTable;
 
 beforeEach(async () => {
   session = await openFixtureSession();
-  await applySchemaUpdates(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
+  await applyMigrations(session, { extensions: INTERNAL_EXTENSIONS, external: [] });
   tokens = new TokensTable(session);
   members = new MembersTable(session);
 });
@@ -225,7 +225,7 @@ describe('using a token', () => {
     await members.remove('a');
 
     await expect(admit('secret-a', joiner('a', 'new-cert'))).rejects.toMatchObject(NOT_FOUND);
-    await tokens.settle();
+    await tokens.reconcile();
     expect(await tokens.list(NOW)).toEqual([]);
   });
 
@@ -264,7 +264,7 @@ describe('reconciling reservations', () => {
     await becomeVoter('a');
     await members.remove('bb');
 
-    await tokens.settle();
+    await tokens.reconcile();
 
     expect(await tokens.list(NOW)).toEqual([]);
     const reserved = await session.query('SELECT name FROM core_token_reservations');
@@ -272,7 +272,7 @@ describe('reconciling reservations', () => {
   });
 
   it('does nothing in a database that has never had a reservation', async () => {
-    await tokens.settle();
+    await tokens.reconcile();
 
     const tables = await session.query(
       `SELECT name FROM sqlite_master WHERE name LIKE '%reservation%'`,

@@ -173,7 +173,7 @@ export class TokensTable {
    * has joined, a member without a row was removed, and any other is still joining. The role is no evidence: a member
    * gets one as soon as it is in dqlite, while its join can still fail.
    */
-  async settle(): Promise<void> {
+  async reconcile(): Promise<void> {
     for (const { certificate } of await this.reservations.list()) {
       const holder = await this.members.byCertificate(certificate);
       if (holder === undefined || !isZeroTime(holder.heartbeat)) await this.confirm(certificate);

@@ -22,7 +22,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import type { SchemaObject } from '../../database/schema/contents.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
 import type { ExternalUpdate, SchemaUpdate } from '../../settings/schema-update.js';
 import { writeBackupFile } from './write-backup-file.js';
@@ -58,7 +58,7 @@ async function migrate(
   updates: readonly ExternalUpdate[] = external,
 ): Promise<void> {
   await sessionsOf(dataSource)((session) =>
-    applySchemaUpdates(session, { extensions: [], external: updates }),
+    applyMigrations(session, { extensions: [], external: updates }),
   );
 }
 

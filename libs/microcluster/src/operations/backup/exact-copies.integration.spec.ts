@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
 import { moveToDqlite } from '../../database/engine/move-to-dqlite.js';
-import { openSolitaryNode } from '../../database/engine/solitary-node.js';
+import { openStandaloneNode } from '../../database/engine/standalone-node.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import {
   describeDatabase,
@@ -17,13 +17,13 @@ import {
   type GeneratedDatabase,
 } from '../../database/schema/generated-database.fixture.js';
 import { readContents } from '../../database/schema/read-contents.js';
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import { dumpDatabase } from '../../database/schema/sql-dump.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { dropContents } from '../../database/schema/write-contents.js';
 import { withConnection } from '../../database/sql/any-connection.js';
 import { sessionsOf } from '../../database/sql/typeorm-session.js';
-import { withCopy } from '../../database/update-trial/copy-of-data.js';
+import { withCopy } from '../../database/migration-dry-run/database-copy.js';
 import { importDatabase } from '../import/import-database.js';
 import { restoreBackup } from './restore-backup.js';
 import { takeBackup } from './take-backup.js';
@@ -86,7 +86,7 @@ describe.each(ENGINES)('on $name', ({ name, open }) => {
     database = await open();
     ({ engine } = database);
     await sessionsOf(database.dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: [], external: [] }),
+      applyMigrations(session, { extensions: [], external: [] }),
     );
   });
   afterAll(() => database.close());
@@ -165,7 +165,7 @@ it.skipIf(ENGINES.length < 2)('a database that has moved to dqlite equals the or
     const file = path.join(directory, 'embedded.db');
     const original = await withFile(file, (embedded) => create(embedded, generated));
     await moveToDqlite({ directory, address: ADDRESS, signal });
-    const node = await openSolitaryNode(directory, ADDRESS, signal);
+    const node = await openStandaloneNode(directory, ADDRESS, signal);
     expect(await describeAll(node.sql, generated).finally(() => node.close())).toEqual(original);
   }),
 );

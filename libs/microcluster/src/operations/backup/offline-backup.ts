@@ -9,9 +9,9 @@ import {
   type SqlEngine,
 } from '@microcluster/dqlite';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
-import { isMoveDecided, moveToDqlite } from '../../database/engine/move-to-dqlite.js';
+import { isMoveCommitted, moveToDqlite } from '../../database/engine/move-to-dqlite.js';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
-import { openSolitaryNode } from '../../database/engine/solitary-node.js';
+import { openStandaloneNode } from '../../database/engine/standalone-node.js';
 import { EMBEDDED_FILE, requireEmbeddedFile } from '../../database/engine/sqlite-runtime.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { readDaemonConfigFile } from '../../state/daemon-config.js';
@@ -88,7 +88,7 @@ interface OpenCopy {
 /** A spare has no data, or old data from when it had another role. */
 async function requireLocalData(database: string): Promise<void> {
   if ((await recordedEngine(database)) === 'sqlite') {
-    if (!(await isMoveDecided(database))) requireEmbeddedFile(database);
+    if (!(await isMoveCommitted(database))) requireEmbeddedFile(database);
     return;
   }
   const files = new NodeDirectory(database);
@@ -105,7 +105,7 @@ async function openCopy(
 ): Promise<OpenCopy> {
   const isEmbedded = (await recordedEngine(directory)) === 'sqlite';
   // The embedded database may have been put aside already.
-  if (isEmbedded && (await isMoveDecided(directory))) {
+  if (isEmbedded && (await isMoveCommitted(directory))) {
     await moveToDqlite({ directory, address, signal });
   } else if (isEmbedded) {
     const sql = new SqliteEngine({ file: path.join(directory, EMBEDDED_FILE) });
@@ -123,5 +123,5 @@ async function openCopy(
     host: new DqliteProcess(),
     members: [{ ...own, role: 'voter' }],
   });
-  return openSolitaryNode(directory, own.address, signal);
+  return openStandaloneNode(directory, own.address, signal);
 }

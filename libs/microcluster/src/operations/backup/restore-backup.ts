@@ -4,7 +4,7 @@ import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { areDifferent, firstUpdate } from '../../database/schema/update-order.js';
+import { areDifferentMigrations, firstUpdate } from '../../database/schema/migration-order.js';
 import {
   dropContents,
   writeContents,
@@ -13,10 +13,10 @@ import {
 import {
   executorOn,
   type AnyConnection,
-  type CallLimits,
+  type CallOptions,
 } from '../../database/sql/any-connection.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
-import { engineWithin } from '../../database/sql/engine-within.js';
+import { engineInTransaction } from '../../database/sql/engine-in-transaction.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { backupContents } from './backup-contents.js';
@@ -50,7 +50,7 @@ export async function restoreBackup(
   rejectNewerSchema(header, versions, source);
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const present = await firstUpdate(executorOn(connection, options));
-    if (areDifferent(header.firstUpdate, present)) {
+    if (areDifferentMigrations(header.firstUpdate, present)) {
       const reason = `${source} is of another application, whose first schema update is ${header.firstUpdate}, and here it is ${present}; nothing was changed. Look which cluster you meant`;
       throw new MicroclusterError('CONFLICT', { reason });
     }
@@ -64,7 +64,7 @@ export async function restoreBackup(
       [],
       options,
     );
-    await update(engineWithin(sql, connection));
+    await update(engineInTransaction(sql, connection));
     await requireIntegrity(connection, options);
     return { ...written, header };
   });
@@ -112,7 +112,7 @@ function rejectNewerSchema(
   throw new MicroclusterError('CONFLICT', { reason });
 }
 
-async function requireIntegrity(connection: AnyConnection, options: CallLimits): Promise<void> {
+async function requireIntegrity(connection: AnyConnection, options: CallOptions): Promise<void> {
   const { rows } = await connection.run('PRAGMA integrity_check', [], options);
   const problems = rows.map((row) => String(row[0])).filter((text) => text !== 'ok');
   if (problems.length > 0) {

@@ -10,12 +10,12 @@ import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
-import { firstUpdate } from '../../database/schema/update-order.js';
+import { firstUpdate } from '../../database/schema/migration-order.js';
 import { writeContents } from '../../database/schema/write-contents.js';
 import {
   executorOn,
   type AnyConnection,
-  type CallLimits,
+  type CallOptions,
 } from '../../database/sql/any-connection.js';
 import { readSchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -121,7 +121,7 @@ async function copyInto(
 async function fill(
   connection: AnyConnection,
   records: AsyncIterable<ContentsRecord>,
-  options: CallLimits,
+  options: CallOptions,
 ): Promise<void> {
   await connection.run('PRAGMA foreign_keys = OFF', [], options);
   await connection.begin('immediate', options);

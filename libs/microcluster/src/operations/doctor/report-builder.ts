@@ -8,7 +8,7 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
-import { libraryLabel } from '../../database/engine/library-advice.js';
+import { libraryLabel } from '../../database/engine/library-label.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';

@@ -2,7 +2,7 @@
 import { readAhead } from '../../database/schema/read-ahead.js';
 import { readRows } from '../../database/schema/read-contents.js';
 import { insertRows } from '../../database/schema/write-contents.js';
-import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
+import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { foldName, quoteAlways, quoteName } from '../../database/sql/sql-literals.js';
 import { tableShape, type TableColumn, type TableShape } from '../../database/sql/table-shape.js';
 import { importConflict, listNames } from './import-plan.js';
@@ -12,7 +12,7 @@ export interface ImportConnections {
   readonly file: AnyConnection;
   /** In the transaction of the import. */
   readonly cluster: AnyConnection;
-  readonly limits: CallLimits;
+  readonly limits: CallOptions;
 }
 
 interface ColumnPair {

@@ -1,7 +1,7 @@
 /** Counts that tell whether an import has lost a row or broken a reference. */
 import type { SchemaObject } from '../../database/schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
-import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
+import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { quoteName } from '../../database/sql/sql-literals.js';
 import { importConflict } from './import-plan.js';
 
@@ -13,7 +13,7 @@ export async function countRows(
   connection: AnyConnection,
   table: SchemaObject,
   schema: readonly SchemaObject[],
-  limits: CallLimits,
+  limits: CallOptions,
 ): Promise<number> {
   const shadows = shadowTablesOf(table, schema);
   const counted = isVirtualTable(table)
@@ -29,7 +29,7 @@ export type Orphans = ReadonlyMap<string, number>;
 
 export async function countOrphans(
   connection: AnyConnection,
-  limits: CallLimits,
+  limits: CallOptions,
 ): Promise<Orphans> {
   const { rows } = await connection.run(
     'SELECT "table", parent, count(*) FROM pragma_foreign_key_check GROUP BY 1, 2',
@@ -48,7 +48,7 @@ export async function countOrphans(
 export async function rejectNewOrphans(
   connection: AnyConnection,
   before: Orphans,
-  limits: CallLimits,
+  limits: CallOptions,
 ): Promise<void> {
   const broken = [...(await countOrphans(connection, limits))]
     .filter(([key, count]) => count > (before.get(key) ?? 0))

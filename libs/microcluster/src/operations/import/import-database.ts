@@ -14,7 +14,10 @@ import {
 } from '../../database/schema/read-contents.js';
 import { isVirtualTable } from '../../database/schema/virtual-tables.js';
 import { replaceCounters, writeContents } from '../../database/schema/write-contents.js';
-import { BULK_STATEMENT_LIMIT_MS, inBulkTransaction } from '../../database/sql/bulk-transaction.js';
+import {
+  BULK_STATEMENT_TIMEOUT_MS,
+  inBulkTransaction,
+} from '../../database/sql/bulk-transaction.js';
 import { foldName, quoteName } from '../../database/sql/sql-literals.js';
 import { fillTable, type ImportConnections } from './fill-table.js';
 import { countOrphans, countRows, rejectNewOrphans } from './import-checks.js';
@@ -42,7 +45,7 @@ export async function importDatabase(
   run: DatabaseImportRun,
 ): Promise<ImportedDatabase> {
   const { signal } = run;
-  const fileLimits = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+  const fileLimits = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
   const source = await openSourceDatabase(engine.name, file, fileLimits);
   try {
     return await inBulkTransaction(engine, signal, (cluster, limits) =>

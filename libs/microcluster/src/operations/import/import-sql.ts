@@ -1,9 +1,9 @@
 /** Runs a SQL script of any size from a file. */
 import { createReadStream } from 'node:fs';
-import { refuseLostTable } from '../../database/schema/cluster-tables.js';
+import { rejectClusterTableChange } from '../../database/schema/cluster-tables.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { withConnection, type ConnectionSource } from '../../database/sql/any-connection.js';
-import { BULK_STATEMENT_LIMIT_MS } from '../../database/sql/bulk-transaction.js';
+import { BULK_STATEMENT_TIMEOUT_MS } from '../../database/sql/bulk-transaction.js';
 import { scriptStatements, type ScriptStatement } from '../../database/sql/script-statements.js';
 import { BatchRun } from '../../database/sql/sql-batch.js';
 import { describeStatement } from '../../database/sql/sql-splitter.js';
@@ -28,7 +28,7 @@ export async function importSql(
 ): Promise<ImportedSql> {
   const total = await checkScript(file, signal);
   return withConnection(engine, signal, async (connection) => {
-    const limits = { signal, deadlineMs: BULK_STATEMENT_LIMIT_MS };
+    const limits = { signal, deadlineMs: BULK_STATEMENT_TIMEOUT_MS };
     const batch = new BatchRun(connection, limits, transaction);
     const imported = { statements: 0, rows: 0, discarded: 0 };
     await batch.start();
@@ -51,7 +51,7 @@ async function checkScript(file: string, signal: AbortSignal): Promise<number> {
   let count = 0;
   for await (const statement of statementsIn(file)) {
     signal.throwIfAborted();
-    refuseLostTable(statement);
+    rejectClusterTableChange(statement);
     rejectClusterDump(statement);
     count += 1;
   }

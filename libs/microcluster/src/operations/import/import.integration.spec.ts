@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ENGINES, type OpenDatabase } from '../../database/engine/engines.fixture.js';
-import { applySchemaUpdates } from '../../database/schema/schema-updates.js';
+import { applyMigrations } from '../../database/schema/migrations.js';
 import { dumpDatabase } from '../../database/schema/sql-dump.js';
 import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
 import { dropContents } from '../../database/schema/write-contents.js';
@@ -32,7 +32,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
   beforeAll(async () => {
     database = await open();
     await sessionsOf(database.dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: [], external: [] }),
+      applyMigrations(session, { extensions: [], external: [] }),
     );
   });
   afterAll(() => database.close());

@@ -1,6 +1,6 @@
 /** Opens the daemon's private copy of the database that is imported. */
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
-import type { AnyConnection, CallLimits } from '../../database/sql/any-connection.js';
+import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { openFileDatabase, type FileDatabase } from '../backup/file-database.js';
 import { isSqliteBackup as startsAsSqliteDatabase } from '../backup/sqlite-backup.js';
@@ -14,7 +14,7 @@ import { sqliteReason } from './sqlite-reason.js';
 export async function openSourceDatabase(
   engine: SqlEngine['name'],
   file: string,
-  limits: CallLimits,
+  limits: CallOptions,
 ): Promise<FileDatabase> {
   if (!(await startsAsSqliteDatabase(file))) {
     throw new InvalidValueError(
@@ -32,7 +32,7 @@ export async function openSourceDatabase(
   }
 }
 
-async function requireReadable(connection: AnyConnection, limits: CallLimits): Promise<void> {
+async function requireReadable(connection: AnyConnection, limits: CallOptions): Promise<void> {
   const pragma = async (name: string): Promise<string> =>
     String((await connection.run(`PRAGMA ${name}`, [], limits)).rows[0]?.[0]);
   const problem = await pragma('quick_check(1)');

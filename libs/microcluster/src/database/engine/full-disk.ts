@@ -9,7 +9,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteApp, DqliteProcess } from '@microcluster/dqlite';
 import type { SpaceGuard } from './space-guard.js';
 
-export interface YieldDeps {
+export interface FullDiskDeps {
   readonly app: Pick<DqliteApp, 'id' | 'leader' | 'members' | 'transfer'>;
   readonly host: Pick<DqliteProcess, 'suspend' | 'resume'>;
   readonly guard: Pick<SpaceGuard, 'onLow' | 'onExhausted' | 'onRegained'>;
@@ -22,7 +22,7 @@ export interface YieldDeps {
  * Reacts to the guard's events until the guard is closed. A leader that is the only voter keeps running: it rolls back
  * a write that fails, and no other member could serve reads.
  */
-export function yieldToFullDisk(deps: YieldDeps): void {
+export function handleFullDisk(deps: FullDiskDeps): void {
   const { guard, host, logger } = deps;
   let isExhausted = false;
   let isSuspended = false;
@@ -53,13 +53,13 @@ export function yieldToFullDisk(deps: YieldDeps): void {
 }
 
 /** @returns whether this node is still the leader. Never rejects. */
-async function handOverLeadership({ app, logger, handoverMs }: YieldDeps): Promise<boolean> {
-  const limit = timeLimit(handoverMs);
+async function handOverLeadership({ app, logger, handoverMs }: FullDiskDeps): Promise<boolean> {
+  const timeout = timeLimit(handoverMs);
   try {
-    if ((await app.leader(limit))?.id !== app.id) return false;
-    const others = (await app.members(limit)).filter(({ id }) => id !== app.id);
+    if ((await app.leader(timeout))?.id !== app.id) return false;
+    const others = (await app.members(timeout)).filter(({ id }) => id !== app.id);
     if (!others.some(({ role }) => role === 'voter')) return true;
-    await app.transfer(undefined, limit);
+    await app.transfer(undefined, timeout);
     return false;
   } catch (error) {
     logger.warn({ event: 'leadership-kept-on-full-disk', error });

@@ -2,7 +2,7 @@
 import { isDqliteError, type DqliteErrorCode } from '@microcluster/dqlite';
 import { SchemaUpdateError } from '../schema/schema-update-error.js';
 
-const CIRCUMSTANCES: readonly DqliteErrorCode[] = [
+const ENVIRONMENT_ERRORS: readonly DqliteErrorCode[] = [
   'ABORTED',
   'CLOSED',
   'NODE_CRASHED',
@@ -11,17 +11,17 @@ const CIRCUMSTANCES: readonly DqliteErrorCode[] = [
   'TIMEOUT',
 ];
 /** `SQLITE_NOMEM`, `SQLITE_INTERRUPT`, `SQLITE_IOERR` and `SQLITE_FULL`. */
-const LACKS: readonly number[] = [7, 9, 10, 13];
+const RESOURCE_ERRORS: readonly number[] = [7, 9, 10, 13];
 
 /** Whether the migration itself caused `error`, so that it would also fail on the real database. */
-export function blamesUpdate(error: unknown): error is SchemaUpdateError {
+export function isMigrationFault(error: unknown): error is SchemaUpdateError {
   if (!(error instanceof SchemaUpdateError) || !error.wasTried) return false;
   for (let current: unknown = error; current instanceof Error;) {
     if (isDqliteError(current)) {
       const { code, retry, sqliteCode } = current;
-      if (retry !== 'none' || CIRCUMSTANCES.includes(code)) return false;
+      if (retry !== 'none' || ENVIRONMENT_ERRORS.includes(code)) return false;
       // The low byte is the primary result code.
-      return sqliteCode === undefined || !LACKS.includes(sqliteCode & 0xff);
+      return sqliteCode === undefined || !RESOURCE_ERRORS.includes(sqliteCode & 0xff);
     }
     current = 'driverError' in current ? current.driverError : current.cause;
   }

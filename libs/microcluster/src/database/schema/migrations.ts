@@ -13,11 +13,11 @@ import {
   recordSchemaVersion,
   type SchemaKind,
 } from '../tables/schema-versions.js';
-import { INTERNAL_UPDATES } from './core-schema.js';
+import { INTERNAL_MIGRATIONS } from './core-schema.js';
 import { SchemaUpdateError } from './schema-update-error.js';
-import { misplacedUpdate, noteUpdates } from './update-order.js';
+import { findMisplacedMigration, recordMigrationNames } from './migration-order.js';
 
-/** The schema that {@link applySchemaUpdates} migrates to. */
+/** The schema that {@link applyMigrations} migrates to. */
 export interface SchemaTarget {
   /** The daemon's API extensions, including the internal ones. */
   readonly extensions: readonly string[];
@@ -27,13 +27,13 @@ export interface SchemaTarget {
   readonly now?: Date;
 }
 
-/** The versions of the migrations that {@link applySchemaUpdates} has run. */
-export interface AppliedUpdates {
+/** The versions of the migrations that {@link applyMigrations} has run. */
+export interface AppliedMigrations {
   readonly internal: readonly number[];
   readonly external: readonly number[];
 }
 
-interface Update {
+interface Migration {
   readonly label: string;
   /** The name of a TypeORM migration. */
   readonly name?: string;
@@ -50,11 +50,11 @@ interface Update {
  * @throws SchemaUpdateError if a migration fails, or if the database is newer than this release. The whole transaction
  * is rolled back.
  */
-export async function applySchemaUpdates(
+export async function applyMigrations(
   session: SqlSession,
   target: SchemaTarget,
-): Promise<AppliedUpdates> {
-  const internal = INTERNAL_UPDATES.map((update) => ({
+): Promise<AppliedMigrations> {
+  const internal = INTERNAL_MIGRATIONS.map((update) => ({
     label: 'internal',
     run: () => update(session, target),
   }));
@@ -69,22 +69,23 @@ export async function applySchemaUpdates(
 async function applyMissing(
   session: SqlSession,
   kind: SchemaKind,
-  updates: readonly Update[],
+  updates: readonly Migration[],
   now: Date,
   guarded: (work: () => Promise<void>) => Promise<void> = (work) => work(),
 ): Promise<number[]> {
   return session.transaction(async () => {
-    const have = (await readSchemaVersions(session))[kind];
-    if (have > updates.length) throw SchemaUpdateError.tooNew(kind, have, updates.length);
+    const applied = (await readSchemaVersions(session))[kind];
+    if (applied > updates.length) throw SchemaUpdateError.tooNew(kind, applied, updates.length);
     const names = updates.map(({ name = '' }) => name);
-    const misplaced = kind === 'external' && (await misplacedUpdate(session, names, have));
+    const misplaced =
+      kind === 'external' && (await findMisplacedMigration(session, names, applied));
     if (misplaced) {
       const { version, reason } = misplaced;
       throw SchemaUpdateError.failed(kind, version, kind, new Error(reason));
     }
-    const missing = updates.slice(have);
+    const missing = updates.slice(applied);
     for (const [index, update] of missing.entries()) {
-      const version = have + index + 1;
+      const version = applied + index + 1;
       try {
         await guarded(() => update.run(session));
       } catch (cause) {
@@ -93,12 +94,13 @@ async function applyMissing(
       await recordSchemaVersion(session, kind, version, now);
     }
     // If no migration was missing, record the whole list: the database may predate the table of migration names.
-    if (kind === 'external') await noteUpdates(session, names, missing.length === 0 ? 0 : have);
-    return missing.map((_update, index) => have + index + 1);
+    if (kind === 'external')
+      await recordMigrationNames(session, names, missing.length === 0 ? 0 : applied);
+    return missing.map((_update, index) => applied + index + 1);
   });
 }
 
-function describeExternal(update: ExternalUpdate): Update {
+function describeExternal(update: ExternalUpdate): Migration {
   const label = update.name === '' ? 'external' : `external, ${update.name}`;
   if (!isMigrationClass(update)) return { label, run: (session) => update(session) };
   const migration = new update();

@@ -3,7 +3,7 @@ import type { QueryRunner } from 'typeorm';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { sessionsOf } from '../sql/typeorm-session.js';
-import { applySchemaUpdates } from './schema-updates.js';
+import { applyMigrations } from './migrations.js';
 
 /** A migration that creates a table. TypeORM identifies it by its `name`. */
 function migration(name: string, table: string): ExternalUpdate {
@@ -23,7 +23,7 @@ const Tags = migration('CreateTags1750000000000', 'tags');
 let database: OpenDatabase;
 const update = (...external: ExternalUpdate[]) =>
   sessionsOf(database.dataSource)((session) =>
-    applySchemaUpdates(session, { extensions: [], external }),
+    applyMigrations(session, { extensions: [], external }),
   );
 
 beforeEach(async () => {

@@ -3,7 +3,7 @@
  * that is sent, with parameters in their place. That is the same for all values, and is prepared once.
  */
 import type { ObjectLiteral } from 'typeorm';
-import { formatUtc } from './parameters.js';
+import { formatUtc } from '../parameters.js';
 
 interface Query {
   readonly sql: string;

@@ -7,7 +7,7 @@ const killed = () => new DqliteError('CLOSED', { what: 'The process that was kil
 const unknown = () => new DqliteError('OUTCOME_UNKNOWN', { address: 'a:1', reason: 'it was cut' });
 
 /** Loses the leader, and the connection, at one statement. */
-export class LosingEngine extends ForwardingEngine {
+export class LeaderLossEngine extends ForwardingEngine {
   /** The number of statements sent so far, including BEGIN and COMMIT. */
   sent = 0;
   /** The number of the statement at which the leader is lost. */
@@ -16,16 +16,16 @@ export class LosingEngine extends ForwardingEngine {
   diesAt = Infinity;
 
   override async acquire(options?: SqlCallOptions): Promise<SqlConnection> {
-    return new LosingConnection(await super.acquire(options), this);
+    return new LeaderLossConnection(await super.acquire(options), this);
   }
 }
 
-class LosingConnection extends ForwardingConnection {
+class LeaderLossConnection extends ForwardingConnection {
   private isLost = false;
 
   constructor(
     inner: SqlConnection,
-    private readonly engine: LosingEngine,
+    private readonly engine: LeaderLossEngine,
   ) {
     super(inner);
   }

@@ -20,7 +20,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
 
 /** The engine behind the gate, and the callbacks that decide which callers may pass. */
-export interface DoorDeps {
+export interface GatedEngineDeps {
   /** The engine that the daemon has opened. */
   readonly engine: () => SqlEngine;
   /** Whether the caller may pass an unlocked gate. For a Nest lifecycle hook, it waits until the hook may pass. */
@@ -38,20 +38,20 @@ export interface DoorDeps {
 }
 
 /** An engine that forwards, delays or rejects each statement. Closing the inner engine aborts forwarded statements. */
-export class DatabaseDoor implements SqlEngine {
+export class GatedEngine implements SqlEngine {
   /** Always true, so that every statement reaches the gate. */
   readonly isOpen = true;
-  private behind: SqlEngine | undefined;
+  private inner: SqlEngine | undefined;
 
-  constructor(private readonly deps: DoorDeps) {}
+  constructor(private readonly deps: GatedEngineDeps) {}
 
   /** Lets statements pass to the engine that is currently open. */
   unlock(): void {
-    this.behind = this.deps.engine();
+    this.inner = this.deps.engine();
   }
 
   lock(): void {
-    this.behind = undefined;
+    this.inner = undefined;
   }
 
   get name(): SqlEngine['name'] {
@@ -77,10 +77,10 @@ export class DatabaseDoor implements SqlEngine {
     use: (engine: SqlEngine, options: Options | undefined) => T | Promise<T>,
   ): Promise<T> {
     const isAdmitted = await this.deps.admits(options?.signal);
-    if (isAdmitted && this.behind !== undefined) return use(this.behind, options);
+    if (isAdmitted && this.inner !== undefined) return use(this.inner, options);
     const startedAt = performance.now();
     const done = await this.waitInBackground(options);
-    if (done === undefined) throw this.behind === undefined ? this.notOpen() : notStarted();
+    if (done === undefined) throw this.inner === undefined ? this.notOpen() : notStarted();
     try {
       return await use(this.engine, afterWaiting(options, performance.now() - startedAt));
     } finally {
@@ -93,7 +93,7 @@ export class DatabaseDoor implements SqlEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult> {
-    return this.enter(options, (engine, left) => engine.run(sql, parameters, left));
+    return this.enter(options, (engine, remaining) => engine.run(sql, parameters, remaining));
   }
 
   async *stream(
@@ -101,11 +101,13 @@ export class DatabaseDoor implements SqlEngine {
     parameters?: readonly SqlParameter[],
     options?: SqlCallOptions,
   ): AsyncGenerator<SqlRow, void, undefined> {
-    yield* await this.enter(options, (engine, left) => engine.stream(sql, parameters, left));
+    yield* await this.enter(options, (engine, remaining) =>
+      engine.stream(sql, parameters, remaining),
+    );
   }
 
   acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
-    return this.enter(options, (engine, left) => engine.acquire(left));
+    return this.enter(options, (engine, remaining) => engine.acquire(remaining));
   }
 
   /** Does nothing, because the daemon opens and closes the inner engine. */
@@ -118,21 +120,21 @@ export class DatabaseDoor implements SqlEngine {
   }
 
   private get engine(): SqlEngine {
-    if (this.behind === undefined) throw this.notOpen();
-    return this.behind;
+    if (this.inner === undefined) throw this.notOpen();
+    return this.inner;
   }
 
   /** Also resolves with `undefined` if the caller's signal or deadline ends the wait. */
   private async waitInBackground({ signal, deadlineMs }: SqlCallOptions = {}): Promise<
     (() => void) | undefined
   > {
-    const limits = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
-    const limit = AbortSignal.any(limits.filter((given) => given !== undefined));
+    const signals = [signal, deadlineMs === undefined ? undefined : timeLimit(deadlineMs)];
+    const timeout = AbortSignal.any(signals.filter((given) => given !== undefined));
     try {
-      const reason = this.behind === undefined ? this.deps.reason() : notStarted().message;
-      return await this.deps.waitInBackground(reason, limit);
+      const reason = this.inner === undefined ? this.deps.reason() : notStarted().message;
+      return await this.deps.waitInBackground(reason, timeout);
     } catch (error) {
-      if (!limit.aborted) throw error;
+      if (!timeout.aborted) throw error;
       return undefined;
     }
   }

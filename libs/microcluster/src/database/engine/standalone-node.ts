@@ -11,12 +11,12 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { DATABASE_NAME } from './dqlite-runtime.js';
 
 /** How long the node may take to become the leader. */
-const READY_LIMIT = 60_000;
+const READY_TIMEOUT_MS = 60_000;
 /** The node has no peers, so its election need not allow for network latency. */
-const LATENCY = 10;
+const LATENCY_MS = 10;
 
 /** An open node and its database. */
-export interface SolitaryNode {
+export interface StandaloneNode {
   readonly sql: SqlEngine;
   close(): Promise<void>;
   /**
@@ -32,21 +32,21 @@ export interface SolitaryNode {
  * @param address the node's address in its Raft configuration. Nothing listens on it.
  * @throws DqliteError if the node fails to start
  */
-export async function openSolitaryNode(
+export async function openStandaloneNode(
   directory: string,
   address: string,
   signal?: AbortSignal,
-): Promise<SolitaryNode> {
+): Promise<StandaloneNode> {
   // The transport requires a certificate, although it is never presented.
   const keyPair = await generateKeyPair({ commonName: 'nobody' });
   const host = new DqliteProcess();
-  const dial: Dial = (_address, limit) => host.dialLocal(limit);
+  const dial: Dial = (_address, timeout) => host.dialLocal(timeout);
   const app = await DqliteApp.open({
     directory,
     address,
     host,
     dial,
-    networkLatencyMs: LATENCY,
+    networkLatencyMs: LATENCY_MS,
     transport: {
       kind: 'tunnel',
       identity: keyPair,
@@ -64,7 +64,7 @@ export async function openSolitaryNode(
     host.suspend();
   };
   try {
-    await app.ready(AbortSignal.any([timeLimit(READY_LIMIT), ...(signal ? [signal] : [])]));
+    await app.ready(AbortSignal.any([timeLimit(READY_TIMEOUT_MS), ...(signal ? [signal] : [])]));
     await sql.open(signal && { signal });
     return { sql, close, abandon };
   } catch (error) {

@@ -10,7 +10,7 @@ const TABLE = 'core_schema_updates';
 const rowSchema = z.object({ version: z.coerce.number(), name: z.string() });
 
 /** A TypeORM migration's name ends with a timestamp, which survives renaming. A migration function has none. */
-function stampOf(name: string | undefined): string | undefined {
+function timestampOf(name: string | undefined): string | undefined {
   return /\d{13}$/.exec(name ?? '')?.[0];
 }
 
@@ -25,8 +25,11 @@ export async function firstUpdate(
 }
 
 /** Whether two names belong to different migrations. A name without a timestamp matches any other. */
-export function areDifferent(one: string | undefined, other: string | undefined): boolean {
-  const [stamp, otherStamp] = [stampOf(one), stampOf(other)];
+export function areDifferentMigrations(
+  one: string | undefined,
+  other: string | undefined,
+): boolean {
+  const [stamp, otherStamp] = [timestampOf(one), timestampOf(other)];
   return stamp !== undefined && otherStamp !== undefined && stamp !== otherStamp;
 }
 
@@ -36,26 +39,27 @@ export function areDifferent(one: string | undefined, other: string | undefined)
  * @param names the names of this release's migrations, in order
  * @param have how many migrations the database has
  */
-export async function misplacedUpdate(
+export async function findMisplacedMigration(
   executor: SqlExecutor,
   names: readonly string[],
-  have: number,
+  applied: number,
 ): Promise<{ readonly version: number; readonly reason: string } | undefined> {
   const tables = await executor.query('SELECT name FROM sqlite_master WHERE name = ?', [TABLE]);
   if (tables.length === 0) return undefined;
   const rows = await executor.query(
     `SELECT version, name FROM ${TABLE} WHERE version <= ? ORDER BY version`,
-    [have],
+    [applied],
   );
   const found = rows
     .map((row) => rowSchema.parse(row))
     .find(({ version, name }) => {
-      const stamp = stampOf(names[version - 1]);
-      return stamp !== undefined && stamp !== stampOf(name);
+      const stamp = timestampOf(names[version - 1]);
+      return stamp !== undefined && stamp !== timestampOf(name);
     });
   if (found === undefined) return undefined;
   const { name, version } = found;
-  const reason = `the database has ${name} as migration ${version}, but this release has ${names[version - 1]}. Append new ` +
+  const reason =
+    `the database has ${name} as migration ${version}, but this release has ${names[version - 1]}. Append new ` +
     'migrations to the list, and do not reorder existing ones. Also check that this is not the state directory ' +
     'of another application';
   return { version, reason };
@@ -67,14 +71,14 @@ export async function misplacedUpdate(
  * @param names the names of all migrations, in order
  * @param from how many of them are already recorded
  */
-export async function noteUpdates(
+export async function recordMigrationNames(
   executor: SqlExecutor,
   names: readonly string[],
   from: number,
 ): Promise<void> {
   const notes = names
     .map((name, index) => ({ name, version: index + 1 }))
-    .filter(({ name, version }) => version > from && stampOf(name) !== undefined);
+    .filter(({ name, version }) => version > from && timestampOf(name) !== undefined);
   if (notes.length === 0) return;
   await executor.execute(
     `CREATE TABLE IF NOT EXISTS ${TABLE} (version INTEGER PRIMARY KEY NOT NULL, name TEXT NOT NULL)`,

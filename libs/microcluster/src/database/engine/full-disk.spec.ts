@@ -5,7 +5,7 @@
 import type { NodeInfo } from '@microcluster/dqlite';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
-import { yieldToFullDisk } from './yield-to-full-disk.js';
+import { handleFullDisk } from './full-disk.js';
 
 const node = (id: bigint, role: NodeInfo['role'] = 'voter'): NodeInfo => ({
   id,
@@ -16,16 +16,16 @@ const node = (id: bigint, role: NodeInfo['role'] = 'voter'): NodeInfo => ({
 let happened: string[];
 let members: NodeInfo[];
 let leader: NodeInfo | undefined;
-let look: Record<'low' | 'exhausted' | 'regained', () => void>;
+let emit: Record<'low' | 'exhausted' | 'regained', () => void>;
 
 beforeEach(() => {
   happened = [];
   members = [node(1n), node(2n), node(3n)];
   leader = members[0];
   const nothing = (): void => undefined;
-  look = { low: nothing, exhausted: nothing, regained: nothing };
+  emit = { low: nothing, exhausted: nothing, regained: nothing };
   const note = (what: string) => (): void => void happened.push(what);
-  yieldToFullDisk({
+  handleFullDisk({
     app: {
       id: 1n,
       leader: () => Promise.resolve(leader),
@@ -38,9 +38,9 @@ beforeEach(() => {
     },
     host: { suspend: note('suspend'), resume: note('resume') },
     guard: {
-      onLow: (listener) => void (look.low = listener),
-      onExhausted: (listener) => void (look.exhausted = listener),
-      onRegained: (listener) => void (look.regained = listener),
+      onLow: (listener) => void (emit.low = listener),
+      onExhausted: (listener) => void (emit.exhausted = listener),
+      onRegained: (listener) => void (emit.regained = listener),
     },
     logger: silentLogger,
     handoverMs: 10_000,
@@ -49,35 +49,35 @@ beforeEach(() => {
 
 describe('a node whose disk fills up', () => {
   it('transfers leadership when space is low, and stops following before it runs out', async () => {
-    look.low();
+    emit.low();
     await expect.poll(() => happened).toEqual(['transfer']);
-    look.exhausted();
+    emit.exhausted();
     await expect.poll(() => happened).toEqual(['transfer', 'suspend']);
   });
 
   it('is suspended once despite repeated polls, and resumes when there is space', async () => {
     leader = members[2];
-    for (let times = 0; times < 3; times += 1) look.exhausted();
+    for (let times = 0; times < 3; times += 1) emit.exhausted();
     await expect.poll(() => happened).toEqual(['suspend']);
-    look.exhausted();
-    look.regained();
-    look.regained();
+    emit.exhausted();
+    emit.regained();
+    emit.regained();
     await expect.poll(() => happened).toEqual(['suspend', 'resume']);
-    look.exhausted();
+    emit.exhausted();
     await expect.poll(() => happened).toEqual(['suspend', 'resume', 'suspend']);
   });
 
   it('is not suspended if space is freed first', async () => {
     leader = members[2];
-    look.exhausted();
-    look.regained();
+    emit.exhausted();
+    emit.regained();
     await new Promise((resolve) => setImmediate(resolve));
     expect(happened).toEqual([]);
   });
 
   it('is also suspended while there is no leader, because one may be elected at any moment', async () => {
     leader = undefined;
-    look.exhausted();
+    emit.exhausted();
     await expect.poll(() => happened).toEqual(['suspend']);
   });
 
@@ -86,14 +86,14 @@ describe('a node whose disk fills up', () => {
     ['the only voter', () => [node(1n), node(2n, 'spare')]],
   ])('keeps running as %s, and is suspended once another node leads', async (_what, cluster) => {
     members = cluster();
-    look.low();
-    look.exhausted();
+    emit.low();
+    emit.exhausted();
     await new Promise((resolve) => setImmediate(resolve));
     expect(happened).toEqual([]);
     leader = node(2n);
     await expect
       .poll(() => {
-        look.exhausted();
+        emit.exhausted();
         return happened;
       })
       .toEqual(['suspend']);

@@ -1,7 +1,7 @@
 /** A private copy of a database, in a directory that the caller deletes. */
 import path from 'node:path';
 import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
-import { openSolitaryNode, type SolitaryNode } from '../engine/solitary-node.js';
+import { openStandaloneNode, type StandaloneNode } from '../engine/standalone-node.js';
 import type { ContentsRecord } from '../schema/contents.js';
 import { removeSchemaGuard } from '../schema/schema-guard.js';
 import { writeContents } from '../schema/write-contents.js';
@@ -40,8 +40,8 @@ async function openEmpty(
   directory: string,
   name: SqlEngine['name'],
   signal: AbortSignal,
-): Promise<SolitaryNode> {
-  if (name === 'dqlite') return openSolitaryNode(directory, ADDRESS, signal);
+): Promise<StandaloneNode> {
+  if (name === 'dqlite') return openStandaloneNode(directory, ADDRESS, signal);
   const sql = new SqliteEngine({ file: path.join(directory, 'copy.db') });
   await sql.open();
   return { sql, close: () => sql.close(), abandon: () => undefined };
@@ -52,8 +52,8 @@ async function fill(
   records: AsyncIterable<ContentsRecord>,
   signal: AbortSignal,
 ): Promise<void> {
-  await inBulkTransaction(sql, signal, async (connection, limits) => {
-    await writeContents(connection, records, () => true, limits);
-    await removeSchemaGuard(connection, limits);
+  await inBulkTransaction(sql, signal, async (connection, callOptions) => {
+    await writeContents(connection, records, () => true, callOptions);
+    await removeSchemaGuard(connection, callOptions);
   });
 }

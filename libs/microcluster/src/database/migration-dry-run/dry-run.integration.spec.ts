@@ -7,10 +7,10 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { SchemaUpdate } from '../../settings/schema-update.js';
 import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
 import { guardSchema } from '../schema/schema-guard.js';
-import { applySchemaUpdates } from '../schema/schema-updates.js';
+import { applyMigrations } from '../schema/migrations.js';
 import { executorOf, sessionsOf } from '../sql/typeorm-session.js';
-import { lackingRoom } from './room-for-copy.js';
-import { tryOnCopy } from './try-on-copy.js';
+import { describeShortage } from './copy-resources.js';
+import { dryRunMigrations } from './dry-run.js';
 
 const MIB = 1024 * 1024;
 const createNotes: SchemaUpdate = async (db) => {
@@ -48,11 +48,11 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
     external: readonly SchemaUpdate[],
   ) {
     return sessionsOf(dataSource)((session) =>
-      applySchemaUpdates(session, { extensions: [], external }),
+      applyMigrations(session, { extensions: [], external }),
     );
   }
 
-  function tried(update: SchemaUpdate, limits: { limitMs?: number; minimumFreeBytes?: number }) {
+  function dryRun(update: SchemaUpdate, limits: { timeoutMs?: number; minimumFreeBytes?: number }) {
     const keep = (event: object) => {
       events.push(event);
     };
@@ -63,8 +63,8 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
         .withOptions({ signal }, () => migrate({ dataSource }, [createNotes, update]))
         .finally(() => dataSource.destroy());
     };
-    const deps = { stateDir, limitMs: 60_000, minimumFreeBytes: 0, ...limits, apply };
-    return tryOnCopy(
+    const deps = { stateDir, timeoutMs: 60_000, minimumFreeBytes: 0, ...limits, apply };
+    return dryRunMigrations(
       { ...deps, logger: { log: keep, warn: keep } },
       database.dataSource,
       new AbortController().signal,
@@ -73,7 +73,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
 
   it('succeed on valid data, and do not change the real database', async () => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('two')`);
-    await tried(uniqueNotes, {});
+    await dryRun(uniqueNotes, {});
     expect(events).toEqual([
       { event: 'schema-tried', internal: [], external: [2], ms: expect.any(Number) },
     ]);
@@ -82,7 +82,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
 
   it("fail on conflicting data, with the database's error message", async () => {
     await database.engine.run(`INSERT INTO notes VALUES ('one'), ('one')`);
-    await expect(tried(uniqueNotes, {})).rejects.toThrow(
+    await expect(dryRun(uniqueNotes, {})).rejects.toThrow(
       /^Failed to apply update 2: .*UNIQUE constraint failed: notes.text/,
     );
     expect(events).toEqual([]);
@@ -94,9 +94,9 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
         'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n',
       );
     };
-    await tried(endless, { limitMs: 3_000 });
-    await tried(uniqueNotes, { minimumFreeBytes: 2 ** 60 });
-    await tried(endless, { limitMs: 0 });
+    await dryRun(endless, { timeoutMs: 3_000 });
+    await dryRun(uniqueNotes, { minimumFreeBytes: 2 ** 60 });
+    await dryRun(endless, { timeoutMs: 0 });
     expect(events).toEqual([
       { event: 'schema-trial-skipped', reason: expect.any(String) },
       { event: 'schema-trial-skipped', reason: expect.stringContaining('MiB of disk') },
@@ -115,7 +115,7 @@ describe('the resources for a copy', () => {
       { database: 10 * MIB, disk: 40 * MIB, memory: 29 * MIB },
       'it needs 30 MiB of memory, and 29 are free',
     ],
-  ])('%j', (room, expected) => {
-    expect(lackingRoom(room)).toBe(expected);
+  ])('%j', (resources, expected) => {
+    expect(describeShortage(resources)).toBe(expected);
   });
 });

@@ -7,22 +7,22 @@ import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { withScratchDirectory } from '../../state/wipe.js';
 import { readContents } from '../schema/read-contents.js';
-import type { AppliedUpdates } from '../schema/schema-updates.js';
-import { blamesUpdate } from './blames-update.js';
-import { withCopy } from './copy-of-data.js';
-import { lackingRoom, roomIn } from './room-for-copy.js';
+import type { AppliedMigrations } from '../schema/migrations.js';
+import { isMigrationFault } from './migration-fault.js';
+import { withCopy } from './database-copy.js';
+import { describeShortage, measureResources } from './copy-resources.js';
 
 /** The dependencies of a dry run. */
-export interface TrialDeps {
+export interface DryRunDeps {
   /** The directory in which the copy is created and then deleted. */
   readonly stateDir: string;
   /** The timeout of the whole dry run. 0 skips the dry run. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   /** Bytes of disk space that must stay free. */
   readonly minimumFreeBytes: number;
   readonly logger: Pick<LoggerService, 'log' | 'warn'>;
   /** Applies the missing migrations to the copy, and closes its engine. */
-  readonly apply: (copy: SqlEngine, signal: AbortSignal) => Promise<AppliedUpdates>;
+  readonly apply: (copy: SqlEngine, signal: AbortSignal) => Promise<AppliedMigrations>;
 }
 
 /**
@@ -31,25 +31,28 @@ export interface TrialDeps {
  * @param source the open database, which may lose its leader meanwhile
  * @throws SchemaUpdateError if a migration fails, or the abort reason of `signal`
  */
-export async function tryOnCopy(
-  deps: TrialDeps,
+export async function dryRunMigrations(
+  deps: DryRunDeps,
   source: DqliteDataSource,
   signal: AbortSignal,
 ): Promise<void> {
-  const { stateDir, limitMs, minimumFreeBytes, logger } = deps;
-  if (limitMs === 0) return;
+  const { stateDir, timeoutMs, minimumFreeBytes, logger } = deps;
+  if (timeoutMs === 0) return;
   const began = performance.now();
   const options = {
-    signal: AbortSignal.any([signal, timeLimit(limitMs)]),
-    deadlineMs: limitMs,
+    signal: AbortSignal.any([signal, timeLimit(timeoutMs)]),
+    deadlineMs: timeoutMs,
     idempotent: true,
   };
   try {
     const { engine } = source.driver;
-    const room = await source.retrying(() => roomIn(stateDir, engine, minimumFreeBytes), options);
-    const lacking = lackingRoom(room);
-    if (lacking !== undefined) {
-      logger.warn({ event: 'schema-trial-skipped', reason: lacking });
+    const resources = await source.retrying(
+      () => measureResources(stateDir, engine, minimumFreeBytes),
+      options,
+    );
+    const shortage = describeShortage(resources);
+    if (shortage !== undefined) {
+      logger.warn({ event: 'schema-trial-skipped', reason: shortage });
       return;
     }
     const applied = await source.retrying(
@@ -59,18 +62,18 @@ export async function tryOnCopy(
     logger.log({ event: 'schema-tried', ...applied, ms: Math.round(performance.now() - began) });
   } catch (error) {
     signal.throwIfAborted();
-    if (blamesUpdate(error)) throw error;
+    if (isMigrationFault(error)) throw error;
     const reason = errorMessage(error);
     logger.warn({ event: 'schema-trial-skipped', reason });
   }
 }
 
 async function copyAndApply(
-  { stateDir, limitMs, apply }: TrialDeps,
+  { stateDir, timeoutMs, apply }: DryRunDeps,
   sql: SqlEngine,
   signal: AbortSignal,
-): Promise<AppliedUpdates> {
-  const options = { signal, deadlineMs: limitMs };
+): Promise<AppliedMigrations> {
+  const options = { signal, deadlineMs: timeoutMs };
   const connection = await sql.acquire({ signal });
   try {
     // A read transaction sees one snapshot for as long as the copy takes, and blocks no writer.

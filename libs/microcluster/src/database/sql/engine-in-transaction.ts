@@ -8,11 +8,11 @@ import { ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/int
  *
  * @param engine the engine that `connection` belongs to
  */
-export function engineWithin(engine: SqlEngine, connection: SqlConnection): SqlEngine {
-  return new EngineWithin(engine, new PartOfTransaction(connection));
+export function engineInTransaction(engine: SqlEngine, connection: SqlConnection): SqlEngine {
+  return new EngineInTransaction(engine, new JoinedConnection(connection));
 }
 
-class EngineWithin extends ForwardingEngine {
+class EngineInTransaction extends ForwardingEngine {
   constructor(
     inner: SqlEngine,
     private readonly connection: SqlConnection,
@@ -41,7 +41,7 @@ class EngineWithin extends ForwardingEngine {
   }
 }
 
-class PartOfTransaction extends ForwardingConnection {
+class JoinedConnection extends ForwardingConnection {
   override begin(): Promise<void> {
     return Promise.resolve();
   }
