@@ -266,7 +266,7 @@ describe('cluster', () => {
   });
 });
 
-describe('describe', () => {
+describe('the describe command', () => {
   const info = { name: 'c1', address: '127.0.0.1:9001', version: '1.2.3', ready: true };
   const config = { name: 'c1', address: '127.0.0.1:9001', servers: {}, 'failure-domain': 3 };
 
