@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { blocksOf } from '../docs/document.js';
 import { Sandbox } from '../docs/sandbox.js';
+import { TUTORIAL } from '../docs/tutorial.js';
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { databaseLibraries } from '../support/mapped-libraries.js';
@@ -14,7 +15,7 @@ const START_LIMIT_MS = 60_000;
 
 it('a bundle bootstraps a cluster on a machine that has only Node', async () => {
   await using project = await Sandbox.create();
-  for (const source of await blocksOf('README.md', 'ts')) await project.addSource(source);
+  for (const source of await blocksOf(TUTORIAL, 'ts')) await project.addSource(source);
   const [config = ''] = await blocksOf(PAGE, 'js');
   await writeFile(join(project.directory, 'rolldown.config.js'), config);
   // Skip the first command: the repository already has Rolldown.

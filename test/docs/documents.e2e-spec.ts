@@ -14,6 +14,7 @@ const LONG_TEST_MS = 800_000;
 const DOCUMENTS = [
   'README.md',
   'CONTRIBUTING.md',
+  'SECURITY.md',
   'examples/notes/README.md',
   'libs/cli/README.md',
   'libs/dqlite/README.md',
@@ -143,6 +144,19 @@ it.concurrent(
     await sandbox.idle();
   },
 );
+
+it('the code in the README is an excerpt of the tutorial', async () => {
+  const excerpt = (await blocksOf('README.md', 'ts')).join('').split('\n');
+  const tutorial = (await blocksOf('docs/getting-started.md', 'ts')).join('').split('\n');
+  expect(excerpt.length).toBeGreaterThan(5);
+  expect(tutorial).toEqual(expect.arrayContaining(excerpt));
+});
+
+it('the index links to every page', async () => {
+  const index = await readFile(join(REPOSITORY, 'docs/README.md'), 'utf8');
+  const pages = DOCUMENTS.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md');
+  expect(pages.filter((path) => !index.includes(`](${path.slice('docs/'.length)})`))).toEqual([]);
+});
 
 it('the example of @microcluster/dqlite runs', async () => {
   await using sandbox = await Sandbox.create();

@@ -1,9 +1,10 @@
-/** The project that the README makes in an empty folder: from the page's own text, with what npm installs. */
+/** The project of Getting started, created by running the page's own commands with real npm installations. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { blocksBelow, commandsOf } from '../docs/document.js';
+import { commandsOf } from '../docs/document.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
+import { APPLICATION_SECTIONS, tutorialBlocks } from '../docs/tutorial.js';
 import { REPOSITORY } from '../support/programs.js';
 
 /** The compiler options for type-checking a program. */
@@ -22,16 +23,17 @@ export class InstalledProject implements AsyncDisposable {
   ) {}
 
   /**
-   * Types the README's first application word for word: its first command in the repository, the others here.
+   * Follows the tutorial literally. Its first command runs in the repository, and the others in a new folder.
    *
-   * @param upTo `installed` leaves out what follows the installation: the sources, and the daemons that are run
+   * @param upTo `installed` stops after the installation, before the sources are written
    */
-  static async fromReadme(upTo: 'installed' | 'end'): Promise<InstalledProject> {
+  static async fromTutorial(upTo: 'installed' | 'end'): Promise<InstalledProject> {
     const sandbox = await Sandbox.empty();
-    const blocks = await blocksBelow('README.md', '## A first application');
-    const sources = blocks.findIndex(({ language }) => language === 'ts');
-    const [pack, ...others] = upTo === 'end' ? blocks : blocks.slice(0, sources);
-    if (pack === undefined) throw new Error('the README shows no first application');
+    const [pack, ...others] = await tutorialBlocks(
+      'Create a project',
+      ...(upTo === 'end' ? APPLICATION_SECTIONS : []),
+    );
+    if (pack === undefined) throw new Error('the tutorial has no command that packs the packages');
     const steps = [
       'cd "$CLONE"',
       commandsOf(pack),

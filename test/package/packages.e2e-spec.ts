@@ -21,7 +21,7 @@ const FOLDERS = {
 let project: InstalledProject;
 
 beforeAll(async () => {
-  project = await InstalledProject.fromReadme('installed');
+  project = await InstalledProject.fromTutorial('installed');
   if (project.printed.code !== 0) throw new Error(project.printed.output);
 }, LIMIT_MS);
 

@@ -1,13 +1,12 @@
-/** What a newcomer does after the demo: the first application of the README, from the page's own text. */
+/** Follows Getting started literally, with packages that npm installs from their tarballs. */
 import { expect, it } from 'vitest';
+import { expectTutorialOutput } from '../docs/tutorial.js';
 import { InstalledProject } from '../package/installed-project.js';
 
-it('the first application of the README, typed word for word, forms a cluster', async () => {
-  await using project = await InstalledProject.fromReadme('end');
+it('the tutorial forms a cluster that survives the loss of its leader', async () => {
+  await using project = await InstalledProject.fromTutorial('end');
   const { code, output } = project.printed;
   expect(code, output).toBe(0);
-  expect(output).toContain('"metadata":[{"id":1,"text":"hello"}]');
-  expect(output).toMatch(/\| n2 +\|/);
-  expect(output).toMatch(/\| 1 +\| hello \|/);
+  expectTutorialOutput(output);
   await project.idle();
 });

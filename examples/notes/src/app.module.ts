@@ -6,7 +6,7 @@ import { CreateNotes1700000000000 } from './notes/create-notes.migration.js';
 import { Note } from './notes/note.entity.js';
 import { NotesController } from './notes/notes.controller.js';
 import { ReportsController } from './reports/reports.controller.js';
-import { Diary } from './setup/diary.js';
+import { ClusterHistory } from './setup/cluster-history.js';
 import { SetupController } from './setup/setup.controller.js';
 
 @Module({
@@ -15,7 +15,7 @@ import { SetupController } from './setup/setup.controller.js';
     MicroclusterModule.forRoot({
       version: '1.0.0',
       entities: [Note],
-      extensionsSchema: [CreateNotes1700000000000],
+      migrations: [CreateNotes1700000000000],
       apiExtensions: ['notes'],
       servers: {
         // `resources` assigns a controller to a server. The other two controllers use decorators instead.
@@ -30,6 +30,6 @@ import { SetupController } from './setup/setup.controller.js';
     TypeOrmModule.forFeature([Note]),
   ],
   controllers: [NotesController, SetupController, ReportsController],
-  providers: [Diary],
+  providers: [ClusterHistory],
 })
 export class AppModule {}

@@ -2,12 +2,12 @@
 import { TestCluster } from '@microcluster/testing';
 import { expect, it } from 'vitest';
 import { AppModule } from './app.module.js';
-import { Diary } from './setup/diary.js';
+import { ClusterHistory } from './setup/cluster-history.js';
 
 it('keeps its notes after the leader is killed', async () => {
   const options = { members: 3, config: { welcome: 'Hello' } };
   await TestCluster.use(AppModule, options, async (cluster) => {
-    expect(cluster.member(1).get(Diary).entries).toEqual(['n2 joined', 'n3 joined']);
+    expect(cluster.member(1).get(ClusterHistory).entries).toEqual(['n2 joined', 'n3 joined']);
 
     const leader = await cluster.leader();
     const added = { method: 'POST', url: '/1.0/notes', payload: { text: 'milk' } } as const;

@@ -11,7 +11,7 @@ import { Repository } from 'typeorm';
 import { Note } from '../notes/note.entity.js';
 
 @Injectable()
-export class Diary {
+export class ClusterHistory {
   readonly entries: string[] = [];
 
   constructor(@InjectRepository(Note) private readonly notes: Repository<Note>) {}
