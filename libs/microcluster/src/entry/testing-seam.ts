@@ -1,4 +1,6 @@
 /** What `@microcluster/testing` needs of a daemon and applications do not; no part of the public interface. */
+export { fastifyOptionsOf } from '../compat/fastify/instance-options.js';
+export { requireApi } from '../compat/require-api.js';
 export { DAEMON_ARGS_ADJUSTMENT, type DaemonArgsAdjustment } from '../module/adjust-daemon-args.js';
 export type { Routes } from '../settings/network-routes.js';
 export { crashMember, databaseProcessOf, stopRequests } from '../test-support/crash-member.js';

@@ -1,10 +1,9 @@
 /** Injects requests as if they had come in on a certain listener, from a certain caller. */
 import type { INestApplicationContext } from '@nestjs/common';
 import type { InjectOptions, LightMyRequestResponse } from 'fastify';
+import { injectRequest } from '../compat/fastify/inject-request.js';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
-import { INJECTED, markRequest } from '../http/listeners/listener-identity.js';
-import { assumeCaller, type AssumedCaller } from '../http/routing/assumed-caller.js';
-import { injectRequest } from '../http/routing/inject.js';
+import { INJECTED, markRequest, type AssumedCaller } from '../http/listeners/listener-identity.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';
 
@@ -26,8 +25,13 @@ export async function injectAs(
   const isTls = listener !== UNIX_LISTENER;
   return injectRequest((incoming, response) => {
     const isPublic = adapter.isPublicServer(listener);
-    markRequest(incoming, { ...INJECTED, name: listener, isTls, isPublic });
-    if (caller !== undefined) assumeCaller(incoming, caller);
+    markRequest(incoming, {
+      ...INJECTED,
+      name: listener,
+      isTls,
+      isPublic,
+      ...(caller && { assumedCaller: caller }),
+    });
     adapter.dispatch(incoming, response);
   }, request);
 }

@@ -2,7 +2,8 @@
 import type { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { TestingModule } from '@nestjs/testing';
 import { MicroclusterAdapter, type MicroclusterAdapterOptions } from '@microcluster/nest';
-import { DAEMON_ARGS_ADJUSTMENT } from '@microcluster/nest/testing-seam';
+import { DAEMON_ARGS_ADJUSTMENT, fastifyOptionsOf } from '@microcluster/nest/testing-seam';
+import { forwardAdapter } from '../compat/forward-adapter.js';
 
 /** Options that belong to the server of the given Fastify, or to its parts, and not to another one. */
 const OF_ITS_SERVER = [
@@ -35,19 +36,8 @@ export function adapterFor(module: TestingModule, given?: FastifyAdapter): Fasti
   if (given instanceof MicroclusterAdapter) return given;
   if (given === undefined) return new MicroclusterAdapter();
   if (!hasDaemon(module)) return given;
-  const adapter = new MicroclusterAdapter(optionsOf(given));
-  become(given.getInstance(), adapter.getInstance());
-  become(given, adapter);
+  forwardAdapter(given, new MicroclusterAdapter(optionsOf(given)));
   return given;
-}
-
-/** Lets `former`, which a test may hold on to, read, write and do what `other` does. */
-function become(former: object, other: object): void {
-  for (const name of Reflect.ownKeys(former)) Reflect.deleteProperty(former, name);
-  const forwarding = new Proxy(other, {
-    set: (target, name, value) => Reflect.set(target, name, value),
-  });
-  Object.setPrototypeOf(former, forwarding);
 }
 
 /** Whether the module imports `MicroclusterModule`. */
@@ -60,14 +50,9 @@ export function hasDaemon(module: TestingModule): boolean {
   }
 }
 
-/** What the Fastify of an adapter was made with, which it keeps under a symbol of its own. */
+/** The options of `adapter` that also apply to a `MicroclusterAdapter`. */
 function optionsOf(adapter: FastifyAdapter): MicroclusterAdapterOptions {
-  const instance: object = adapter.getInstance();
-  const key = Object.getOwnPropertySymbols(instance).find(
-    ({ description }) => description === 'fastify.options',
-  );
-  const options: unknown = key && Reflect.get(instance, key);
-  if (!isObject(options)) return {};
+  const options = fastifyOptionsOf(adapter.getInstance());
   const routerOptions: unknown = Reflect.get(options, 'routerOptions');
   const elsewhere = new Set([...OF_ITS_SERVER, ...OF_ROUTER]);
   return {

@@ -6,6 +6,7 @@ import { TestingModule, TestingModuleBuilder, type TestingModuleOptions } from '
 import type { FastifyAdapter, NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { AddressSource } from '../address-book.js';
 import type { ConfigureApplication } from '../cluster/process/module-file.js';
+import { replaceMethod } from '../compat/replace-method.js';
 import { holdRealImmediates } from '../real-immediates.js';
 import { adapterFor, hasDaemon } from './adapter-for.js';
 import { BootstrapOnStart, type BootstrapRequest } from './bootstrap.js';
@@ -54,9 +55,9 @@ export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
     this.overrideProvider(DAEMON_ARGS_ADJUSTMENT).useValue(surroundings.adjustment);
     try {
       const module = await super.compile(options);
-      serveWithOurAdapter(module, dispose, this.configure);
+      useMicroclusterAdapter(module, dispose, this.configure);
       startAsApplication(module);
-      disposeAfter(module, dispose);
+      disposeAfter(module, 'TestingModule', dispose);
       return module;
     } catch (error) {
       await dispose();
@@ -83,38 +84,42 @@ function withBootstrap(
   };
 }
 
-/** Nest makes the module itself, which is why its methods are replaced on the object. */
-function serveWithOurAdapter(
+/** Makes `createNestApplication()` use a `MicroclusterAdapter`. */
+function useMicroclusterAdapter(
   module: TestingModule,
   dispose: () => Promise<void>,
   configure: ConfigureApplication | undefined,
 ): void {
-  const create = module.createNestApplication.bind(module);
-  Object.defineProperty(module, 'createNestApplication', {
-    value: (first?: FastifyAdapter | NestApplicationOptions, second?: NestApplicationOptions) => {
-      const [given, options] = isAdapter(first) ? [first, second] : [undefined, first];
-      const app = create<NestFastifyApplication>(adapterFor(module, given), options);
-      if (configure !== undefined) configureBeforeInit(app, configure);
-      disposeAfter(app, dispose);
-      return app;
-    },
-  });
+  const create = replaceMethod(
+    module,
+    'TestingModule',
+    'createNestApplication',
+    createWithAdapter,
+  ).bind(module);
+
+  function createWithAdapter(
+    first?: FastifyAdapter | NestApplicationOptions,
+    second?: NestApplicationOptions,
+  ): NestFastifyApplication {
+    const [given, options] = isAdapter(first) ? [first, second] : [undefined, first];
+    const app = create<NestFastifyApplication>(adapterFor(module, given), options);
+    if (configure !== undefined) configureBeforeInit(app, configure);
+    disposeAfter(app, 'NestApplication', dispose);
+    return app;
+  }
 }
 
-/** A daemon starts with its listeners. A test that initialises the module alone, to use its providers, gets both. */
+/** Makes `module.init()` create and initialize an application, because a daemon cannot start without its listeners. */
 function startAsApplication(module: TestingModule): void {
   if (!hasDaemon(module)) return;
-  const close = module.close.bind(module);
   let app: INestApplication | undefined;
-  Object.defineProperties(module, {
-    init: {
-      value: async () => {
-        app ??= module.createNestApplication();
-        await app.init();
-        return module;
-      },
-    },
-    close: { configurable: true, value: async () => (app ? app.close() : close()) },
+  replaceMethod(module, 'TestingModule', 'init', async () => {
+    app ??= module.createNestApplication();
+    await app.init();
+    return module;
+  });
+  const close = replaceMethod(module, 'TestingModule', 'close', async (): Promise<void> => {
+    await (app ? app.close() : close.call(module));
   });
 }
 
@@ -123,29 +128,26 @@ function isAdapter(value: object = {}): value is FastifyAdapter {
 }
 
 function configureBeforeInit(app: NestFastifyApplication, configure: ConfigureApplication): void {
-  const init = app.init.bind(app);
-  Object.defineProperty(app, 'init', {
-    configurable: true,
-    value: async () => {
-      Object.defineProperty(app, 'init', { value: init });
+  let isConfigured = false;
+  const init = replaceMethod(app, 'NestApplication', 'init', async (): Promise<unknown> => {
+    if (!isConfigured) {
+      isConfigured = true;
       await configure(app);
-      return init();
-    },
+    }
+    return init.call(app);
   });
 }
 
 function disposeAfter(
   closable: { close(signal?: string): Promise<void> },
+  owner: string,
   dispose: () => Promise<void>,
 ): void {
-  const close = closable.close.bind(closable);
-  Object.defineProperty(closable, 'close', {
-    value: async (signal?: string) => {
-      try {
-        await close(signal);
-      } finally {
-        await dispose();
-      }
-    },
+  const close = replaceMethod(closable, owner, 'close', async (signal?: string): Promise<void> => {
+    try {
+      await close.call(closable, signal);
+    } finally {
+      await dispose();
+    }
   });
 }

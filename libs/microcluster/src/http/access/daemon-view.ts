@@ -34,6 +34,12 @@ export interface DaemonView {
   runRequest?(response: { readonly writableEnded: boolean }, handle: () => void): void;
 }
 
+/** The daemon's state for each router. The two differ while the application's lifecycle hooks are running. */
+export interface DaemonViews {
+  core: DaemonView;
+  application: DaemonView;
+}
+
 /** What is true until a daemon is attached: nothing is open, nobody is trusted. */
 export const DETACHED_VIEW: DaemonView = {
   isShuttingDown: () => false,

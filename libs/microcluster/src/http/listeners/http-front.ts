@@ -1,6 +1,7 @@
 /** The HTTP side of a listener: Node's parser and its limits, fed with connections that we accept ourselves. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { enforceTimeouts } from '../../compat/node/http-server.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { errorEnvelope } from '../../protocol/envelope.js';
 import { answerError } from '../../protocol/raw-answer.js';
@@ -21,7 +22,7 @@ export interface RequestTaker extends RequestSink {
   readonly application: ApplicationServer;
 }
 
-/** Makes an HTTP server that never listens; connections are given to it by {@link feed}. */
+/** Creates an HTTP server that never listens. Pass connections to it with `emit('connection')`. */
 export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Server {
   const server = createServer(
     {
@@ -50,16 +51,8 @@ export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Serv
   server.on('upgrade', takeOver);
   server.on('connect', takeOver);
   server.on('clientError', refuse);
-  // Node starts to check its time limits when a server listens, which this one never does itself.
-  server.emit('listening');
+  enforceTimeouts(server);
   return server;
-}
-
-/** Lets `server` read requests from `socket`. */
-export function feed(server: Server, socket: Duplex): void {
-  // The parser takes the class of requests from here, which for an accepted socket is the accepting server.
-  Reflect.set(socket, 'server', server);
-  server.emit('connection', socket);
 }
 
 const NO_HOST =

@@ -1,8 +1,9 @@
 /** Ends a connection so that a client which is still sending its body gets the answer (RFC 9112, 9.6). */
 import type { IncomingMessage } from 'node:http';
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { interceptClose } from '../../compat/node/http-server.js';
 
 /** How long a client may go on sending after its answer, milliseconds. */
 const LINGER_MS = 10_000;
@@ -20,11 +21,10 @@ export function lingerOnClose(request: IncomingMessage): void {
   const hasBody =
     headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
   if (!hasBody) return;
-  // What Node calls after the last answer of a connection.
-  socket.destroySoon = () => {
-    if (request.complete || socket.destroyed) Socket.prototype.destroySoon.call(socket);
+  interceptClose(socket, (closeNow) => {
+    if (request.complete || socket.destroyed) closeNow();
     else linger(request, socket);
-  };
+  });
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { UNIX_LISTENER } from '../access/listener-names.js';
-import { RequestWithContext } from '../access/request-context.js';
+import { RequestWithContext, type RequestPeer } from '../access/request-context.js';
 
 /** One open listener, as requests see it. */
 export interface ListenerIdentity {
@@ -15,6 +15,17 @@ export interface ListenerIdentity {
   readonly draining: AbortSignal;
   /** Whether it serves the whole application to everybody, as Nest would without the framework. */
   readonly isPublic?: boolean;
+  /** Whether the request was injected or sent by a test, and only counts as arriving on this listener. */
+  readonly isSimulated?: boolean;
+  /** Replaces the trust decision for one injected request. A real listener never has one. */
+  readonly assumedCaller?: AssumedCaller;
+}
+
+/** The caller that a test simulates. */
+export interface AssumedCaller {
+  readonly trusted: boolean;
+  /** The calling member, if the caller is one. */
+  readonly peer?: RequestPeer;
 }
 
 /** What requests that never crossed a socket count as. */
@@ -22,6 +33,7 @@ export const INJECTED: ListenerIdentity = {
   name: UNIX_LISTENER,
   address: '',
   isTls: false,
+  isSimulated: true,
   draining: new AbortController().signal,
 };
 

@@ -1,6 +1,7 @@
 /** All open listeners of a daemon by name: the control socket, the network ones, additional servers. */
 import { chmod, chown } from 'node:fs/promises';
 import type { Socket } from 'node:net';
+import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
@@ -87,6 +88,7 @@ export class ListenerSet {
     private readonly sink: RequestTaker,
     private readonly options: ListenerSetOptions = {},
   ) {
+    checkNodeApis();
     this.limits = { ...DEFAULT_LISTENER_LIMITS, ...options.limits };
   }
 

@@ -6,7 +6,7 @@ import { inRootContext } from '@microcluster/dqlite/root-context';
 import { nextTurn } from '@microcluster/dqlite/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
-import { createHttpFront, feed, type RequestSink, type RequestTaker } from './http-front.js';
+import { createHttpFront, type RequestSink, type RequestTaker } from './http-front.js';
 import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';
 import { createPublicFront } from './public-front.js';
@@ -62,7 +62,7 @@ export class Listener {
     // The HTTP server starts an interval that checks the timeouts of its connections.
     this.http = inRootContext(() =>
       isPublic
-        ? createPublicFront(sink.application, this.observing())
+        ? createPublicFront(sink.application, this.observing(sink))
         : createHttpFront(this.observing(sink), limits),
     );
     this.tls =
@@ -173,15 +173,15 @@ export class Listener {
   }
 
   /** Notes what connections are used for, and then passes on to `next`. */
-  private observing(next?: RequestSink): RequestSink {
+  private observing(next: RequestSink): RequestSink {
     return {
       dispatch: (request, response) => {
         this.noteActivity(this.connections.begin(request, response));
-        next?.dispatch(request, response);
+        next.dispatch(request, response);
       },
       dispatchUpgrade: (request, socket, head) => {
         this.noteActivity(this.connections.upgrade(request, socket));
-        next?.dispatchUpgrade(request, socket, head);
+        next.dispatchUpgrade(request, socket, head);
       },
     };
   }
@@ -198,7 +198,7 @@ export class Listener {
   private serve(raw: Socket, stream: Socket | TLSSocket): void {
     this.connections.wrap(raw, stream);
     markSocket(stream, this.identity);
-    feed(this.http, stream);
+    this.http.emit('connection', stream);
   }
 }
 

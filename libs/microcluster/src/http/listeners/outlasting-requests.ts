@@ -1,5 +1,6 @@
 /** Requests for which the drain of a listener that stays open does not wait. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { responseHeadOf } from '../../compat/node/response-head.js';
 import { isCorePath, requestTarget } from './request-target.js';
 
 const EVENT_STREAM = /^content-type: *text\/event-stream/im;
@@ -33,6 +34,5 @@ export function isWebSocketOfApplication(request: IncomingMessage): boolean {
 
 /** Nest writes the head of an `@Sse()` answer in one piece, of which Node keeps the text alone. */
 function isEventStream(response: ServerResponse): boolean {
-  const head: unknown = Reflect.get(response, '_header');
-  return typeof head === 'string' && EVENT_STREAM.test(head);
+  return EVENT_STREAM.test(responseHeadOf(response) ?? '');
 }

@@ -1,6 +1,5 @@
 /** The HTTP side of a public listener: connections behave as those of the application's own server would. */
 import {
-  STATUS_CODES,
   createServer,
   type IncomingMessage,
   type Server,
@@ -9,6 +8,7 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
+import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';
 import type { RequestSink } from './http-front.js';
 import { RoutedRequest } from './request-observer.js';
 
@@ -20,38 +20,34 @@ export interface ApplicationServer {
   readonly http: Server;
   /** What it was made with. */
   readonly options: ServerOptions;
-  /** Gives the server a request, unless somebody would answer it who is served on other listeners. */
+  /** @deprecated Use `MicroclusterAdapter.dispatch()`. */
   dispatch(request: IncomingMessage, response: ServerResponse): void;
-  /** Asked before the server is given an upgrade. @returns the HTTP status with which it is refused, if it is */
+  /**
+   * The HTTP status with which a public server would reject an upgrade, if any.
+   *
+   * @deprecated `MicroclusterAdapter.dispatchUpgrade()` makes this check.
+   */
   refusalOfUpgrade(request: IncomingMessage): number | undefined;
 }
 
-/**
- * Makes an HTTP server that never listens and passes on to `application` what it reads.
- *
- * @param observer told of each request and upgrade before the application is
- */
-export function createPublicFront(application: ApplicationServer, observer: RequestSink): Server {
+/** Creates an HTTP server that never listens, has the settings of `application`, and passes its requests to `sink`. */
+export function createPublicFront(application: ApplicationServer, sink: RequestSink): Server {
   const { http, options } = application;
 
-  /** Node asks a request whether to let go of its socket; the application decides by listening for upgrades. */
   class PublicRequest extends RoutedRequest {
-    private asked = false;
-
-    set upgrade(asked: boolean) {
-      this.asked = asked;
-    }
-
-    get upgrade(): boolean {
-      return this.asked && (this.method === 'CONNECT' || http.listenerCount('upgrade') > 0);
-    }
+    parsedAsUpgrade = false;
   }
+  // As in plain Node, an upgrade is an ordinary request unless the application subscribes to upgrades.
+  overrideUpgrade(
+    PublicRequest,
+    (request, parsedAsUpgrade) =>
+      parsedAsUpgrade && (request.method === 'CONNECT' || http.listenerCount('upgrade') > 0),
+  );
 
   const server = createServer(
     { ...options, IncomingMessage: PublicRequest },
     (request: IncomingMessage, response: ServerResponse) => {
-      observer.dispatch(request, response);
-      application.dispatch(request, response);
+      sink.dispatch(request, response);
     },
   );
   server.keepAliveTimeout = http.keepAliveTimeout;
@@ -61,16 +57,12 @@ export function createPublicFront(application: ApplicationServer, observer: Requ
   server.maxHeadersCount = http.maxHeadersCount;
   server.setTimeout(http.timeout);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    observer.dispatchUpgrade(request, socket, head);
-    const refusal = application.refusalOfUpgrade(request);
-    if (refusal === undefined) http.emit('upgrade', request, socket, head);
-    else socket.end(`HTTP/1.1 ${refusal} ${STATUS_CODES[refusal]}\r\nConnection: close\r\n\r\n`);
+    sink.dispatchUpgrade(request, socket, head);
   });
   server.on('clientError', (error: Error, socket: Duplex) => {
     http.emit('clientError', error, socket);
   });
-  // Node starts to check its time limits when a server listens, which this one never does itself.
-  server.emit('listening');
+  enforceTimeouts(server);
   return server;
 }
 

@@ -10,6 +10,7 @@ import {
 } from 'node:tls';
 import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite/internal';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { onTlsError } from '../../compat/node/tls-errors.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ListenerLimits } from './listener-limits.js';
@@ -98,16 +99,14 @@ export class TlsTerminator {
     const deadline = setTimeout(() => {
       raw.destroy();
     }, this.limits.handshakeTimeoutMs);
-    const give = () => {
+    const abort = () => {
       clearTimeout(deadline);
       raw.destroy();
     };
     raw.once('close', () => {
       clearTimeout(deadline);
     });
-    // Failures of a server-side handshake, and later ones of the record layer, come here.
-    secure.on('_tlsError', give);
-    secure.on('error', give);
+    onTlsError(secure, abort);
     secure.once('secure', () => {
       clearTimeout(deadline);
       this.outcome.onSecure(raw, secure);

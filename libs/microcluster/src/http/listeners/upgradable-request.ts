@@ -1,26 +1,20 @@
-/** A request that Node's HTTP parser hands over with its socket when it asks for a protocol we speak. */
+/** Decides which requests on a cluster listener are upgrades. */
+import { overrideUpgrade } from '../../compat/node/http-server.js';
 import { RoutedRequest } from './request-observer.js';
 import { requestTarget } from './request-target.js';
 import { isTunnelRequest } from './tunnel.js';
 
-const ASKED = Symbol('asked for an upgrade');
-
 /**
- * Node calls a request an upgrade only with `Connection: Upgrade`, which Go members do not send
- * (protocol.md, "Database tunnel"). The parser looks at `upgrade` once the headers are complete: here it reads
- * `true` for the database tunnel with or without that header, for WebSocket, and for nothing else, so that
- * a client that offers `h2c` gets an ordinary answer.
+ * Node treats a request as an upgrade only if it has `Connection: Upgrade`, which Go members do not send
+ * (protocol.md, "Database tunnel"). Here the database tunnel is an upgrade with or without that header. So are WebSocket
+ * and CONNECT requests. Nothing else is, so a client that offers `h2c` gets an ordinary response.
  */
 export class UpgradableRequest extends RoutedRequest {
-  private [ASKED]: boolean | undefined;
-
-  set upgrade(asked: boolean) {
-    this[ASKED] = asked;
-  }
-
-  get upgrade(): boolean {
-    if (this.method === 'CONNECT') return true;
-    if (this.method === 'POST' && isTunnelRequest(this, requestTarget(this))) return true;
-    return this[ASKED] === true && this.headers.upgrade?.toLowerCase() === 'websocket';
-  }
+  parsedAsUpgrade = false;
 }
+
+overrideUpgrade(UpgradableRequest, (request, parsedAsUpgrade) => {
+  if (request.method === 'CONNECT') return true;
+  if (request.method === 'POST' && isTunnelRequest(request, requestTarget(request))) return true;
+  return parsedAsUpgrade && request.headers.upgrade?.toLowerCase() === 'websocket';
+});

@@ -52,6 +52,18 @@ export function sendEnvelope(reply: FastifyReply, text: string): FastifyReply {
   return reply.serializer(asItIs).send(text);
 }
 
+/** Makes Fastify serialize `payload` in the envelope, if the route uses one. This covers handlers that use `@Res()`. */
+export function serializeInEnvelope(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  payload: unknown,
+): void {
+  if (!takesEnvelope(request, reply)) return;
+  const text = envelopeFor(reply, payload);
+  reply.header('content-type', ENVELOPE_CONTENT_TYPE);
+  reply.serializer(() => text);
+}
+
 function asItIs(text: string): string {
   return text;
 }

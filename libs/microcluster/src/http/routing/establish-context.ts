@@ -9,7 +9,6 @@ import { peerCertificateOf, type PeerCertificate } from '../access/peer-certific
 import { NOTIFIER_USER_AGENT, type RequestContext } from '../access/request-context.js';
 import type { ListenerIdentity } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
-import { assumedCallerOf } from './assumed-caller.js';
 
 /** The context of `request`, which came in on `listener` (protocol.md, "Trust"). */
 export function establishContext(
@@ -20,8 +19,7 @@ export function establishContext(
 ): RequestContext {
   const certificate = listener.isTls ? peerCertificateOf(request.socket) : undefined;
   const { trusted, peer } =
-    assumedCallerOf(request) ??
-    decideTrust(new Caller(request, target, listener, view, certificate));
+    listener.assumedCaller ?? decideTrust(new Caller(request, target, listener, view, certificate));
   const isNotification = trusted && request.headers['user-agent'] === NOTIFIER_USER_AGENT;
   if (peer === undefined && certificate === undefined && !isNotification) {
     return plainContext(listener, trusted);

@@ -2,8 +2,9 @@
 import type { RouteOptions } from 'fastify';
 import type { AccessRule } from '../access/access-rule.js';
 import { requestContext } from '../access/request-context.js';
-import { constrainRoute } from './listener-constraint.js';
+import { LISTENER_CONSTRAINT, constrainRoute } from './listener-constraint.js';
 import { RouteAccess } from './route-access.js';
+import type { RegisteredRoute } from './route-registry.js';
 
 /** What is served, where and to whom. */
 export interface JsonRoute {
@@ -26,4 +27,17 @@ export function jsonRoute({ path, rule, json }: JsonRoute): RouteOptions {
   };
   constrainRoute(options, new RouteAccess(rule));
   return options;
+}
+
+/** The route as an entry of the registry, which detects conflicts. */
+export function registryEntryOf({ path, rule }: JsonRoute): RegisteredRoute {
+  return {
+    method: 'GET',
+    path,
+    rule,
+    handler: 'the framework itself',
+    distinction: JSON.stringify({ [LISTENER_CONSTRAINT]: null }),
+    serverByListener: new Map(),
+    rawResponse: true,
+  };
 }

@@ -1,15 +1,15 @@
 /** The Fastify route constraint that makes a route exist only on the listeners that it was given to. */
 import type { IncomingMessage } from 'node:http';
-import type {
-  FastifyInstance,
-  FastifyRouterOptions,
-  RawServerDefault,
-  RouteOptions,
-} from 'fastify';
+import type { RouteOptions } from 'fastify';
+import {
+  requireMask,
+  withMaskStrategy,
+  type MaskStore,
+  type MaskStrategy,
+  type RouterConstraints,
+} from '../../compat/fastify/constraint-store.js';
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
 import { EVERY_PUBLIC_SERVER, ROUTE_ACCESS, RouteAccess } from './route-access.js';
-
-type Constraints = NonNullable<FastifyRouterOptions<RawServerDefault>['constraints']>;
 
 /** Key of the constraint in route options. */
 export const LISTENER_CONSTRAINT = 'listener';
@@ -18,7 +18,7 @@ export const LISTENER_CONSTRAINT = 'listener';
 const NO_LISTENER = { name: '\0' };
 
 /** The handlers of one path, as bits of a mask. Several may share a listener, such as versions of a route. */
-class ListenerStore {
+class ListenerStore implements MaskStore {
   private readonly routes: { readonly access: RouteAccess; readonly mask: number }[] = [];
   private readonly masks = new Map<string, number>();
 
@@ -36,6 +36,7 @@ class ListenerStore {
   }
 
   set(access: unknown, mask: number): void {
+    requireMask(mask);
     if (access instanceof RouteAccess) this.routes.push({ access, mask });
   }
 }
@@ -52,7 +53,7 @@ export function isServedBy(
  * The constraint strategy. It derives a listener for every request, and the router then considers only routes that
  * have the constraint: a route without a listener is found nowhere.
  */
-const listenerConstraint = {
+const listenerConstraint: MaskStrategy = {
   name: LISTENER_CONSTRAINT,
   mustMatchWhenDerived: true,
   storage: () => new ListenerStore(),
@@ -64,14 +65,11 @@ const listenerConstraint = {
   },
 };
 
-/**
- * The constraints of the user's router options, and ours. The router's types promise handlers to a store
- * where it passes bit masks, which is why ours is set without them.
- */
-export function withListenerConstraint(constraints: Constraints | undefined): Constraints {
-  const together: Constraints = { ...constraints };
-  Reflect.set(together, LISTENER_CONSTRAINT, listenerConstraint);
-  return together;
+/** Adds the listener constraint to the constraints in the user's router options. */
+export function withListenerConstraint(
+  constraints: RouterConstraints | undefined,
+): RouterConstraints {
+  return withMaskStrategy(constraints, listenerConstraint);
 }
 
 /** Lets a route exist where `access` says, before it is added to the router. */
@@ -87,20 +85,14 @@ export function isConstrained({ constraints }: RouteOptions): boolean {
   return Reflect.get({ ...constraints }, LISTENER_CONSTRAINT) instanceof RouteAccess;
 }
 
-/** Plugins ask Fastify whether a route is there, and know nothing of the constraint that every route has here. */
-export function findUnplacedRoutes(
-  instance: Pick<FastifyInstance, 'hasRoute' | 'findRoute'>,
-): void {
-  for (const name of ['hasRoute', 'findRoute'] as const) {
-    const find = instance[name];
-    Object.defineProperty(instance, name, {
-      value(this: unknown, wanted: { readonly constraints?: object }): unknown {
-        const constraints = { ...wanted.constraints, [LISTENER_CONSTRAINT]: new RouteAccess() };
-        return Reflect.apply(find, this, [{ ...wanted, constraints }]);
-      },
-    });
-  }
-}
+/**
+ * Makes `fastify.hasRoute()` and `fastify.findRoute()` find unplaced routes, such as those of plugins. The first
+ * compares the constraints of routes. The second looks up a request, so it takes a listener.
+ */
+export const LOOKUP_CONSTRAINTS = {
+  hasRoute: { [LISTENER_CONSTRAINT]: new RouteAccess() },
+  findRoute: { [LISTENER_CONSTRAINT]: { name: EVERY_PUBLIC_SERVER } },
+};
 
 function isNamed(value: unknown): value is Pick<ListenerIdentity, 'name' | 'isPublic'> {
   return typeof value === 'object' && value !== null && 'name' in value;

@@ -1,303 +1,158 @@
-/**
- * Takes every request of every listener to whoever serves it: the Core API, the application's router, or nobody. Upgrades
- * come to `upgrade-dispatch.ts`.
- */
+/** The path of every request, from its listener to its handler. The steps are numbered in the order in which they run. */
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
-import { Logger } from '@nestjs/common';
-import type { FastifyInstance } from 'fastify';
+import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { answerError, answerSuccess } from '../../protocol/raw-answer.js';
-import type { DaemonView } from '../access/daemon-view.js';
-import { UNIX_LISTENER } from '../access/listener-names.js';
-import { setRequestContext } from '../access/request-context.js';
+import type { DaemonViews } from '../access/daemon-view.js';
+import { requestContext, setRequestContext } from '../access/request-context.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
-import { endAfterAnswer } from '../listeners/detached-answer.js';
-import {
-  INJECTED,
-  listenerOf,
-  markRequest,
-  type ListenerIdentity,
-} from '../listeners/listener-identity.js';
+import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
 import { noteRoute, observeRequest, type RequestObserver } from '../listeners/request-observer.js';
-import { isCorePath, requestTarget } from '../listeners/request-target.js';
-import { UpgradableRequest } from '../listeners/upgradable-request.js';
+import { isCorePath, requestTarget, type RequestTarget } from '../listeners/request-target.js';
+import type { ApplicationRouter } from './application-router.js';
 import { establishContext, plainContext } from './establish-context.js';
-import { refusalOfGateway, type GatewayRoute, type Gateways } from './gateways.js';
+import { refusalOfGateway, type Gateways } from './gateways.js';
 import { answerUnavailable } from './plain-answer.js';
+import type { RouteGate } from './route-gate.js';
 import type { RouteRegistry } from './route-registry.js';
-import type { OrdinaryRequests } from './upgrade-dispatch.js';
+import { Upgrade, type UpgradeDispatch } from './upgrade-dispatch.js';
 
-/** What `GET /` answers on every listener, by any method (protocol.md, "Paths"). */
-const ROOT_ANSWER = ['/1.0'];
+/** The response to `/` on a cluster listener, for any method (protocol.md, "Paths"). */
+const ROOT_RESPONSE = ['/1.0'];
 
-/** Fastify's own entry. */
-export type Routing = (request: IncomingMessage, response: ServerResponse) => void;
-
-/** Answers a request that nobody can serve. */
-type Refusal = (response: ServerResponse, error: unknown) => unknown;
-
-/** Between whom requests are divided. */
-export interface DispatchDeps {
+export interface RequestDispatchDeps {
+  readonly views: DaemonViews;
+  readonly upgrades: UpgradeDispatch;
   readonly core: CoreRouter;
-  /** The application's routes. */
-  readonly routes: Pick<RouteRegistry, 'hasPath' | 'matches'>;
-  /** Name of the public server, the first if there are several; `undefined` where there is none. */
-  readonly publicServer: () => string | undefined;
   readonly gateways: Gateways;
-  /** Whether a public server answers now. */
-  readonly isOpenTo: (server: string) => boolean;
-  readonly instance: Pick<FastifyInstance, 'ready'>;
-  readonly routing: Routing;
-  /** Fastify's server, which only a test listens on. */
-  readonly ownServer: HttpServer;
-  /** Whether connections to that server count as the control socket, from loopback. */
-  readonly trustsOwnServer: () => boolean;
-  readonly view: () => DaemonView;
-  /** The same, as the routes and gateways of the application see it. */
-  readonly viewOfRoutes: () => DaemonView;
+  readonly routes: Pick<RouteRegistry, 'hasPath'>;
+  readonly gate: Pick<RouteGate, 'isOpenTo'>;
+  /** The application's HTTP server. A `request` event that Socket.IO does not handle ends in `route()`. */
+  readonly applicationServer: HttpServer;
+  readonly router: ApplicationRouter;
 }
 
-export class RequestDispatch implements OrdinaryRequests {
-  private readonly logger = new Logger('MicroclusterAdapter');
-  private observer: RequestObserver | undefined;
-  private routesComplete = false;
-  private readiness: Promise<unknown> | undefined;
-  isReady = false;
-  private isClosed = false;
-  /** Requests that a gateway could have answered, and left to the application if they come again. */
-  private readonly offered = new WeakSet<IncomingMessage>();
+export class RequestDispatch {
+  /** Notified of each completed request. Upgrade requests are not reported. */
+  observer: RequestObserver | undefined;
 
-  constructor(private readonly deps: DispatchDeps) {}
+  constructor(private readonly deps: RequestDispatchDeps) {}
 
-  /** Whether a test may listen on the application's own server, as tests of any Nest application do. */
-  get mayListen(): boolean {
-    return this.deps.publicServer() !== undefined && this.deps.trustsOwnServer();
-  }
-
-  get isWaiting(): boolean {
-    return !this.isReady && this.routesComplete;
-  }
-
-  /** Tells `observer` of every request that is over; upgraded connections are none. */
-  observe(observer: RequestObserver): void {
-    this.observer = observer;
-  }
-
-  /** The application has added its last route: its router may be completed with the next request. */
-  completeRoutes(): void {
-    this.routesComplete = true;
-  }
-
-  /** The application answers no more; the Core API does. */
-  close(): void {
-    this.isClosed = true;
-  }
-
-  /** A request that a listener has parsed. */
-  handle(request: IncomingMessage, response: ServerResponse): void {
-    if (this.offered.has(request)) {
-      this.route(request, response);
-      return;
-    }
-    const listener = listenerOf(request) ?? this.ownListener(request);
+  /**
+   * The entry point for all requests: ordinary, upgrade and injected.
+   *
+   * @param output the response, or the socket of an upgrade request
+   */
+  dispatch(request: IncomingMessage, output: ServerResponse | Upgrade): void {
+    // 1. Find the listener. A request without one reaches no handler.
+    const listener = listenerOf(request);
     if (listener === undefined) {
-      answerError(response, new MicroclusterError('NOT_FOUND', {}));
+      if (output instanceof Upgrade) respondDetached(request, output.socket, sendNotFound);
+      else sendNotFound(output);
       return;
     }
-    if (listener.draining.aborted || this.deps.view().isShuttingDown()) {
+
+    // 2. Authenticate the caller. A public server trusts no caller, and skips steps 4 to 6.
+    if (listener.isPublic === true) {
+      setRequestContext(request, plainContext(listener, false));
+      if (output instanceof Upgrade) this.deps.upgrades.servePublic(output, listener);
+      else this.servePublic(request, output, listener);
+      return;
+    }
+    const target = requestTarget(request);
+    setRequestContext(request, establishContext(request, target, listener, this.deps.views.core));
+
+    // 3. Hand an upgrade to its handler. If there is none, continue as with an ordinary request.
+    if (output instanceof Upgrade) {
+      this.deps.upgrades.serveCluster(output, listener, target, (response) => {
+        this.serveCluster(request, response, listener, target);
+      });
+    } else this.serveCluster(request, output, listener, target);
+  }
+
+  private serveCluster(
+    request: IncomingMessage,
+    response: ServerResponse,
+    listener: ListenerIdentity,
+    target: RequestTarget,
+  ): void {
+    const { views, core, gateways, routes, applicationServer, router } = this.deps;
+    this.track(request, response, listener);
+
+    // 4. Serve the Core API. It has a separate router, so that the application cannot affect it.
+    if (isCorePath(target.path)) {
+      void core.handle(request, response, target, requestContext(request), views.core);
+      return;
+    }
+
+    // 5. Reject everything else after the application has closed.
+    if (router.isClosed) {
+      answerError(response, new MicroclusterError('SHUTTING_DOWN', {}));
+      return;
+    }
+
+    // 6. Serve `/`, unless the application does.
+    const gateway = gateways.findPolled(request, listener);
+    if (gateway === undefined && target.path === '/' && !routes.hasPath('/', listener.name)) {
+      noteRoute(request, '/');
+      answerSuccess(response, ROOT_RESPONSE);
+      return;
+    }
+
+    // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
+    if (gateway !== undefined) {
+      const rejection = refusalOfGateway(gateway, request, views.application);
+      if (rejection === undefined) applicationServer.emit('request', request, response);
+      else answerError(response, rejection);
+      return;
+    }
+
+    this.route(request, response, listener);
+  }
+
+  /**
+   * Step 7 on a public server. As in plain Nest, all subscribers of the application's server see the request. They are
+   * bypassed for injected requests, as in Fastify, and if Socket.IO would serve a gateway of another listener.
+   */
+  private servePublic(
+    request: IncomingMessage,
+    response: ServerResponse,
+    listener: ListenerIdentity,
+  ): void {
+    const { gateways, gate, applicationServer } = this.deps;
+    if (listener.isSimulated === true || gateways.isElsewhere(request, listener)) {
+      this.route(request, response, listener);
+    } else if (gateways.findPolled(request, listener) && !gate.isOpenTo(listener.name)) {
+      answerUnavailable(response);
+    } else applicationServer.emit('request', request, response);
+  }
+
+  /** 8. Pass the request to Fastify, where `RouteGate` checks access before any middleware runs. */
+  route(request: IncomingMessage, response: ServerResponse, listener: ListenerIdentity): void {
+    const { router } = this.deps;
+    if (listener.isPublic !== true) {
+      router.route(request, response, answerError);
+      return;
+    }
+    // Tracked this late so that the long polls of public Socket.IO clients do not appear in the request metrics.
+    this.track(request, response, listener);
+    if (router.isClosed) answerUnavailable(response);
+    else router.route(request, response, answerUnavailable);
+  }
+
+  /** Reports the request to the observer, and disables keep-alive during a graceful shutdown. */
+  private track(
+    request: IncomingMessage,
+    response: ServerResponse,
+    listener: ListenerIdentity,
+  ): void {
+    if (listener.draining.aborted || this.deps.views.core.isShuttingDown()) {
       response.setHeader('Connection', 'close');
     }
     if (this.observer) observeRequest(request, response, listener.name, this.observer);
-    if (listener.isPublic === true) {
-      this.handlePublic(request, response, listener);
-      return;
-    }
-    const { core, routes, gateways, view } = this.deps;
-    const target = requestTarget(request);
-    const context = establishContext(request, target, listener, view());
-    setRequestContext(request, context);
-    const gateway = gateways.findPolled(request, listener);
-    if (isCorePath(target.path)) {
-      void core.handle(request, response, target, context, view());
-    } else if (this.isClosed) {
-      answerError(response, new MicroclusterError('SHUTTING_DOWN', {}));
-    } else if (gateway !== undefined) {
-      this.offerToGateway(gateway, request, response);
-    } else if (target.path === '/' && !routes.hasPath('/', listener.name)) {
-      noteRoute(request, '/');
-      answerSuccess(response, ROOT_ANSWER);
-    } else {
-      this.route(request, response);
-    }
-  }
-
-  /** See {@link ApplicationServer.refusalOfUpgrade}. */
-  refusalOfPublicUpgrade(request: IncomingMessage): number | undefined {
-    const listener = listenerOf(request);
-    if (listener === undefined) return 404;
-    setRequestContext(request, plainContext(listener, false));
-    const { gateways, isOpenTo } = this.deps;
-    if (gateways.isElsewhere(request, listener)) return 404;
-    return this.isReady && isOpenTo(listener.name) ? undefined : 503;
-  }
-
-  /** See {@link ApplicationServer.dispatch}. */
-  dispatchPublic(request: IncomingMessage, response: ServerResponse): void {
-    const { gateways, isOpenTo, ownServer } = this.deps;
-    const listener = listenerOf(request);
-    if (listener !== undefined && gateways.isElsewhere(request, listener)) {
-      this.handle(request, response);
-    } else if (
-      listener !== undefined &&
-      gateways.findPolled(request, listener) !== undefined &&
-      !isOpenTo(listener.name)
-    ) {
-      answerUnavailable(response);
-    } else ownServer.emit('request', request, response);
-  }
-
-  /**
-   * A request that no socket carried. It counts as one of the control socket, or of a public server where there is one
-   * and the control socket does not serve the path.
-   */
-  handleInjected(request: IncomingMessage, response: ServerResponse): void {
-    const handle = () => {
-      markRequest(request, this.listenerOfTests(request));
-      this.handle(request, response);
-    };
-    if (this.isWaiting) void this.onceReady(response, handle);
-    else handle();
-  }
-
-  /**
-   * A request that a plugin routes by Fastify's `routing`, as `@fastify/websocket` does with the upgrades it is
-   * given. Whether the plugin ends the connection of one that is refused depends on who refuses it: a hook that
-   * runs before the plugin's own, such as the access decision, leaves it open.
-   *
-   * In tests, upgrades also come in on the application's own server, and by `injectWS` without any socket.
-   */
-  routeFromPlugin(request: IncomingMessage, response: ServerResponse): void {
-    if (listenerOf(request) === undefined) {
-      if (Reflect.get(request, 'socket') === undefined) this.handleInjected(request, response);
-      else this.handle(request, response);
-      return;
-    }
-    const isUpgrade = request instanceof UpgradableRequest && request.upgrade;
-    if (isUpgrade && response.socket !== null) endAfterAnswer(response, response.socket);
-    this.deps.routing(request, response);
-  }
-
-  /** Socket.IO listens for the requests of that server, too, and passes on what it does not answer. */
-  private offerToGateway(
-    gateway: GatewayRoute,
-    request: IncomingMessage,
-    response: ServerResponse,
-  ): void {
-    const refusal = refusalOfGateway(gateway, request, this.deps.viewOfRoutes());
-    if (refusal !== undefined) {
-      answerError(response, refusal);
-      return;
-    }
-    this.offered.add(request);
-    this.deps.ownServer.emit('request', request, response);
-  }
-
-  /**
-   * On a public server nothing of the framework's is in the way of a request, but that its caller is a stranger to the
-   * cluster.
-   */
-  private handlePublic(
-    request: IncomingMessage,
-    response: ServerResponse,
-    server: ListenerIdentity,
-  ): void {
-    setRequestContext(request, plainContext(server, false));
-    if (this.isClosed) answerUnavailable(response);
-    else this.route(request, response, answerUnavailable);
-  }
-
-  /**
-   * Routes among the user's controllers, which must wait until all their hooks are in place.
-   *
-   * @param refuse answers when they are not, or never will be
-   */
-  private route(
-    request: IncomingMessage,
-    response: ServerResponse,
-    refuse: Refusal = answerError,
-  ): void {
-    if (this.isReady) {
-      this.deps.routing(request, response);
-    } else if (this.routesComplete) {
-      void this.onceReady(
-        response,
-        () => {
-          this.deps.routing(request, response);
-        },
-        refuse,
-      );
-    } else refuse(response, new MicroclusterError('NOT_READY', {}));
-  }
-
-  /** Runs `action` once the router is complete; answers with what went wrong when it cannot be completed. */
-  private async onceReady(
-    response: ServerResponse,
-    action: () => void,
-    refuse: Refusal = answerError,
-  ): Promise<void> {
-    try {
-      await this.ready();
-      action();
-    } catch (error) {
-      refuse(response, error);
-    }
-  }
-
-  /**
-   * Completes the application's router, with the routes of all plugins.
-   *
-   * @throws MicroclusterError `APPLICATION_INCOMPLETE` when a plugin cannot be loaded
-   */
-  async ready(): Promise<void> {
-    this.readiness ??= this.loadPlugins();
-    await this.readiness;
-    this.isReady = true;
-  }
-
-  private async loadPlugins(): Promise<void> {
-    try {
-      await this.deps.instance.ready();
-    } catch (cause) {
-      this.logger.error(cause);
-      throw new MicroclusterError('APPLICATION_INCOMPLETE', {}, { cause });
-    }
-  }
-
-  /** Connections to Fastify's own server, which only a test listens on. */
-  private ownListener(request: IncomingMessage): ListenerIdentity | undefined {
-    const { ownServer, trustsOwnServer } = this.deps;
-    const isOwn = Reflect.get(request.socket, 'server') === ownServer;
-    if (!isOwn || !trustsOwnServer() || !isLoopback(request.socket)) return undefined;
-    const listener = this.listenerOfTests(request);
-    markRequest(request, listener);
-    return listener;
-  }
-
-  private listenerOfTests(request: IncomingMessage): ListenerIdentity {
-    const { routes, publicServer } = this.deps;
-    const server = publicServer();
-    const { path } = requestTarget(request);
-    return server === undefined || isCorePath(path) || routes.matches(path, UNIX_LISTENER)
-      ? INJECTED
-      : { ...INJECTED, name: server, isPublic: true };
   }
 }
 
-/** Whether the connection comes from this machine. */
-function isLoopback(socket: Socket): boolean {
-  const address = socket.remoteAddress;
-  // A unix socket has no address.
-  if (address === undefined) return !socket.destroyed;
-  return address === '::1' || /^(?:::ffff:)?127\./.test(address);
+function sendNotFound(response: ServerResponse): void {
+  answerError(response, new MicroclusterError('NOT_FOUND', {}));
 }

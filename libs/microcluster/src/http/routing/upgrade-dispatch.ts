@@ -1,193 +1,225 @@
-/** Takes every upgrade of every listener to whoever serves it: a tunnel, the Core API, a gateway, a plugin, or nobody. */
-import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
+/** Step 3 of `request-dispatch.ts`: hands the socket of an upgrade request to its handler. */
+import {
+  STATUS_CODES,
+  type IncomingMessage,
+  type Server as HttpServer,
+  type ServerResponse,
+} from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
+import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { answerError } from '../../protocol/raw-answer.js';
-import type { DaemonView } from '../access/daemon-view.js';
+import type { DaemonViews } from '../access/daemon-view.js';
 import { targetOf } from '../access/proxy-target.interceptor.js';
-import { requestContext, setRequestContext } from '../access/request-context.js';
+import { requestContext } from '../access/request-context.js';
+import { defineCoreRoute } from '../core-routes/core-route.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
-import type { CoreUpgrades } from '../core-routes/core-upgrades.js';
-import { answerDetached } from '../listeners/detached-answer.js';
-import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
-import { isCorePath, requestTarget } from '../listeners/request-target.js';
+import { CoreUpgrades } from '../core-routes/core-upgrades.js';
+import type { ListenerIdentity } from '../listeners/listener-identity.js';
+import { isCorePath, type RequestTarget } from '../listeners/request-target.js';
 import {
+  TUNNEL_PATH,
   checkTunnelHeaders,
   grantTunnel,
   isTunnelRequest,
   type OnTunnel,
 } from '../listeners/tunnel.js';
-import { establishContext } from './establish-context.js';
+import type { ApplicationRouter } from './application-router.js';
 import { refusalOfGateway, type GatewayRoute, type Gateways } from './gateways.js';
+import type { RouteGate } from './route-gate.js';
 
-/** A request for a WebSocket, with its socket and what was read of it already. */
+/** A WebSocket request with its socket and the bytes that have already been read from it. */
 export interface WebSocketRequest {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
   readonly head: Buffer;
 }
 
-/** Connects a client with another member. @returns false when `target` is this one; the socket is as it was then */
-export type PassWebSocket = (target: string, asked: WebSocketRequest) => Promise<boolean>;
-
-/** Who answers requests that are no upgrades, or turn out to be none. */
-export interface OrdinaryRequests {
-  /** Whether the application's router is complete. */
-  readonly isReady: boolean;
-  /** Whether it will be with the next request. */
-  readonly isWaiting: boolean;
-  /** Completes it. */
-  ready(): Promise<void>;
-  handle(request: IncomingMessage, response: ServerResponse): void;
+/** An upgrade request whose socket Node's parser has released. */
+export class Upgrade implements WebSocketRequest {
+  constructor(
+    readonly request: IncomingMessage,
+    readonly socket: Duplex,
+    readonly head: Buffer,
+  ) {}
 }
 
-/** Between whom upgrades are divided. */
-export interface UpgradeDeps {
+/**
+ * Proxies a WebSocket to another member.
+ *
+ * @returns false, without touching the socket, if `target` is this member
+ */
+export type PassWebSocket = (target: string, upgrade: WebSocketRequest) => Promise<boolean>;
+
+export interface UpgradeDispatchDeps {
+  readonly views: DaemonViews;
   readonly core: CoreRouter;
-  readonly upgrades: CoreUpgrades;
   readonly gateways: Gateways;
+  readonly gate: Pick<RouteGate, 'isOpenTo'>;
   readonly instance: Pick<FastifyInstance, 'hasDecorator'>;
-  /** Fastify's server, for whose upgrades gateways and plugins listen. */
-  readonly ownServer: HttpServer;
-  readonly view: () => DaemonView;
-  /** The same, as the routes and gateways of the application see it. */
-  readonly viewOfRoutes: () => DaemonView;
-  readonly requests: OrdinaryRequests;
+  /** The application's HTTP server. Gateways and plugins subscribe to its `upgrade` event. */
+  readonly applicationServer: HttpServer;
+  readonly router: ApplicationRouter;
 }
+
+/** Serves an upgrade request as an ordinary request. */
+type Fallback = (response: ServerResponse) => void;
 
 export class UpgradeDispatch {
-  private onTunnel: OnTunnel | undefined;
-  /** Serves `?target=` on gateways. */
+  /** The WebSocket endpoints of the Core API. */
+  readonly coreUpgrades = new CoreUpgrades();
+  /** Handles `?target=` for gateways. */
   passWebSocket: PassWebSocket = () => Promise.resolve(false);
+  private onTunnel: OnTunnel | undefined;
 
-  constructor(private readonly deps: UpgradeDeps) {}
+  constructor(private readonly deps: UpgradeDispatchDeps) {}
 
-  /** Hands accepted tunnels to `onTunnel`. @returns whether somebody took them before */
-  takeTunnels(onTunnel: OnTunnel): boolean {
-    const isTaken = this.onTunnel !== undefined;
+  /** Passes accepted database tunnels to `onTunnel`, which replaces any earlier handler. */
+  serveTunnel(onTunnel: OnTunnel): void {
+    if (this.onTunnel === undefined) this.deps.core.add(TUNNEL_ROUTE);
     this.onTunnel = onTunnel;
-    return isTaken;
   }
 
-  /** A request whose socket the parser has handed over. */
-  handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { core, upgrades, view } = this.deps;
-    const listener = listenerOf(request);
-    const target = requestTarget(request);
-    const isTunnel = isTunnelRequest(request, target);
-    const onUpgrade = isTunnel ? undefined : upgrades.find(request, target);
-    if (listener === undefined || (!isTunnel && onUpgrade === undefined)) {
-      this.handleOther(request, socket, head);
+  /** Serves an upgrade on a cluster listener, or calls `fallback` if it has no handler. */
+  serveCluster(
+    upgrade: Upgrade,
+    listener: ListenerIdentity,
+    target: RequestTarget,
+    fallback: Fallback,
+  ): void {
+    const { router } = this.deps;
+    if (isCorePath(target.path)) {
+      this.serveCore(upgrade, listener, target, fallback);
+    } else if (router.needsLoading) {
+      // The very first request may be an upgrade, and its handler may belong to a plugin.
+      ignoreDisconnect(upgrade.socket);
+      void router.afterLoading(
+        () => this.serveApplication(upgrade, listener, fallback),
+        (error) => reject(upgrade, error),
+      );
+    } else this.serveApplication(upgrade, listener, fallback);
+  }
+
+  /** Serves an upgrade on a public server. As in plain Nest, any subscriber of the application's server may take it. */
+  servePublic(upgrade: Upgrade, listener: ListenerIdentity): void {
+    const status = this.publicRejectionStatus(upgrade.request, listener);
+    if (status === undefined) this.emit(upgrade);
+    else {
+      upgrade.socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`);
+    }
+  }
+
+  /** The HTTP status with which a public server rejects an upgrade, or `undefined` if it accepts it. */
+  publicRejectionStatus(request: IncomingMessage, listener: ListenerIdentity): number | undefined {
+    const { gateways, gate, router } = this.deps;
+    if (gateways.isElsewhere(request, listener)) return 404;
+    return router.isReady && gate.isOpenTo(listener.name) ? undefined : 503;
+  }
+
+  /** Serves the database tunnel and Core API WebSockets. The route with the same path decides access. */
+  private serveCore(
+    upgrade: Upgrade,
+    listener: ListenerIdentity,
+    target: RequestTarget,
+    fallback: Fallback,
+  ): void {
+    const { core, views } = this.deps;
+    const { request, socket, head } = upgrade;
+    const context = requestContext(request);
+    const onWebSocket = this.coreUpgrades.find(request, target);
+    if (onWebSocket === undefined && !isTunnelRequest(request, target)) {
+      respondDetached(request, socket, fallback);
       return;
     }
-    const context = establishContext(request, target, listener, view());
-    setRequestContext(request, context);
     try {
-      core.admit(isTunnel ? 'POST' : 'GET', target, context, view());
-      if (onUpgrade !== undefined) {
-        const { draining } = listener;
+      core.admit(onWebSocket === undefined ? 'POST' : 'GET', target, context, views.core);
+      if (onWebSocket !== undefined) {
         const query = new URLSearchParams(target.query);
-        onUpgrade({ request, socket, head, query, context, draining });
+        onWebSocket({ request, socket, head, query, context, draining: listener.draining });
         return;
       }
       checkTunnelHeaders(request.headers);
       if (this.onTunnel === undefined) throw new MicroclusterError('NOT_FOUND', {});
-      const peerCertificate = context.peerCertificate;
+      const { peerCertificate } = context;
       grantTunnel({ socket, head, context, peerCertificate }, listener.isTls, this.onTunnel);
     } catch (error) {
-      answerDetached(request, socket, (response) => {
-        answerError(response, error);
-      });
+      reject(upgrade, error);
     }
   }
 
   /**
-   * WebSocket routes of `@fastify/websocket` run through the router, and so through the access decision.
-   * Other servers of upgrades would not, and are not reached: such a request gets an ordinary answer, as does
-   * one that comes when the plugin listens no more.
+   * Serves gateways and the routes of `@fastify/websocket`. That plugin passes the request through the router, and so
+   * through the access check. Other subscribers of `upgrade` would bypass the check, so the event is not emitted unless
+   * the plugin is listening.
    */
-  private handleOther(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { instance, ownServer, gateways, view, requests } = this.deps;
-    const listener = listenerOf(request);
-    const target = requestTarget(request);
-    const isOfUser = listener !== undefined && !isCorePath(target.path);
-    if (isOfUser && requests.isWaiting) {
-      void this.handleOnceReady(request, socket, head);
+  private serveApplication(upgrade: Upgrade, listener: ListenerIdentity, fallback: Fallback): void {
+    const { gateways, instance, applicationServer, router } = this.deps;
+    const gateway = gateways.find(upgrade.request, listener);
+    if (gateway !== undefined) {
+      this.serveGateway(upgrade, gateway);
       return;
     }
-    const gateway = isOfUser ? gateways.find(request, listener) : undefined;
-    if (listener !== undefined && gateway !== undefined) {
-      this.connectGateway(gateway, { request, socket, head }, listener);
-      return;
-    }
-    const isServed =
-      instance.hasDecorator('websocketServer') && ownServer.listenerCount('upgrade') > 0;
-    if (isOfUser && requests.isReady && isServed) {
-      setRequestContext(request, establishContext(request, target, listener, view()));
-      ownServer.emit('upgrade', request, socket, head);
-      return;
-    }
-    answerDetached(request, socket, (response) => {
-      requests.handle(request, response);
-    });
+    const isPluginListening =
+      instance.hasDecorator('websocketServer') && applicationServer.listenerCount('upgrade') > 0;
+    if (router.isReady && isPluginListening) this.emit(upgrade);
+    else respondDetached(upgrade.request, upgrade.socket, fallback);
   }
 
-  /** Gateways listen for the upgrades of the application's own server, and know nothing of listeners and trust. */
-  private connectGateway(
-    gateway: GatewayRoute,
-    upgrade: WebSocketRequest,
-    listener: ListenerIdentity,
-  ): void {
-    const { request, socket, head } = upgrade;
-    const view = this.deps.viewOfRoutes();
-    setRequestContext(request, establishContext(request, requestTarget(request), listener, view));
-    const refusal = refusalOfGateway(gateway, request, view);
-    if (refusal !== undefined) {
-      answerDetached(request, socket, (response) => {
-        answerError(response, refusal);
-      });
+  /** Gateways know nothing about listeners or trust, so access is checked before they see the request. */
+  private serveGateway(upgrade: Upgrade, gateway: GatewayRoute): void {
+    const { request } = upgrade;
+    const rejection = refusalOfGateway(gateway, request, this.deps.views.application);
+    if (rejection !== undefined) {
+      reject(upgrade, rejection);
       return;
     }
-    const { trusted } = requestContext({ raw: request });
-    const target = gateway.rule.proxyTarget && trusted ? targetOf(request) : '';
-    if (target === '') this.deps.ownServer.emit('upgrade', request, socket, head);
-    else void this.connectAt(target, upgrade);
+    const mayProxy = gateway.rule.proxyTarget && requestContext(request).trusted;
+    const member = mayProxy ? targetOf(request) : '';
+    if (member === '') this.emit(upgrade);
+    else void this.proxyTo(member, upgrade);
   }
 
-  private async connectAt(target: string, upgrade: WebSocketRequest): Promise<void> {
-    const { request, socket, head } = upgrade;
-    socket.on('error', () => {
-      // The client went away meanwhile, which whoever is given the socket finds out.
-    });
+  private async proxyTo(member: string, upgrade: Upgrade): Promise<void> {
+    ignoreDisconnect(upgrade.socket);
     try {
-      if (await this.passWebSocket(target, upgrade)) return;
+      if (await this.passWebSocket(member, upgrade)) return;
     } catch (error) {
-      answerDetached(request, socket, (response) => {
-        answerError(response, error);
-      });
+      reject(upgrade, error);
       return;
     }
-    this.deps.ownServer.emit('upgrade', request, socket, head);
+    this.emit(upgrade);
   }
 
-  /** The first request of all may be an upgrade; the plugin that serves it is there once the router is complete. */
-  private async handleOnceReady(
-    request: IncomingMessage,
-    socket: Duplex,
-    head: Buffer,
-  ): Promise<void> {
-    socket.on('error', () => {
-      // The client went away meanwhile, which whoever is given the socket finds out.
-    });
-    try {
-      await this.deps.requests.ready();
-    } catch (error) {
-      answerDetached(request, socket, (response) => {
-        answerError(response, error);
-      });
-      return;
-    }
-    this.handleOther(request, socket, head);
+  private emit({ request, socket, head }: Upgrade): void {
+    this.deps.applicationServer.emit('upgrade', request, socket, head);
   }
+}
+
+/** Declares the tunnel's access rule and documentation. Its handler sees only requests that are not valid upgrades. */
+const TUNNEL_ROUTE = defineCoreRoute(
+  'POST',
+  TUNNEL_PATH,
+  {
+    allowedBeforeInit: true,
+    trustBeforeHandler: true,
+    doc: { summary: 'Upgrade the connection to a tunnel to the database', rawType: '' },
+  },
+  (request) => {
+    checkTunnelHeaders(request.headers);
+    throw new MicroclusterError('INVALID_UPGRADE_HEADER', {});
+  },
+);
+
+function reject({ request, socket }: Upgrade, error: unknown): void {
+  respondDetached(request, socket, (response) => {
+    answerError(response, error);
+  });
+}
+
+/** Keeps a socket error from crashing the process while the socket has no owner. */
+function ignoreDisconnect(socket: Duplex): void {
+  socket.on('error', () => {
+    // The next owner finds the socket destroyed.
+  });
 }

@@ -1,0 +1,24 @@
+/** Loads `light-my-request`, the library behind Fastify's `inject()`, which Fastify does not re-export. */
+import type { RequestListener } from 'node:http';
+import { createRequire } from 'node:module';
+import type { InjectOptions, LightMyRequestChain } from 'fastify';
+import { requireApi } from '../require-api.js';
+
+/**
+ * Builds a request without a socket from `options` and passes it to `dispatch`, as Fastify's `inject()` does.
+ *
+ * The library is slow to load and most daemons never need it, so it is checked on first use and not at startup.
+ *
+ * @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if the library no longer exports a function
+ */
+export function injectRequest(
+  dispatch: RequestListener,
+  options: InjectOptions | string | undefined,
+): LightMyRequestChain {
+  // Resolved through Nest's adapter, because its copy of Fastify may not be visible from this package.
+  const adapter = createRequire(import.meta.url).resolve('@nestjs/platform-fastify');
+  const fastify = createRequire(adapter).resolve('fastify');
+  const lightMyRequest: unknown = createRequire(fastify)('light-my-request');
+  requireApi(typeof lightMyRequest === 'function', 'fastify', 'light-my-request');
+  return Reflect.apply(lightMyRequest, undefined, [dispatch, options]);
+}
