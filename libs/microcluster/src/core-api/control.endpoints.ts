@@ -20,7 +20,7 @@ export class ControlEndpoints {
     doc: { summary: 'Bootstrap a cluster, or join one with a token', body: controlSchema },
   })
   async initialise({ body, signal }: CoreRequest): Promise<void> {
-    await this.membership.initialise(parseValue(controlSchema, body, 'Control'), signal);
+    await this.membership.initialize(parseValue(controlSchema, body, 'Control'), signal);
   }
 
   /** Replaces this member's own certificate by the given pair, or by one that is made here. */

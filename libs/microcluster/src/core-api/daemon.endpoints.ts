@@ -50,10 +50,10 @@ export class DaemonEndpoints {
     },
   })
   async config({ query }: CoreRequest): Promise<unknown> {
-    const inForce = isWanted(query, 'in-force');
-    const config = await this.configuration.read({ inForce });
+    const active = isWanted(query, 'in-force');
+    const config = await this.configuration.read({ active });
     const reply = encodeValue(daemonConfigSchema, config);
-    if (!inForce) return reply;
+    if (!active) return reply;
     // Added after encoding, because a declared server may listen on a unix socket, which the stored form cannot hold.
     return { ...reply, servers: { ...config.servers, ...this.configuration.listening() } };
   }

@@ -20,7 +20,7 @@ export class DatabaseEndpoints {
   })
   notify({ headers }: CoreRequest): RawReply {
     checkDqliteVersion(headers);
-    this.notices.give();
+    this.notices.notify();
     return EMPTY_REPLY;
   }
 }

@@ -29,5 +29,5 @@ function senderOf({ listener, peer }: RequestContext): HeartbeatSender {
   if (listener === UNIX_LISTENER) {
     return { kind: 'local' };
   }
-  return peer === undefined ? { kind: 'stranger' } : { kind: 'member', name: peer.name };
+  return peer === undefined ? { kind: 'untrusted' } : { kind: 'member', name: peer.name };
 }

@@ -35,7 +35,7 @@ export class TruststoreEndpoints {
     const name = params['name'] ?? '';
     if (context.peer?.name !== name) throw new MicroclusterError('NOT_AUTHORIZED', {});
     const { certificate } = parseValue(announcedCertificateSchema, body, 'certificate');
-    this.rotation.believe(name, certificate);
+    this.rotation.trustTemporarily(name, certificate);
   }
 
   @CoreRoute('DELETE', '/core/internal/truststore/{name}', {

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import type { LoggerService } from '@nestjs/common';
 import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
-import { requireOwnIdentity } from '../cluster/start/holds-member.js';
+import { requireMemberKeyPair } from '../cluster/start/holds-member.js';
 import { groupId } from '../http/listeners/unix-socket.js';
 import { recoverAtStart } from '../operations/recovery/at-start.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
@@ -35,7 +35,7 @@ export async function loadIdentity(
   state: StateDirectory,
   logger: LoggerService,
 ): Promise<MemberIdentity> {
-  await requireOwnIdentity(state);
+  await requireMemberKeyPair(state);
   await warnAboutReadableKeys(state.path, logger);
   const server = await loadOrGenerateKeyPair(state.path, 'server', { commonName: hostname() });
   const cluster = await loadKeyPair(state.path, 'cluster');

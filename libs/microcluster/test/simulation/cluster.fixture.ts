@@ -26,7 +26,7 @@ export type Event =
   | {
       readonly kind: 'remove';
       readonly who: number;
-      readonly asked: number;
+      readonly via: number;
       readonly force: boolean;
     }
   /** Time passes, and every member's background loop runs once. */
@@ -37,7 +37,7 @@ const TICK = 20_000;
 const TICKS_UNTIL_QUIET = 10;
 /** In milliseconds of real time. */
 const PAUSE = 20;
-const PAUSES_LIMIT = 15_000;
+const SETTLE_TIMEOUT_MS = 15_000;
 
 /** The key pairs for each name. They are generated once, because that is slow. */
 export type KeyPairs = ReadonlyMap<string, readonly KeyPair[]>;
@@ -89,8 +89,8 @@ export class SimulatedCluster {
   ): Promise<SimulatedCluster> {
     await applyMigrations(session, { extensions: [], external: [] });
     const cluster = new SimulatedCluster(session, keyPairs);
-    for (const member of cluster.members.slice(0, size)) await cluster.found(member);
-    await cluster.rest();
+    for (const member of cluster.members.slice(0, size)) await cluster.bootstrap(member);
+    await cluster.settle();
     return cluster;
   }
 
@@ -120,7 +120,7 @@ export class SimulatedCluster {
         return this.begin(event.who, (member) => join(this.world, member, token));
       }
       case 'remove':
-        return this.begin(event.asked, async (member) => {
+        return this.begin(event.via, async (member) => {
           if (member.phase !== 'member') return;
           await member.remove(this.member(event.who).name, event.force);
         });
@@ -134,7 +134,7 @@ export class SimulatedCluster {
   }
 
   /** Starts all members, completes all operations, and lets time pass. */
-  async rest(): Promise<void> {
+  async settle(): Promise<void> {
     await this.pass();
     if (this.unfinished === 0) return;
     await this.finished();
@@ -143,7 +143,7 @@ export class SimulatedCluster {
 
   /** Some operations poll for the leader in real time. This waits longer than any of their timeouts. */
   private async finished(): Promise<void> {
-    const deadline = performance.now() + PAUSES_LIMIT;
+    const deadline = performance.now() + SETTLE_TIMEOUT_MS;
     while (this.unfinished > 0 && performance.now() < deadline) {
       await Promise.race([...this.running, pause(PAUSE)]);
       await this.scheduler.drain();
@@ -190,7 +190,7 @@ export class SimulatedCluster {
     return this.running.size;
   }
 
-  private found(member: SimulatedMember): Promise<void> {
+  private bootstrap(member: SimulatedMember): Promise<void> {
     const { name, address, identity } = member;
     const { certificate } = identity.server;
     identity.cluster = this.world.cluster;

@@ -18,25 +18,25 @@ const FAILED = 'no member admitted the joiner';
 export async function join(world: World, member: SimulatedMember, token: JoinToken): Promise<void> {
   if (member.phase !== 'none' || !member.isUp) return;
   member.phase = 'joining';
-  member.isNoted = true;
+  member.isJournaled = true;
   const run = new StepRun({ failpoints: new Failpoints(), logger: silentLogger });
   try {
     await run.run(joinSteps(world, member, token));
     member.phase = 'member';
   } catch {
     await run.undo();
-    member.isNoted = false;
+    member.isJournaled = false;
   }
 }
 
 function joinSteps(world: World, member: SimulatedMember, token: JoinToken): readonly Step[] {
-  const asked = new Set<string>();
+  const contacted = new Set<string>();
   return [
     { done: 'join:noted', run: () => Promise.resolve(), undo: () => member.forget() },
     {
       done: 'join:admitted',
-      run: () => enter(world, member, token, asked),
-      undo: () => withdraw(member, [...asked]),
+      run: () => enter(world, member, token, contacted),
+      undo: () => withdraw(member, [...contacted]),
     },
     {
       done: 'join:database-opened',
@@ -57,7 +57,7 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
     {
       done: 'join:completed',
       async run() {
-        member.isNoted = false;
+        member.isJournaled = false;
         const { certificate } = member.identity.server;
         const records: Pick<ClusterRecords, 'writeEarly'> = {
           writeEarly: (work) => member.write(work),
@@ -70,14 +70,14 @@ function joinSteps(world: World, member: SimulatedMember, token: JoinToken): rea
 
 /** Imitates startup: rolls back an interrupted join, or restarts as a member. */
 export async function start(world: World, member: SimulatedMember): Promise<void> {
-  if (member.isNoted) {
-    const known = [...member.asked, ...member.trust.list().map(({ address }) => address)];
+  if (member.isJournaled) {
+    const known = [...member.contacted, ...member.trust.list().map(({ address }) => address)];
     await withdraw(
       member,
       [...new Set(known)].filter((address) => address !== member.address),
     );
     await member.forget();
-    member.isNoted = false;
+    member.isJournaled = false;
     return;
   }
   if (!member.hasDatabase) return;
@@ -99,10 +99,10 @@ async function enter(
   { cluster }: World,
   member: SimulatedMember,
   { secret, joinAddresses }: JoinToken,
-  asked: Set<string>,
+  contacted: Set<string>,
 ): Promise<void> {
   const { name, address, identity, trust } = member;
-  member.asked = joinAddresses;
+  member.contacted = joinAddresses;
   for (const at of joinAddresses) {
     try {
       const admission = await member.client(at).addMember({
@@ -120,15 +120,15 @@ async function enter(
       parseValue(tokenResponseSchema, admission, 'TokenResponse');
       const members = admission.cluster_members;
       for (const other of [admission.trusted_member, ...members]) {
-        asked.delete(other.address);
-        asked.add(other.address);
+        contacted.delete(other.address);
+        contacted.add(other.address);
       }
       identity.cluster = cluster;
       const others = members.filter((other) => other.name !== name);
       await trust.replace([...others, { name, address, certificate: identity.server.certificate }]);
       return;
     } catch (error) {
-      if (mayHaveTakenEffect(error)) asked.add(at);
+      if (mayHaveTakenEffect(error)) contacted.add(at);
     }
   }
   throw new Error(FAILED);

@@ -20,7 +20,7 @@ import { TrustPropagation } from '../../src/cluster/peers/trust-propagation.js';
 import type { Tables } from '../../src/cluster/records/cluster-records.js';
 import { compareRecords } from '../../src/cluster/records/compare-records.js';
 import { MembershipQueue } from '../../src/cluster/records/membership-queue.js';
-import { PendingAnswers } from '../../src/cluster/removal/pending-answers.js';
+import { PendingResponses } from '../../src/cluster/removal/pending-responses.js';
 import { Reaper } from '../../src/cluster/removal/reaper.js';
 import { NetworkEffects } from '../../src/cluster/removal/removal-effects.js';
 import { Removal } from '../../src/cluster/removal/removal.js';
@@ -68,9 +68,9 @@ export class SimulatedMember {
   readonly trust = new SimulatedTrust();
   identity: MemberIdentity;
   /** On disk: whether the journal records a join in progress. */
-  isNoted = false;
+  isJournaled = false;
   /** On disk, in the journal: the addresses that it contacted. */
-  asked: readonly string[] = [];
+  contacted: readonly string[] = [];
   /** On disk: whether there is a database. */
   hasDatabase = false;
   phase: MemberPhase = 'none';
@@ -111,7 +111,7 @@ export class SimulatedMember {
     return this.world.scheduler.effect(this.life, `${this.name} forgets`, () => {
       this.trust.clear();
       this.hasDatabase = false;
-      this.asked = [];
+      this.contacted = [];
       this.phase = 'none';
       this.identity = this.blank();
       this.services = this.assemble();
@@ -194,7 +194,7 @@ export class SimulatedMember {
     const trigger = { leaderAddress: this.address, roles };
     const signal = new AbortController().signal;
     await this.services.heartbeats.beginRound(trigger, signal).catch(() => undefined);
-    void this.services.reaper.look({ isLeader: true, leader: this.address, members }, signal);
+    void this.services.reaper.check({ isLeader: true, leader: this.address, members }, signal);
   }
 
   private assemble() {
@@ -238,7 +238,7 @@ export class SimulatedMember {
         ...shared,
         trust,
         consistency,
-        answers: new PendingAnswers(),
+        responses: new PendingResponses(),
         schema: { blockers: () => [] },
         notices: new UpgradeNotices(),
         daemon: { signal: new AbortController().signal, databaseStatus: () => OPEN },

@@ -38,7 +38,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant('remove' as const),
       who,
-      asked: who,
+      via: who,
       force: fc.boolean(),
     }),
   },
@@ -61,7 +61,7 @@ async function after(
   try {
     const cluster = await SimulatedCluster.form(session, keyPairs, size);
     for (const happened of events) await cluster.apply(happened);
-    await cluster.rest();
+    await cluster.settle();
     await examine(cluster);
   } finally {
     await session.close();
@@ -100,12 +100,12 @@ describe('membership, through random histories', () => {
         after(size, events, async (cluster) => {
           const before = await expectAgreement(cluster);
           for (const who of NAMES.keys()) await cluster.apply({ kind: 'join', who });
-          await cluster.rest();
+          await cluster.settle();
           expect(await expectAgreement(cluster)).toEqual(NAMES);
-          const asked = NAMES.findIndex((name) => before.includes(name));
-          const leaving = (asked + 1) % NAMES.length;
-          await cluster.apply({ kind: 'remove', who: leaving, asked, force: false });
-          await cluster.rest();
+          const via = NAMES.findIndex((name) => before.includes(name));
+          const leaving = (via + 1) % NAMES.length;
+          await cluster.apply({ kind: 'remove', who: leaving, via, force: false });
+          await cluster.settle();
           expect(await expectAgreement(cluster)).toEqual(
             NAMES.filter((_, index) => index !== leaving),
           );
@@ -122,8 +122,8 @@ describe('a fixed history', () => {
   it('the leader is removed twice concurrently, and the second request must find the new leader', async () => {
     const twice: Event[] = [
       { kind: 'elect', who: 1 },
-      { kind: 'remove', who: 1, asked: 0, force: false },
-      { kind: 'remove', who: 1, asked: 0, force: false },
+      { kind: 'remove', who: 1, via: 0, force: false },
+      { kind: 'remove', who: 1, via: 0, force: false },
     ];
     await after(3, twice, async (cluster) => {
       expect(await expectAgreement(cluster)).toEqual(['m1', 'm3']);
@@ -132,7 +132,7 @@ describe('a fixed history', () => {
 
   it('the leader that is being removed is re-elected before its successor acts', async () => {
     const handOver: Event[] = [
-      { kind: 'remove', who: 0, asked: 0, force: false },
+      { kind: 'remove', who: 0, via: 0, force: false },
       step,
       step,
       { kind: 'elect', who: 0 },

@@ -31,7 +31,7 @@ export interface Caller {
   readonly listenerAt: (address: string) => Listener | undefined;
 }
 
-type Answer = { readonly metadata: unknown } | { readonly error: unknown };
+type Reply = { readonly metadata: unknown } | { readonly error: unknown };
 
 /** A client whose requests and responses may be lost, and whose server may die before it responds. */
 export class SimulatedClient extends MicroclusterClient {
@@ -60,25 +60,25 @@ export class SimulatedClient extends MicroclusterClient {
       const begun = await scheduler.effect(life, call, () => {
         const listener = listenerAt(this.#address);
         if (listener === undefined) throw new EffectFailed(call, 'failed');
-        return { answer: answerOf(listener, request) };
+        return { reply: replyOf(listener, request) };
       });
-      const answer = await begun.answer;
+      const reply = await begun.reply;
       await scheduler.effect(life, `the response to ${call}`, () => undefined);
-      if ('error' in answer) throw answer.error;
-      return answer.metadata;
+      if ('error' in reply) throw reply.error;
+      return reply.metadata;
     } catch (error) {
       throw failureOf(call, error);
     }
   }
 }
 
-async function answerOf(listener: Listener, request: SimulatedRequest): Promise<Answer> {
-  const died = listener.life.over.then((): Answer => ({
+async function replyOf(listener: Listener, request: SimulatedRequest): Promise<Reply> {
+  const died = listener.life.over.then((): Reply => ({
     error: MicroclusterClientError.local('DISCONNECTED', 'the member died'),
   }));
   const handled = listener.handle(request).then(
-    (metadata): Answer => ({ metadata }),
-    (error: unknown): Answer => ({ error: repliedWith(error) }),
+    (metadata): Reply => ({ metadata }),
+    (error: unknown): Reply => ({ error: repliedWith(error) }),
   );
   return Promise.race([died, handled]);
 }

@@ -53,9 +53,9 @@ export class SimulatedReplication {
     const [first] = others;
     if (!others.some(({ role }) => role === 'voter') && first?.online === true)
       this.assign(first.id, 'voter');
-    const [heir] = decideTransfer(this.states(), self?.id ?? 0n);
-    if (heir === undefined) throw new Error('Found no voters to transfer leadership to');
-    this.leading = heir.id;
+    const [successor] = decideTransfer(this.states(), self?.id ?? 0n);
+    if (successor === undefined) throw new Error('Found no voters to transfer leadership to');
+    this.leading = successor.id;
   }
 
   /** Adds a node, as a joiner does. Idempotent for the same address. */

@@ -5,24 +5,24 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer } from '../peers/peers.js';
 
 /** A member that does not respond within this many milliseconds counts as offline. */
-export const ANSWER_LIMIT = 5_000;
+export const ANNOUNCEMENT_TIMEOUT_MS = 5_000;
 
-export type Answer = 'ready' | 'away' | 'refused';
+export type Readiness = 'ready' | 'offline' | 'rejected';
 
 /** Go members have no announcement endpoint (404 or 501). They count as ready, and rotate without an announcement. */
-export function answerOf(reply: PeerAnswer<unknown>): Answer {
+export function readinessOf(reply: PeerAnswer<unknown>): Readiness {
   if (!('error' in reply)) return 'ready';
   const { error } = reply;
-  if (!isClientError(error, 'REPLIED') || error.status === 503) return 'away';
-  return error.status === 404 || error.status === 501 ? 'ready' : 'refused';
+  if (!isClientError(error, 'REPLIED') || error.status === 503) return 'offline';
+  return error.status === 404 || error.status === 501 ? 'ready' : 'rejected';
 }
 
 /** Returns the first rejection, if any. */
-export function refusalIn(
+export function firstRejection(
   replies: readonly PeerAnswer<unknown>[],
 ): { readonly member: TrustedMember; readonly error: unknown } | undefined {
-  const refusal = replies.find((reply) => answerOf(reply) === 'refused');
-  return refusal !== undefined && 'error' in refusal ? refusal : undefined;
+  const rejection = replies.find((reply) => readinessOf(reply) === 'rejected');
+  return rejection !== undefined && 'error' in rejection ? rejection : undefined;
 }
 
 /**
@@ -34,7 +34,7 @@ export function refusalIn(
  */
 export function requireMajority(replies: readonly PeerAnswer<unknown>[]): void {
   const all = replies.length + 1;
-  const reached = all - replies.filter((reply) => answerOf(reply) === 'away').length;
+  const reached = all - replies.filter((reply) => readinessOf(reply) === 'offline').length;
   if (reached * 2 > all) return;
   const message = `Only ${reached} of ${all} members can be reached, and nothing was changed`;
   throw specificError('MEMBERS_UNREACHABLE', message);

@@ -11,7 +11,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from '../peers/peers.js';
 import { wireOf } from './check-key-pair.js';
-import type { Deliveries } from './deliveries.js';
+import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
 export interface CatchUpDeps {
@@ -20,12 +20,12 @@ export interface CatchUpDeps {
   readonly identity: MemberIdentity;
   readonly peers: Peers;
   readonly local: LocalCertificates;
-  readonly deliveries: Deliveries;
+  readonly pendingUpdates: PendingCertificateUpdates;
   readonly logger: LoggerService;
 }
 
 /** Which certificate a member presents. */
-type Shown = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
+type Presented = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
 
 /**
  * Every member that still accepts a previous cluster certificate checks which one the others present, and sends the new
@@ -35,7 +35,7 @@ type Shown = 'current' | 'announced' | 'previous' | 'unknown' | 'unreachable';
 export class CertificateCatchUp {
   /** The fingerprint of the certificate that all members presented in the last round. */
   private agreed: string | undefined;
-  private readonly strangers = new Set<string>();
+  private readonly warnedAbout = new Set<string>();
 
   constructor(private readonly deps: CatchUpDeps) {}
 
@@ -45,32 +45,32 @@ export class CertificateCatchUp {
     await this.deliverAdditional(signal);
     if (!identity.hasCluster || identity.previousCertificates.length === 0) return;
     const current = fingerprintOf(identity.cluster.certificate);
-    const shown = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
-    const isAgreed = shown.every((what) => what === 'current');
+    const presented = await Promise.all(peers.others().map((member) => this.visit(member, signal)));
+    const isAgreed = presented.every((what) => what === 'current');
     // Require two consecutive rounds, so that connections that were opened during the rotation have settled.
     if (isAgreed && this.agreed === current) await this.deps.local.forgetPrevious(current);
     this.agreed = isAgreed ? current : undefined;
   }
 
-  private async visit(member: TrustedMember, signal: AbortSignal): Promise<Shown> {
+  private async visit(member: TrustedMember, signal: AbortSignal): Promise<Presented> {
     const { args, identity, peers, logger } = this.deps;
-    const limited = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
+    const bounded = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
     let certificate: string;
     try {
       certificate = await fetchPeerCertificate(
         member.address,
-        limited,
+        bounded,
         routeTo(member.address, args).via,
       );
     } catch {
       return 'unreachable';
     }
     const what = classify(certificate, identity);
-    if (what === 'unknown' && !this.strangers.has(member.name)) {
-      this.strangers.add(member.name);
+    if (what === 'unknown' && !this.warnedAbout.has(member.name)) {
+      this.warnedAbout.add(member.name);
       logger.warn({ event: 'member-shows-unknown-certificate', member: member.name });
     }
-    if (what === 'current') this.strangers.delete(member.name);
+    if (what === 'current') this.warnedAbout.delete(member.name);
     if (what === 'previous') {
       const wire = wireOf(identity.cluster);
       const query = { replaces: fingerprintOf(certificate) };
@@ -87,14 +87,14 @@ export class CertificateCatchUp {
   }
 
   private async deliverAdditional(signal: AbortSignal): Promise<void> {
-    const { state, peers, deliveries, logger } = this.deps;
-    for (const [name, members] of Object.entries(await deliveries.pending())) {
+    const { state, peers, pendingUpdates, logger } = this.deps;
+    for (const [name, members] of Object.entries(await pendingUpdates.pending())) {
       for (const memberName of members) {
         // Reload it for each member, because it may have been rotated while the previous request was timing out.
         const pair = await loadKeyPair(state.certificatesPath, name);
         const member = peers.others().find((other) => other.name === memberName);
         if (member === undefined || pair === undefined) {
-          await deliveries.settle(name, memberName);
+          await pendingUpdates.settle(name, memberName);
           continue;
         }
         try {
@@ -105,7 +105,7 @@ export class CertificateCatchUp {
               timeoutMs: this.deps.args.timeouts.probe,
             }),
           );
-          await deliveries.settle(name, memberName);
+          await pendingUpdates.settle(name, memberName);
           logger.log({ event: 'certificate-caught-up', certificate: name, member: memberName });
         } catch {
           // The member is still offline. The next round retries.
@@ -115,13 +115,14 @@ export class CertificateCatchUp {
   }
 }
 
-function classify(certificate: string, identity: MemberIdentity): Shown {
-  const shown = fingerprintOf(certificate);
-  if (shown === fingerprintOf(identity.cluster.certificate)) return 'current';
+function classify(certificate: string, identity: MemberIdentity): Presented {
+  const presented = fingerprintOf(certificate);
+  if (presented === fingerprintOf(identity.cluster.certificate)) return 'current';
   const { nextCertificate } = identity;
   // Check this first: if the cluster is returning to a previous certificate, it is both announced and previous.
-  if (nextCertificate !== undefined && shown === fingerprintOf(nextCertificate)) return 'announced';
-  return identity.previousCertificates.some((previous) => fingerprintOf(previous) === shown)
+  if (nextCertificate !== undefined && presented === fingerprintOf(nextCertificate))
+    return 'announced';
+  return identity.previousCertificates.some((previous) => fingerprintOf(previous) === presented)
     ? 'previous'
     : 'unknown';
 }

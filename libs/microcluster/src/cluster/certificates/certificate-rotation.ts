@@ -10,15 +10,21 @@ import { SerialQueue } from '../../state/serial-queue.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
-import { ANSWER_LIMIT, answerOf, refusalIn, requireMajority, type Answer } from './announcement.js';
-import type { Deliveries } from './deliveries.js';
+import {
+  ANNOUNCEMENT_TIMEOUT_MS,
+  readinessOf,
+  firstRejection,
+  requireMajority,
+  type Readiness,
+} from './announcement.js';
+import type { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import type { LocalCertificates } from './local-certificates.js';
 
 export interface CertificateRotationDeps {
   readonly args: ParsedDaemonArgs;
   readonly local: LocalCertificates;
   readonly peers: Peers;
-  readonly deliveries: Deliveries;
+  readonly pendingUpdates: PendingCertificateUpdates;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
   /** Whether the database is open. If it is not, the rotation applies only to this member. */
@@ -58,7 +64,7 @@ export class CertificateRotation {
   ): Promise<RotationReport> {
     const { local, peers, failpoints, logger } = this.deps;
     const pair = await local.check(name, wire);
-    if (fanOut) local.requireNoOwnKey(name, pair);
+    if (fanOut) local.requireNoMemberKey(name, pair);
     if (!fanOut || !this.deps.isOpen()) {
       if (fanOut) logger.warn({ event: 'certificate-replaced-only-here', certificate: name });
       await local.replace(name, pair, replaces);
@@ -79,11 +85,11 @@ export class CertificateRotation {
     }
     await failpoints.reach('rotation:replaced-here');
     const ready = membersThat('ready', replies);
-    const shown = await peers.ask(ready, (client) =>
+    const presented = await peers.callEach(ready, (client) =>
       client.updateCertificate(name, wire, { notification: true }),
     );
-    const away = replies.filter((reply) => answerOf(reply) === 'away');
-    const report = await this.report(name, [...away, ...shown]);
+    const offline = replies.filter((reply) => readinessOf(reply) === 'offline');
+    const report = await this.report(name, [...offline, ...presented]);
     await failpoints.reach('rotation:completed');
     return report;
   }
@@ -95,19 +101,19 @@ export class CertificateRotation {
     wire: WireKeyPair,
   ): Promise<PeerAnswer<unknown>[]> {
     const body = encodeValue(keyPairSchema, wire);
-    return this.deps.peers.ask(members, async (client) => {
+    return this.deps.peers.callEach(members, async (client) => {
       await client.request('PUT', announcementPath(name), {
         body,
         notification: true,
-        timeoutMs: Math.min(ANSWER_LIMIT, this.deps.args.timeouts.request),
+        timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, this.deps.args.timeouts.request),
       });
     });
   }
 
   private requireConsent(replies: readonly PeerAnswer<unknown>[]): void {
-    const refusal = refusalIn(replies);
-    if (refusal !== undefined) {
-      const { member, error } = refusal;
+    const rejection = firstRejection(replies);
+    if (rejection !== undefined) {
+      const { member, error } = rejection;
       const reason = `The member "${member.name}" refused the certificate, and nothing was changed: ${errorMessage(error)}`;
       const status = isClientError(error) ? { status: error.status } : {};
       throw new MicroclusterError('FAILED', { reason }, { cause: error, ...status });
@@ -122,7 +128,7 @@ export class CertificateRotation {
   ): Promise<void> {
     const { local, peers } = this.deps;
     await local.withdraw(name, certificate);
-    await peers.ask(membersThat('ready', replies), (client) =>
+    await peers.callEach(membersThat('ready', replies), (client) =>
       client.request('DELETE', announcementPath(name), { notification: true }),
     );
   }
@@ -131,7 +137,7 @@ export class CertificateRotation {
     name: string,
     replies: readonly PeerAnswer<unknown>[],
   ): Promise<RotationReport> {
-    const { deliveries, logger } = this.deps;
+    const { pendingUpdates, logger } = this.deps;
     const late: Record<string, string> = {};
     for (const reply of replies) {
       if (!('error' in reply)) continue;
@@ -146,7 +152,7 @@ export class CertificateRotation {
     }
     // A member that missed a cluster certificate is detected by the old one that it presents. Other misses must be
     // recorded.
-    if (name !== 'cluster') await deliveries.set(name, Object.keys(late));
+    if (name !== 'cluster') await pendingUpdates.set(name, Object.keys(late));
     return late;
   }
 }
@@ -156,6 +162,9 @@ export function announcementPath(name: string): string {
   return `/core/internal/certificates/${encodeURIComponent(name)}`;
 }
 
-function membersThat(answer: Answer, replies: readonly PeerAnswer<unknown>[]): TrustedMember[] {
-  return replies.filter((reply) => answerOf(reply) === answer).map(({ member }) => member);
+function membersThat(
+  readiness: Readiness,
+  replies: readonly PeerAnswer<unknown>[],
+): TrustedMember[] {
+  return replies.filter((reply) => readinessOf(reply) === readiness).map(({ member }) => member);
 }

@@ -5,21 +5,21 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { checkKeyPair, wireOf } from './check-key-pair.js';
 
 const now = new Date('2026-06-01T00:00:00Z');
-const demands = { names: 'dns', now } as const;
+const requirements = { names: 'dns', now } as const;
 
 describe('checkKeyPair', () => {
   it('accepts a valid key pair, and drops an empty CA', async () => {
     const pair = await generateKeyPair({ commonName: 'c1', now });
-    expect(checkKeyPair('cluster', wireOf(pair), demands)).toEqual(pair);
+    expect(checkKeyPair('cluster', wireOf(pair), requirements)).toEqual(pair);
     const withCa = { ...wireOf(pair), ca: pair.certificate };
-    expect(checkKeyPair('cluster', withCa, demands).ca).toBe(pair.certificate);
+    expect(checkKeyPair('cluster', withCa, requirements).ca).toBe(pair.certificate);
   });
 
   it('accepts trailing whitespace in PEM lines, as startup does', async () => {
     const { cert, key, ca } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     const blanks = (text: string) => text.replaceAll('\n', ' \r\n');
     expect(() =>
-      checkKeyPair('cluster', { cert: blanks(cert), key: blanks(key), ca }, demands),
+      checkKeyPair('cluster', { cert: blanks(cert), key: blanks(key), ca }, requirements),
     ).not.toThrow();
   });
 
@@ -35,14 +35,14 @@ describe('checkKeyPair', () => {
         'the private key is encrypted',
       ],
     ] as const) {
-      expect(() => checkKeyPair('cluster', wire, demands)).toThrow(fault);
+      expect(() => checkKeyPair('cluster', wire, requirements)).toThrow(fault);
     }
   });
 
   it('rejects a certificate outside its validity period', async () => {
     const wire = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     for (const moment of ['2026-03-02T23:59:00Z', '2036-06-01T00:00:00Z']) {
-      const then = { ...demands, now: new Date(moment) };
+      const then = { ...requirements, now: new Date(moment) };
       expect(() => checkKeyPair('cluster', wire, then)).toThrow(
         'Failed to load TLS certificate "cluster": it is valid from',
       );
@@ -58,7 +58,7 @@ describe('checkKeyPair', () => {
     });
     const secret = privateKey.split('\n')[3] ?? '';
     for (const key of [privateKey, `-----BEGIN X-----\n${secret}\n-----END X-----`]) {
-      const fault = String(faultOf(() => checkKeyPair('cluster', { ...wire, key }, demands)));
+      const fault = String(faultOf(() => checkKeyPair('cluster', { ...wire, key }, requirements)));
       expect(fault).toContain('Failed to load TLS certificate "cluster"');
       expect(fault).not.toContain(secret);
     }

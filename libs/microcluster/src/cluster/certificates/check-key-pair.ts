@@ -6,10 +6,10 @@ import { certificateBlocks, labelsIn } from '../../protocol/pem.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { dnsNamesOf, isWithinValidity, keyPairProblem } from '../../state/certificates/inspect.js';
-import { handshakeFault, type Role } from './rehearsal.js';
+import { checkHandshake, type Role } from './handshake-check.js';
 
 /** The requirements for a certificate's names and validity period. */
-export interface KeyPairDemands {
+export interface KeyPairRequirements {
   /**
    * Members compare the first DNS name of the cluster certificate, so it needs one. For an additional server, an IP
    * address is enough.
@@ -24,22 +24,26 @@ export interface KeyPairDemands {
  * @param name the certificate's name, for error messages
  * @throws MicroclusterError `BAD_REQUEST`. The message never contains the key.
  */
-export function checkKeyPair(name: string, wire: WireKeyPair, demands: KeyPairDemands): KeyPair {
-  if (isNoPem(wire.cert)) refuse('Certificate must be base64 encoded PEM certificate');
-  if (isNoPem(wire.key)) refuse('Private key must be base64 encoded PEM key');
-  if (wire.ca !== '' && isNoPem(wire.ca)) refuse('CA must be base64 encoded PEM key');
+export function checkKeyPair(
+  name: string,
+  wire: WireKeyPair,
+  requirements: KeyPairRequirements,
+): KeyPair {
+  if (isNoPem(wire.cert)) badRequest('Certificate must be base64 encoded PEM certificate');
+  if (isNoPem(wire.key)) badRequest('Private key must be base64 encoded PEM key');
+  if (wire.ca !== '' && isNoPem(wire.ca)) badRequest('CA must be base64 encoded PEM key');
   const pair: KeyPair = {
     certificate: wire.cert,
     privateKey: wire.key,
     ...(wire.ca === '' ? {} : { ca: wire.ca }),
   };
   const fault =
-    keyPairProblem(pair) ?? authorityFault(pair) ?? useFault(pair) ?? nameFault(pair, demands);
-  if (fault !== undefined) refuse(`Failed to load TLS certificate "${name}": ${fault}`);
-  if (!isWithinValidity(pair.certificate, demands.now)) {
+    keyPairProblem(pair) ?? caFault(pair) ?? useFault(pair) ?? nameFault(pair, requirements);
+  if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
+  if (!isWithinValidity(pair.certificate, requirements.now)) {
     const { validFrom, validTo } = new X509Certificate(pair.certificate);
-    refuse(
-      `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the time here is ${demands.now.toISOString()}`,
+    badRequest(
+      `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the time here is ${requirements.now.toISOString()}`,
     );
   }
   return pair;
@@ -53,12 +57,12 @@ export function checkKeyPair(name: string, wire: WireKeyPair, demands: KeyPairDe
 export async function checkNewKeyPair(
   name: string,
   wire: WireKeyPair,
-  demands: KeyPairDemands,
+  requirements: KeyPairRequirements,
   role: Role,
 ): Promise<KeyPair> {
-  const pair = checkKeyPair(name, wire, demands);
-  const fault = await handshakeFault(pair, role);
-  if (fault !== undefined) refuse(`Failed to load TLS certificate "${name}": ${fault}`);
+  const pair = checkKeyPair(name, wire, requirements);
+  const fault = await checkHandshake(pair, role);
+  if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   return pair;
 }
 
@@ -72,7 +76,7 @@ function isNoPem(text: string): boolean {
 }
 
 /** The CA file is world-readable, and TLS would silently ignore a private key in it. */
-function authorityFault({ ca }: KeyPair): string | undefined {
+function caFault({ ca }: KeyPair): string | undefined {
   if (ca === undefined || certificateBlocks(ca).length > 0) return undefined;
   return `the CA is no certificate, but ${labelsIn(ca).join(', ')}`;
 }
@@ -92,7 +96,7 @@ function useFault({ certificate, privateKey, ca }: KeyPair): string | undefined 
   }
 }
 
-function nameFault({ certificate }: KeyPair, { names }: KeyPairDemands): string | undefined {
+function nameFault({ certificate }: KeyPair, { names }: KeyPairRequirements): string | undefined {
   if (names === 'dns') {
     return dnsNamesOf(certificate).length > 0
       ? undefined
@@ -103,6 +107,6 @@ function nameFault({ certificate }: KeyPair, { names }: KeyPairDemands): string 
     : undefined;
 }
 
-function refuse(reason: string): never {
+function badRequest(reason: string): never {
   throw new MicroclusterError('BAD_REQUEST', { reason });
 }

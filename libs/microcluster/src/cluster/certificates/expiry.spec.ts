@@ -31,14 +31,14 @@ describe('expiryWarnings', () => {
 describe('dateFaults', () => {
   it('reports the file, the date, the local time and a remedy for each invalid certificate', async () => {
     const { certificate } = await generateKeyPair({ commonName: 'c1', now });
-    const shown = ['server', 'cluster', 'metrics'].map((name) => ({
+    const presented = ['server', 'cluster', 'metrics'].map((name) => ({
       name,
       certificate,
       file: `/state/${name}.crt`,
     }));
 
-    expect(dateFaults(shown, now)).toEqual([]);
-    const faults = dateFaults(shown, daysBefore(-1));
+    expect(dateFaults(presented, now)).toEqual([]);
+    const faults = dateFaults(presented, daysBefore(-1));
     expect(faults.map(({ kind }) => kind)).toEqual(['expired', 'expired', 'expired']);
     expect(faults[0]?.problem).toBe(
       'the certificate /state/server.crt expired on 2036-05-28T23:59:00.000Z, and the clock of this machine says 2036-05-29T23:59:00.000Z',
@@ -50,7 +50,7 @@ describe('dateFaults', () => {
       ),
       'run microctl certificates set metrics CERTIFICATE KEY',
     ]);
-    const [early] = dateFaults(shown, new Date('1970-01-01T00:00:05Z'));
+    const [early] = dateFaults(presented, new Date('1970-01-01T00:00:05Z'));
     expect(early).toMatchObject({
       kind: 'not-yet-valid',
       problem:

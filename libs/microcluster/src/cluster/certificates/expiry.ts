@@ -67,7 +67,7 @@ export function dateFaults(certificates: readonly CertificateFile[], now: Date):
     }
     if (now > to) {
       const problem = `the certificate ${file} expired on ${to.toISOString()}, and ${clock}`;
-      return [{ name, kind: 'expired', problem, todo: wayOutOfExpiry(name) }];
+      return [{ name, kind: 'expired', problem, todo: expiryRemedy(name) }];
     }
     return [];
   });
@@ -83,15 +83,15 @@ export function logExpiry(
   for (const { name, kind, problem, todo } of faults) {
     logger.error({ event: `certificate-${kind}`, certificate: name, problem, todo });
   }
-  const inForce = certificates.filter(({ name }) => !faults.some((fault) => fault.name === name));
-  for (const { name, expires, days } of expiryWarnings(inForce, now)) {
+  const valid = certificates.filter(({ name }) => !faults.some((fault) => fault.name === name));
+  for (const { name, expires, days } of expiryWarnings(valid, now)) {
     const fields = { certificate: name, expires: expires.toISOString(), days };
     logger.warn({ event: 'certificate-expires-soon', ...fields });
   }
 }
 
 /** Rotation cannot be automatic here, because no peer trusts a member whose certificate has expired. */
-function wayOutOfExpiry(name: string): string {
+function expiryRemedy(name: string): string {
   switch (name) {
     case 'server':
       return hintFor('MEMBER_CERTIFICATE_EXPIRED');

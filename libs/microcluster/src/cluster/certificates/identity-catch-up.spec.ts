@@ -24,15 +24,15 @@ it('keeps the previous key pair until all peers have accepted the new one for te
   // Only trusted members get this response.
   const notReady = MicroclusterClientError.replied(503, 'Database is still starting');
   let time = 0;
-  let isAway = false;
+  let isOffline = false;
   const catchUp = new IdentityCatchUp({
     args: parseDaemonArgs({ stateDir: directory, version: '1', logger }, {}),
     state: { path: directory },
     identity: new MemberIdentity({ name: 'c1', address: '', server, cluster: server }),
     peers: {
       others: () => [other],
-      ask: () =>
-        Promise.resolve([{ member: other, error: isAway ? new Error('offline') : notReady }]),
+      callEach: () =>
+        Promise.resolve([{ member: other, error: isOffline ? new Error('offline') : notReady }]),
     },
     logger,
     now: () => time,
@@ -45,9 +45,9 @@ it('keeps the previous key pair until all peers have accepted the new one for te
 
   expect(await keptAfter(0)).toBe(true);
   expect(await keptAfter(9)).toBe(true);
-  isAway = true;
+  isOffline = true;
   expect(await keptAfter(60)).toBe(true);
-  isAway = false;
+  isOffline = false;
   expect(await keptAfter(1)).toBe(true);
   expect(await keptAfter(9)).toBe(true);
   expect(await keptAfter(1)).toBe(false);

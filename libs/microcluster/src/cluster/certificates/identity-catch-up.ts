@@ -28,7 +28,7 @@ export interface IdentityCatchUpDeps {
     MemberIdentity,
     'name' | 'server' | 'trustedClusterCertificates' | 'hasCluster'
   >;
-  readonly peers: Pick<Peers, 'ask' | 'others'>;
+  readonly peers: Pick<Peers, 'callEach' | 'others'>;
   readonly logger: Pick<LoggerService, 'log'>;
   /** A monotonic clock, in milliseconds. Default: `performance.now()`. */
   readonly now?: () => number;
@@ -51,7 +51,7 @@ export class IdentityCatchUp {
     const previous = await readPreviousIdentities(state.path);
     if (previous.length === 0) return;
     const timeoutMs = this.deps.args.timeouts.probe;
-    const replies = await peers.ask(peers.others(), (client) =>
+    const replies = await peers.callEach(peers.others(), (client) =>
       client.ready({ signal, timeoutMs }),
     );
     let isSettled = true;
@@ -61,7 +61,7 @@ export class IdentityCatchUp {
       // Only a trusted member is told that a peer is not ready, so any status but 403 means acceptance.
       if (status !== undefined && status !== 403) continue;
       isSettled = false;
-      if (status === 403) await this.tell(reply.member, previous, signal);
+      if (status === 403) await this.announceTo(reply.member, previous, signal);
     }
     this.settledSince = isSettled ? (this.settledSince ?? now()) : undefined;
     if (this.settledSince === undefined || now() - this.settledSince < SETTLED_AFTER) return;
@@ -70,7 +70,7 @@ export class IdentityCatchUp {
   }
 
   /** Announces the current certificate to a peer, authenticating with each previous key pair in turn. */
-  private async tell(
+  private async announceTo(
     { name, address }: TrustedMember,
     previous: readonly KeyPair[],
     signal: AbortSignal,

@@ -15,11 +15,11 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
-import { ANSWER_LIMIT, refusalIn, requireMajority } from './announcement.js';
+import { ANNOUNCEMENT_TIMEOUT_MS, firstRejection, requireMajority } from './announcement.js';
 import { checkNewKeyPair } from './check-key-pair.js';
 import { writePendingIdentity } from './pending-identity.js';
 import { settleIdentity } from './settle-identity.js';
-import { commonKeysOf, ownKeysOf, sharedKeyFault } from './shared-key.js';
+import { sharedKeysOf, memberKeysOf, sharedKeyFault } from './shared-key.js';
 
 /** Both certificates are trusted for at least this many milliseconds after the announcement. */
 const SHORTEST_OVERLAP = 120_000;
@@ -66,7 +66,7 @@ export class IdentityRotation {
   /**
    * Temporarily trusts the PEM `certificate`, to which the member `name` is rotating, in addition to its current one.
    */
-  believe(name: string, certificate: string): void {
+  trustTemporarily(name: string, certificate: string): void {
     // The overlap must outlast a few missed heartbeats.
     const overlap = Math.max(SHORTEST_OVERLAP, 4 * this.deps.args.heartbeatIntervalMs);
     this.deps.trust.announce(name, certificate, overlap);
@@ -100,19 +100,19 @@ export class IdentityRotation {
     const { identity, trust, state } = this.deps;
     const { name } = identity;
     if (wire === undefined) return generateKeyPair({ commonName: name });
-    const demands = { names: 'dns', now: currentDate() } as const;
-    const pair = await checkNewKeyPair('server', wire, demands, 'client');
+    const requirements = { names: 'dns', now: currentDate() } as const;
+    const pair = await checkNewKeyPair('server', wire, requirements, 'client');
     if (!dnsNamesOf(pair.certificate).includes(name)) {
       throw new MicroclusterError('BAD_REQUEST', {
         reason: `The certificate has no DNS name "${name}", the name of this member; add it to the alternative names`,
       });
     }
     const fault = sharedKeyFault(pair.certificate, [
-      ...commonKeysOf(
+      ...sharedKeysOf(
         identity.trustedClusterCertificates,
         await loadAdditionalKeyPairs(state.certificatesPath, 'skip'),
       ),
-      ...ownKeysOf(trust.list().filter((member) => member.name !== name)),
+      ...memberKeysOf(trust.list().filter((member) => member.name !== name)),
     ]);
     if (fault !== undefined) {
       const reason = `The certificate cannot be that of "${name}": ${fault}`;
@@ -124,18 +124,18 @@ export class IdentityRotation {
   /** Go members cannot trust two certificates (404 or 501). They get the new one with the next heartbeat. */
   private async announce(certificate: string): Promise<void> {
     const { identity, peers, args } = this.deps;
-    this.believe(identity.name, certificate);
-    const replies = await peers.ask(peers.others(), (client) =>
+    this.trustTemporarily(identity.name, certificate);
+    const replies = await peers.callEach(peers.others(), (client) =>
       client.request('PUT', `/core/internal/truststore/${encodeURIComponent(identity.name)}`, {
         body: { certificate },
         notification: true,
-        timeoutMs: Math.min(ANSWER_LIMIT, args.timeouts.request),
+        timeoutMs: Math.min(ANNOUNCEMENT_TIMEOUT_MS, args.timeouts.request),
       }),
     );
     requireMajority(replies);
-    const refusal = refusalIn(replies);
-    if (refusal === undefined) return;
-    const { member, error } = refusal;
+    const rejection = firstRejection(replies);
+    if (rejection === undefined) return;
+    const { member, error } = rejection;
     const reason = `The member "${member.name}" refused the new certificate, and nothing was changed: ${errorMessage(error)}`;
     throw new MicroclusterError('FAILED', { reason }, { cause: error });
   }

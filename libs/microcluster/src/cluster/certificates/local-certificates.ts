@@ -21,11 +21,11 @@ import {
   storeAnnouncedCertificates,
   storePreviousCertificates,
 } from './previous-certificates.js';
-import { ownKeysOf, sharedKeyFault } from './shared-key.js';
+import { memberKeysOf, sharedKeyFault } from './shared-key.js';
 import { successorOf } from './successor.js';
 
 /** How long an announced certificate is accepted without being activated, in milliseconds. */
-const ACCEPTANCE_LIMIT = 120_000;
+const ACCEPTANCE_TIMEOUT_MS = 120_000;
 
 export interface LocalCertificatesDeps {
   readonly state: StateDirectory;
@@ -47,7 +47,7 @@ export interface LocalCertificatesDeps {
 /** Only one certificate can be announced at a time. A second announcement is rejected until the first is settled. */
 export class LocalCertificates {
   private readonly queue = new SerialQueue();
-  private forgetting: NodeJS.Timeout | undefined;
+  private acceptanceTimer: NodeJS.Timeout | undefined;
 
   constructor(private readonly deps: LocalCertificatesDeps) {}
 
@@ -67,8 +67,8 @@ export class LocalCertificates {
     if (!isOurs && this.deps.declared.additionalNamed(name) === undefined) {
       badRequest(`No matching additional server found for "${name}"`);
     }
-    const demands = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
-    return checkNewKeyPair(name, wire, demands, name === 'server' ? 'client' : 'server');
+    const requirements = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
+    return checkNewKeyPair(name, wire, requirements, name === 'server' ? 'client' : 'server');
   }
 
   /**
@@ -77,11 +77,11 @@ export class LocalCertificates {
    *
    * @throws MicroclusterError `BAD_REQUEST`
    */
-  requireNoOwnKey(name: string, pair: KeyPair): void {
+  requireNoMemberKey(name: string, pair: KeyPair): void {
     if (name === 'server') return;
     const { identity, trust } = this.deps;
     const self = { name: identity.name, certificate: identity.server.certificate };
-    const fault = sharedKeyFault(pair.certificate, ownKeysOf([self, ...trust.list()]));
+    const fault = sharedKeyFault(pair.certificate, memberKeysOf([self, ...trust.list()]));
     if (fault !== undefined) badRequest(`Failed to load TLS certificate "${name}": ${fault}`);
   }
 
@@ -105,7 +105,7 @@ export class LocalCertificates {
    */
   async announce(name: string, wire: WireKeyPair): Promise<void> {
     const pair = await this.check(name, wire);
-    this.requireNoOwnKey(name, pair);
+    this.requireNoMemberKey(name, pair);
     if (name !== 'cluster' || !this.deps.isMember()) return;
     await this.queue.run(() => this.acceptNext(pair));
   }
@@ -120,8 +120,8 @@ export class LocalCertificates {
       const { nextCertificate } = this.deps.identity;
       if (name !== 'cluster' || nextCertificate === undefined) return;
       if (certificate !== undefined && !isSameCertificate(certificate, nextCertificate)) return;
-      await this.refuseNext();
-      await this.note((noted) => without(noted, nextCertificate));
+      await this.clearAnnouncement();
+      await this.recordAnnouncements((recorded) => without(recorded, nextCertificate));
     });
   }
 
@@ -132,7 +132,7 @@ export class LocalCertificates {
    * is active by now, it may be newer than `pair`, and nothing changes.
    */
   replace(name: string, pair: KeyPair, replaces?: string): Promise<void> {
-    return this.queue.run(() => this.putIntoForce(name, pair, replaces));
+    return this.queue.run(() => this.activate(name, pair, replaces));
   }
 
   /**
@@ -141,9 +141,10 @@ export class LocalCertificates {
    *
    * @param presentedByAll the fingerprint of that certificate
    */
-  async forgetPrevious(shownByAll: string): Promise<void> {
+  async forgetPrevious(presentedByAll: string): Promise<void> {
     const { state, identity, logger } = this.deps;
-    if (!this.queue.isIdle || fingerprintOf(identity.cluster.certificate) !== shownByAll) return;
+    if (!this.queue.isIdle || fingerprintOf(identity.cluster.certificate) !== presentedByAll)
+      return;
     await this.queue.run(async () => {
       await storePreviousCertificates(state.path, []);
       identity.previousCertificates = [];
@@ -161,19 +162,22 @@ export class LocalCertificates {
       });
     }
     identity.nextCertificate = pair.certificate;
-    clearTimeout(this.forgetting);
-    this.forgetting = setTimeout(() => {
-      this.refuseNext().catch((error: unknown) => {
+    clearTimeout(this.acceptanceTimer);
+    this.acceptanceTimer = setTimeout(() => {
+      this.clearAnnouncement().catch((error: unknown) => {
         this.deps.logger.warn({ event: 'certificate-not-withdrawn', error });
       });
-    }, ACCEPTANCE_LIMIT).unref();
-    await this.note((noted) => [...without(noted, pair.certificate), pair.certificate]);
+    }, ACCEPTANCE_TIMEOUT_MS).unref();
+    await this.recordAnnouncements((recorded) => [
+      ...without(recorded, pair.certificate),
+      pair.certificate,
+    ]);
     await this.deps.refreshTrust();
   }
 
-  private async putIntoForce(name: string, pair: KeyPair, replaces?: string): Promise<void> {
+  private async activate(name: string, pair: KeyPair, replaces?: string): Promise<void> {
     const { state, identity, servers, logger } = this.deps;
-    const before = await this.fingerprintInForce(name);
+    const before = await this.activeFingerprint(name);
     if (replaces !== undefined && replaces !== before) return;
     const fingerprint = fingerprintOf(pair.certificate);
     if (name === 'cluster') {
@@ -191,7 +195,7 @@ export class LocalCertificates {
   }
 
   /** The fingerprint of the active certificate `name`; `undefined` if there is no dedicated one. */
-  private async fingerprintInForce(name: string): Promise<string | undefined> {
+  private async activeFingerprint(name: string): Promise<string | undefined> {
     const { identity, state } = this.deps;
     if (name === 'server') return fingerprintOf(identity.server.certificate);
     const isCluster = name === 'cluster';
@@ -202,18 +206,20 @@ export class LocalCertificates {
   }
 
   /** Updates the recorded announcements. Peers record them too, so a full disk here does not fail the rotation. */
-  private async note(change: (noted: readonly string[]) => readonly string[]): Promise<void> {
+  private async recordAnnouncements(
+    change: (recorded: readonly string[]) => readonly string[],
+  ): Promise<void> {
     const { state, logger } = this.deps;
     try {
-      const noted = await loadAnnouncedCertificates(state.path);
-      await storeAnnouncedCertificates(state.path, change(noted));
+      const recorded = await loadAnnouncedCertificates(state.path);
+      await storeAnnouncedCertificates(state.path, change(recorded));
     } catch (error) {
       logger.warn({ event: 'certificate-not-noted', error });
     }
   }
 
-  private async refuseNext(): Promise<void> {
-    clearTimeout(this.forgetting);
+  private async clearAnnouncement(): Promise<void> {
+    clearTimeout(this.acceptanceTimer);
     this.deps.identity.nextCertificate = undefined;
     await this.deps.refreshTrust();
   }
@@ -247,7 +253,7 @@ export class LocalCertificates {
     identity.previousCertificates = previous;
     identity.cluster = pair;
     if (!isOvertaken) {
-      clearTimeout(this.forgetting);
+      clearTimeout(this.acceptanceTimer);
       identity.nextCertificate = undefined;
     }
     if (listeners.has(CORE_LISTENER)) listeners.setKeyPair(CORE_LISTENER, pair);

@@ -19,7 +19,7 @@ import { Failpoints, type Failpoint } from '../member/failpoints.js';
 import { Peers } from '../peers/peers.js';
 import { CertificateCatchUp } from './catch-up.js';
 import { wireOf } from './check-key-pair.js';
-import { Deliveries } from './deliveries.js';
+import { PendingCertificateUpdates } from './pending-certificate-updates.js';
 import { LocalCertificates } from './local-certificates.js';
 import { loadPreviousCertificates } from './previous-certificates.js';
 
@@ -27,7 +27,7 @@ const pair = () => generateKeyPair({ commonName: 'cluster' });
 const [first, second, third, own] = await Promise.all([pair(), pair(), pair(), pair()]);
 
 /** Starts a peer that presents this certificate and records its requests. */
-async function otherShowing({ certificate: cert, privateKey: key }: KeyPair) {
+async function peerPresenting({ certificate: cert, privateKey: key }: KeyPair) {
   const other = { address: '', sent: [] as string[] };
   const server = createServer({ cert, key }, (request, response) => {
     other.sent.push(`${request.url}`);
@@ -40,8 +40,8 @@ async function otherShowing({ certificate: cert, privateKey: key }: KeyPair) {
 }
 
 /** Creates a member that has the first certificate and no listeners, and a peer that presents `presented`. */
-async function memberBeside(shown: KeyPair) {
-  const other = await otherShowing(shown);
+async function memberWithPeer(presented: KeyPair) {
+  const other = await peerPresenting(presented);
   const directory = await mkdtemp(path.join(tmpdir(), 'rotations-'));
   const state = await StateDirectory.open(directory);
   onTestFinished(async () => {
@@ -67,15 +67,15 @@ async function memberBeside(shown: KeyPair) {
     refreshTrust: async () => undefined,
   });
   const peers = new Peers(identity, trust, args, logger);
-  const deliveries = new Deliveries(state.certificatesPath);
-  const catchUp = new CertificateCatchUp({ ...common, peers, local, deliveries });
+  const pendingUpdates = new PendingCertificateUpdates(state.certificatesPath);
+  const catchUp = new CertificateCatchUp({ ...common, peers, local, pendingUpdates });
   const round = () => catchUp.round(AbortSignal.timeout(60_000));
   return { other, directory, identity, local, at, round };
 }
 
 describe('a previous certificate', () => {
   it('is dropped once all members have presented the current one twice', async () => {
-    const { identity, local, round } = await memberBeside(second);
+    const { identity, local, round } = await memberWithPeer(second);
     await local.replace('cluster', second);
     await round();
     expect(identity.trustedClusterCertificates).toContain(first.certificate);
@@ -84,7 +84,7 @@ describe('a previous certificate', () => {
   });
 
   it('stays on disk if the second check happens during the next rotation', async () => {
-    const { directory, local, at, round } = await memberBeside(second);
+    const { directory, local, at, round } = await memberWithPeer(second);
     await local.replace('cluster', second);
     await round();
     at.set('rotation:previous-stored', round);
@@ -95,7 +95,7 @@ describe('a previous certificate', () => {
   });
 
   it('is still accepted if the next rotation happens during the second check', async () => {
-    const { other, identity, local, round } = await memberBeside(second);
+    const { other, identity, local, round } = await memberWithPeer(second);
     await local.replace('cluster', second);
     await local.replace('cluster', third);
 
@@ -116,7 +116,7 @@ describe('a member that already presents the announced certificate', () => {
   ])(
     'is not reverted by a peer that receives the preceding certificate %s',
     async (_, present, replaces) => {
-      const { other, identity, local, round } = await memberBeside(third);
+      const { other, identity, local, round } = await memberWithPeer(third);
       await local.replace('cluster', present);
       await local.announce('cluster', wireOf(third));
 
@@ -131,7 +131,7 @@ describe('a member that already presents the announced certificate', () => {
   );
 
   it('is not reverted when the cluster returns to a previous certificate', async () => {
-    const { other, local, round } = await memberBeside(first);
+    const { other, local, round } = await memberWithPeer(first);
     await local.replace('cluster', second);
     await local.announce('cluster', wireOf(first));
 

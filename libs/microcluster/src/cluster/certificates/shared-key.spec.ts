@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { opensslKeyPair } from './certificate.fixture.js';
-import { commonKeysOf, ownKeysOf, requireOwnKey, sharedKeyFault } from './shared-key.js';
+import { sharedKeysOf, memberKeysOf, requireUniqueKey, sharedKeyFault } from './shared-key.js';
 
 async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'shared-key-'));
@@ -20,13 +20,13 @@ it('recognizes the same key in a different certificate', async () => {
   const pkcs8 = createPrivateKey(member.privateKey).export({ type: 'pkcs8', format: 'pem' });
   await writeFile(key, pkcs8);
   const reissued = await opensslKeyPair('-key', key);
-  const members = ownKeysOf([{ name: 'c1', certificate: member.certificate }]);
+  const members = memberKeysOf([{ name: 'c1', certificate: member.certificate }]);
   expect(sharedKeyFault(reissued.certificate, members)).toContain(
     'that of the member "c1" as well',
   );
   const { certificate } = await generateKeyPair();
   expect(sharedKeyFault(certificate, members)).toBeUndefined();
-  expect(sharedKeyFault(certificate, commonKeysOf([certificate], []))).toContain(
+  expect(sharedKeyFault(certificate, sharedKeysOf([certificate], []))).toContain(
     "that of the cluster's certificate as well",
   );
 });
@@ -35,12 +35,14 @@ it('rejects a member key that will be shared with all members', async () => {
   const directory = await temporaryDirectory();
   const state = { path: directory, certificatesPath: directory };
   const [server, cluster] = [await generateKeyPair(), await generateKeyPair()];
-  await expect(requireOwnKey(state, { server, cluster })).resolves.toBeUndefined();
-  await expect(requireOwnKey(state, { server, cluster: server })).rejects.toThrow(
+  await expect(requireUniqueKey(state, { server, cluster })).resolves.toBeUndefined();
+  await expect(requireUniqueKey(state, { server, cluster: server })).rejects.toThrow(
     "its key is that of the cluster's certificate as well; take another one",
   );
   await writeKeyPair(directory, 'reports', server);
-  await expect(requireOwnKey(state, { server, cluster })).rejects.toThrow('the server "reports"');
+  await expect(requireUniqueKey(state, { server, cluster })).rejects.toThrow(
+    'the server "reports"',
+  );
 });
 
 it('ignores an invalid key pair of an additional server', async () => {
@@ -49,7 +51,9 @@ it('ignores an invalid key pair of an additional server', async () => {
   const [server, cluster] = [await generateKeyPair(), await generateKeyPair()];
   await writeFile(path.join(directory, 'old.crt'), cluster.certificate);
   await writeFile(path.join(directory, 'old.key'), server.privateKey);
-  await expect(requireOwnKey(state, { server, cluster })).resolves.toBeUndefined();
+  await expect(requireUniqueKey(state, { server, cluster })).resolves.toBeUndefined();
   await writeKeyPair(directory, 'reports', server);
-  await expect(requireOwnKey(state, { server, cluster })).rejects.toThrow('the server "reports"');
+  await expect(requireUniqueKey(state, { server, cluster })).rejects.toThrow(
+    'the server "reports"',
+  );
 });

@@ -22,12 +22,12 @@ export interface KeyUse {
 type KnownMember = Pick<TrustedMember, 'name' | 'certificate'>;
 
 /** The keys that identify members. */
-export function ownKeysOf(members: readonly KnownMember[]): KeyUse[] {
+export function memberKeysOf(members: readonly KnownMember[]): KeyUse[] {
   return members.map(({ name, certificate }) => ({ what: `the member "${name}"`, certificate }));
 }
 
 /** The keys that are shared with every member. */
-export function commonKeysOf(
+export function sharedKeysOf(
   clusterCertificates: readonly string[],
   servers: Iterable<readonly [name: string, pair: Pick<KeyPair, 'certificate'>]>,
 ): KeyUse[] {
@@ -61,13 +61,13 @@ export function sharedKeyFault(certificate: string, others: readonly KeyUse[]): 
  *
  * @throws MicroclusterError `INVALID_KEY_PAIR`
  */
-export async function requireOwnKey(
+export async function requireUniqueKey(
   state: Pick<StateDirectory, 'path' | 'certificatesPath'>,
   { server, cluster }: Pick<MemberIdentity, 'server' | 'cluster'>,
   members: readonly KnownMember[] = [],
 ): Promise<void> {
   const servers = await loadAdditionalKeyPairs(state.certificatesPath, 'skip');
-  const others = [...commonKeysOf([cluster.certificate], servers), ...ownKeysOf(members)];
+  const others = [...sharedKeysOf([cluster.certificate], servers), ...memberKeysOf(members)];
   const fault = sharedKeyFault(server.certificate, others);
   if (fault === undefined) return;
   const reason = `${fault} (files server.crt and server.key in ${state.path}; without them, the next start of the daemon makes a pair)`;

@@ -14,7 +14,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { CertificateCatchUp } from './catch-up.js';
 import type { IdentityCatchUp } from './identity-catch-up.js';
 import { logExpiry } from './expiry.js';
-import { shownCertificates } from './shown-certificates.js';
+import { presentedCertificates } from './presented-certificates.js';
 
 /** How often expiry dates are checked, in milliseconds. */
 const EXPIRY_INTERVAL = 24 * 3_600_000;
@@ -61,7 +61,7 @@ export class CertificateUpkeep implements OnApplicationBootstrap, BeforeApplicat
   async warn(): Promise<void> {
     const { state, identity, logger } = this.deps;
     try {
-      logExpiry(await shownCertificates(identity, state), currentDate(), logger);
+      logExpiry(await presentedCertificates(identity, state), currentDate(), logger);
     } catch (error) {
       logger.warn({ event: 'certificate-dates-unknown', error });
     }

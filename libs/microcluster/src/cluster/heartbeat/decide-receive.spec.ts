@@ -48,7 +48,7 @@ describe('a heartbeat', () => {
   });
 
   it.each<[string, Partial<ReceiveInput>, string]>([
-    ['an untrusted client', { sender: { kind: 'stranger' } }, 'not-authorized'],
+    ['an untrusted client', { sender: { kind: 'untrusted' } }, 'not-authorized'],
     ['the control socket', { sender: { kind: 'local' } }, 'not-authorized'],
     ['a trusted follower', { sender: { kind: 'member', name: 'm3' } }, 'not-leader'],
     [
@@ -66,7 +66,7 @@ describe('a heartbeat', () => {
       'own-row-missing',
     ],
   ])('from %s is rejected', (_who, difference, reason) => {
-    expect(decideReceive(input(difference))).toEqual({ kind: 'refuse', reason });
+    expect(decideReceive(input(difference))).toEqual({ kind: 'reject', reason });
   });
 
   it('does not drop a member that was admitted after the list was built', () => {
@@ -118,7 +118,7 @@ describe('a heartbeat', () => {
               trusted: trusted.map(trustOf),
             }),
           );
-          if (decision.kind === 'refuse') return;
+          if (decision.kind === 'reject') return;
           const names = decision.trust.map((member) => member.name);
           expect(sender).toBe('m1');
           expect(names).toEqual(expect.arrayContaining(['m1', 'm2']));

@@ -11,7 +11,7 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 export type HeartbeatSender =
   | { readonly kind: 'local' }
   | { readonly kind: 'member'; readonly name: string }
-  | { readonly kind: 'stranger' };
+  | { readonly kind: 'untrusted' };
 
 /** The inputs of the decision. */
 export interface ReceiveInput {
@@ -29,7 +29,7 @@ export interface ReceiveInput {
 
 /** What to do with a heartbeat. */
 export type ReceiveDecision =
-  | { readonly kind: 'refuse'; readonly reason: ReceiveRefusal }
+  | { readonly kind: 'reject'; readonly reason: RejectionReason }
   | {
       readonly kind: 'accept';
       readonly trust: readonly TrustedMember[];
@@ -38,7 +38,7 @@ export type ReceiveDecision =
     };
 
 /** Why a heartbeat is rejected. A rejected heartbeat changes nothing. */
-export type ReceiveRefusal =
+export type RejectionReason =
   | 'not-authorized'
   | 'no-leader'
   | 'not-leader'
@@ -56,19 +56,19 @@ export type ReceiveRefusal =
  */
 export function decideReceive(input: ReceiveInput): ReceiveDecision {
   const { sender, rows, info } = input;
-  if (sender.kind !== 'member') return refuse('not-authorized');
-  if (input.leader === undefined) return refuse('no-leader');
+  if (sender.kind !== 'member') return reject('not-authorized');
+  if (input.leader === undefined) return reject('no-leader');
   const senderRow = rows.find((row) => row.name === sender.name);
-  if (senderRow === undefined) return refuse('not-leader');
+  if (senderRow === undefined) return reject('not-leader');
   if (canonicalAddress(senderRow.address) !== canonicalAddress(input.leader))
-    return refuse('not-leader');
+    return reject('not-leader');
 
   const listed = new Set(Object.values(info.cluster_members).map((member) => member.name));
-  if (listed.size === 0) return refuse('no-members');
-  if (!listed.has(input.self)) return refuse('self-missing');
-  if (!listed.has(sender.name)) return refuse('sender-missing');
+  if (listed.size === 0) return reject('no-members');
+  if (!listed.has(input.self)) return reject('self-missing');
+  if (!listed.has(sender.name)) return reject('sender-missing');
   const ownRow = rows.find((row) => row.name === input.self);
-  if (ownRow === undefined) return refuse('own-row-missing');
+  if (ownRow === undefined) return reject('own-row-missing');
 
   const known = new Set(input.trusted.map((member) => member.name));
   const trust = rows.filter((row) => listed.has(row.name) || known.has(row.name)).map(trustedOf);
@@ -77,12 +77,12 @@ export function decideReceive(input: ReceiveInput): ReceiveDecision {
   return same ? { kind: 'accept', trust } : { kind: 'accept', trust, newer };
 }
 
-function refuse(reason: ReceiveRefusal): ReceiveDecision {
-  return { kind: 'refuse', reason };
+function reject(reason: RejectionReason): ReceiveDecision {
+  return { kind: 'reject', reason };
 }
 
 /** The error for a rejected heartbeat. */
-export function refusedHeartbeat(reason: ReceiveRefusal): MicroclusterError {
+export function heartbeatError(reason: RejectionReason): MicroclusterError {
   switch (reason) {
     case 'not-authorized':
       return new MicroclusterError('NOT_AUTHORIZED', {});

@@ -31,7 +31,7 @@ function roundOf(differences: Partial<RoundInput>) {
 describe('beginning a round', () => {
   it('is rejected if the leader is another member', () => {
     expect(decideRound(input({ leaderAddress: addressOf('m2') }))).toEqual({
-      kind: 'refuse',
+      kind: 'reject',
       reason: 'not-leader',
     });
   });
@@ -48,7 +48,7 @@ describe('beginning a round', () => {
 
   it('is rejected if this member has no row, so that it never drops itself from its trust store', () => {
     expect(decideRound(input({ rows: [rowOf('m2')] }))).toEqual({
-      kind: 'refuse',
+      kind: 'reject',
       reason: 'self-missing',
     });
   });
@@ -57,7 +57,7 @@ describe('beginning a round', () => {
     ['rows', { rows: [] }],
     ['roles', { roles: new Map<string, string>() }],
   ])('does nothing without %s', (_what, difference) => {
-    expect(decideRound(input(difference))).toEqual({ kind: 'skip', reason: 'nobody' });
+    expect(decideRound(input(difference))).toEqual({ kind: 'skip', reason: 'no-members' });
   });
 
   it.each([

@@ -29,9 +29,9 @@ export interface RoundMember {
 
 export type RoundDecision =
   /** The trigger is invalid. Nothing may be changed. */
-  | { readonly kind: 'refuse'; readonly reason: 'not-leader' | 'self-missing' }
+  | { readonly kind: 'reject'; readonly reason: 'not-leader' | 'self-missing' }
   /** Nothing to do now. */
-  | { readonly kind: 'skip'; readonly reason: 'nobody' | 'too-early' }
+  | { readonly kind: 'skip'; readonly reason: 'no-members' | 'too-early' }
   | {
       readonly kind: 'round';
       /** The trust store's new content: every row. */
@@ -53,11 +53,11 @@ export function decideRound(input: RoundInput): RoundDecision {
   const { self, rows, now, intervalMs } = input;
   const own = canonicalAddress(self.address);
   if (own === '' || canonicalAddress(input.leaderAddress) !== own)
-    return { kind: 'refuse', reason: 'not-leader' };
-  if (rows.length === 0 || input.roles.size === 0) return { kind: 'skip', reason: 'nobody' };
+    return { kind: 'reject', reason: 'not-leader' };
+  if (rows.length === 0 || input.roles.size === 0) return { kind: 'skip', reason: 'no-members' };
   const ownRow = rows.find((row) => row.name === self.name);
-  if (ownRow === undefined) return { kind: 'refuse', reason: 'self-missing' };
-  if (isYoung(ownRow.heartbeat, now, intervalMs)) return { kind: 'skip', reason: 'too-early' };
+  if (ownRow === undefined) return { kind: 'reject', reason: 'self-missing' };
+  if (isRecent(ownRow.heartbeat, now, intervalMs)) return { kind: 'skip', reason: 'too-early' };
 
   const roles = new Map(
     [...input.roles].map(([address, role]) => [canonicalAddress(address), role]),
@@ -74,7 +74,7 @@ export function decideRound(input: RoundInput): RoundDecision {
     trust: rows.map(trustedOf),
     members,
     recipients: members.filter(
-      ({ row }) => row.name !== self.name && !isYoung(row.heartbeat, now, intervalMs),
+      ({ row }) => row.name !== self.name && !isRecent(row.heartbeat, now, intervalMs),
     ),
     absent,
     maxInternal: newest.internal,
@@ -133,15 +133,13 @@ export function heartbeatInfoOf(
  * Whether a heartbeat is too recent to send another. The tolerance is a tenth of the interval, because the next round's
  * timer may fire that early. A time in the future comes from another leader's wrong clock, and counts as old.
  */
-function isYoung(heartbeat: Date, now: Date, intervalMs: number): boolean {
+function isRecent(heartbeat: Date, now: Date, intervalMs: number): boolean {
   const age = now.getTime() - heartbeat.getTime();
   return age >= 0 && age < intervalMs * 0.9;
 }
 
 /** The error for a trigger that reached the wrong member or listener. */
-export function refusedRound(
-  reason: 'not-leader' | 'self-missing' | 'not-local',
-): MicroclusterError {
+export function roundError(reason: 'not-leader' | 'self-missing' | 'not-local'): MicroclusterError {
   switch (reason) {
     case 'not-leader':
       return new MicroclusterError('FAILED', {

@@ -136,11 +136,11 @@ describe('a round', () => {
     await cluster.tables.members.updateRelease('m1', versions, []);
     const { service, newer } = cluster.member('m2');
 
-    await service.missHeartbeats();
+    await service.checkMissedHeartbeats();
     expect(newer).toEqual([]);
     cluster.elapsedMs += 30_000;
-    await service.missHeartbeats();
-    await cluster.member('m1').service.missHeartbeats();
+    await service.checkMissedHeartbeats();
+    await cluster.member('m1').service.checkMissedHeartbeats();
 
     expect(newer).toEqual([versions]);
     expect(cluster.member('m1').newer).toEqual([]);
@@ -313,11 +313,11 @@ describe.each([
     cluster.time += jump;
     cluster.elapsedMs += 29_999;
 
-    await service.missHeartbeats();
+    await service.checkMissedHeartbeats();
     expect(namesTrustedBy('m2')).toEqual(NAMES);
     expect(service.heartbeatAgeMs).toBe(29_999);
     cluster.elapsedMs += 1;
-    await service.missHeartbeats();
+    await service.checkMissedHeartbeats();
     expect(namesTrustedBy('m2')).toEqual([...NAMES, 'm4']);
   });
 });
@@ -340,7 +340,7 @@ describe('the endpoint', () => {
   });
 
   it.each([
-    ['an untrusted client', { kind: 'stranger' } as const],
+    ['an untrusted client', { kind: 'untrusted' } as const],
     ['a trusted member', { kind: 'member', name: 'm2' } as const],
   ])('does not let %s begin a round', async (_who, sender) => {
     const trusted = cluster.member('m1').trusted;
@@ -354,7 +354,7 @@ describe('the endpoint', () => {
   });
 
   it.each([
-    ['an untrusted client', { kind: 'stranger' } as const, 403],
+    ['an untrusted client', { kind: 'untrusted' } as const, 403],
     ['a trusted follower', { kind: 'member', name: 'm3' } as const, 403],
     ['the leader, but without any members', { kind: 'member', name: 'm1' } as const, 400],
   ])('keeps the trust store when %s sends a heartbeat', async (_who, sender, status) => {

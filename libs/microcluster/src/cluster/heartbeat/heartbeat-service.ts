@@ -10,12 +10,12 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { runWithin } from '../hooks/hook-limit.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
 import { trustFromTable } from '../records/trust-from-table.js';
-import { decideReceive, refusedHeartbeat, type HeartbeatSender } from './decide-receive.js';
+import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';
 import {
   decideRound,
   heartbeatInfoOf,
   newerSchema,
-  refusedRound,
+  roundError,
   type RoundMember,
 } from './decide-round.js';
 
@@ -81,7 +81,7 @@ const MISSED_HEARTBEATS = 3;
 const HOOK_INTERVALS = 2;
 
 /** The outcome of a trigger. */
-export type RoundOutcome = 'done' | 'nobody' | 'too-early' | 'running';
+export type RoundOutcome = 'done' | 'no-members' | 'too-early' | 'running';
 
 export class HeartbeatService {
   private readonly closing = new AbortController();
@@ -113,7 +113,7 @@ export class HeartbeatService {
    */
   async handle(info: HeartbeatInfo, sender: HeartbeatSender, signal: AbortSignal): Promise<void> {
     if (!info.begin_round) return this.receive(info, sender, signal);
-    if (sender.kind !== 'local') throw refusedRound('not-local');
+    if (sender.kind !== 'local') throw roundError('not-local');
     const roles = new Map(Object.entries(info.dqlite_roles));
     await this.beginRound({ leaderAddress: info.leader_address, roles }, signal);
   }
@@ -140,7 +140,7 @@ export class HeartbeatService {
    * from the member table ({@link trustFromTable}). It also checks for a newer schema, because a leader that waits for
    * an upgrade sends no heartbeats.
    */
-  async missHeartbeats(): Promise<void> {
+  async checkMissedHeartbeats(): Promise<void> {
     const { deps } = this;
     const silence = this.monotonicMs() - (this.last ?? this.startedAt);
     if (silence < MISSED_HEARTBEATS * deps.intervalMs) return;
@@ -167,32 +167,32 @@ export class HeartbeatService {
     const now = deps.now();
     const rows = await deps.records.read(({ members }) => members.list());
     const decision = decideRound({ ...trigger, self, rows, now, intervalMs: deps.intervalMs });
-    if (decision.kind === 'refuse') throw refusedRound(decision.reason);
+    if (decision.kind === 'reject') throw roundError(decision.reason);
     if (decision.kind === 'skip') {
       // The previous leader may have admitted a member, which must be trusted without waiting for the next round.
       if (decision.reason === 'too-early') {
-        await this.trustEverybody(rows.map(trustedOf), self.name);
+        await this.trustAllMembers(rows.map(trustedOf), self.name);
       }
       return decision.reason;
     }
     signal.throwIfAborted();
-    await this.trustEverybody(decision.trust, self.name);
+    await this.trustAllMembers(decision.trust, self.name);
     // The leader receives no heartbeats, so it must check for a newer schema here.
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
 
     const info = heartbeatInfoOf(decision, self.name, now);
-    const answers = await Promise.all(
+    const responders = await Promise.all(
       decision.recipients.map((member) => this.sendTo(member, info, signal)),
     );
     signal.throwIfAborted();
-    const answered = new Set([self.name, ...answers.flat()]);
+    const responded = new Set([self.name, ...responders.flat()]);
     await deps.records.write(async ({ members, tokens }) => {
       await members.recordRound(
         decision.members.map(({ row, role }) => ({
           id: row.id,
           role,
           // A joiner may have written its first heartbeat since the rows were read.
-          heartbeat: answered.has(row.name) ? now : undefined,
+          heartbeat: responded.has(row.name) ? now : undefined,
         })),
       );
       await tokens.reconcile();
@@ -207,9 +207,9 @@ export class HeartbeatService {
   private async runHook(roles: RoleChanges, signal: AbortSignal): Promise<void> {
     const { intervalMs, onRound, logger } = this.deps;
     if (onRound === undefined) return;
-    const limit = { hook: 'heartbeat', limitMs: HOOK_INTERVALS * intervalMs, signal } as const;
+    const timeout = { hook: 'heartbeat', limitMs: HOOK_INTERVALS * intervalMs, signal } as const;
     try {
-      await runWithin(limit, (bounded) => onRound(roles, bounded));
+      await runWithin(timeout, (bounded) => onRound(roles, bounded));
     } catch (error) {
       if (!isMicroclusterError(error, 'HOOK_TIMEOUT')) throw error;
       logger.warn({ event: 'hook-abandoned', error });
@@ -220,7 +220,7 @@ export class HeartbeatService {
    * A member may be admitted between reading the table and replacing the trust store, so the table is read again until
    * both agree.
    */
-  private async trustEverybody(wanted: readonly TrustedMember[], self: string): Promise<void> {
+  private async trustAllMembers(wanted: readonly TrustedMember[], self: string): Promise<void> {
     for (let list = wanted, attempt = 0; attempt < 5; attempt += 1) {
       await this.replaceTrust(list);
       const rows = await this.deps.records.read(({ members }) => members.list());
@@ -236,7 +236,7 @@ export class HeartbeatService {
     signal: AbortSignal,
   ): Promise<void> {
     const { deps } = this;
-    if (sender.kind !== 'member') throw refusedHeartbeat('not-authorized');
+    if (sender.kind !== 'member') throw heartbeatError('not-authorized');
     const leader = await deps.leader(signal);
     const rows = await deps.records.read(({ members }) => members.list());
     const decision = decideReceive({
@@ -247,7 +247,7 @@ export class HeartbeatService {
       rows,
       trusted: deps.trust.list(),
     });
-    if (decision.kind === 'refuse') throw refusedHeartbeat(decision.reason);
+    if (decision.kind === 'reject') throw heartbeatError(decision.reason);
     await this.replaceTrust(decision.trust);
     this.last = this.monotonicMs();
     if (decision.newer !== undefined) deps.onNewerSchema?.(decision.newer);
@@ -261,9 +261,9 @@ export class HeartbeatService {
     signal: AbortSignal,
   ): Promise<string[]> {
     const { deps } = this;
-    const limit = deps.sendTimeoutMs ?? Math.max(deps.intervalMs, 2_000);
+    const timeout = deps.sendTimeoutMs ?? Math.max(deps.intervalMs, 2_000);
     try {
-      await deps.send(row.address, info, AbortSignal.any([signal, timeLimit(limit)]));
+      await deps.send(row.address, info, AbortSignal.any([signal, timeLimit(timeout)]));
       return [row.name];
     } catch (error) {
       if (!signal.aborted) deps.logger.warn({ event: 'heartbeat-failed', member: row.name, error });

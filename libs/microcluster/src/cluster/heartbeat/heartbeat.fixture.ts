@@ -145,7 +145,7 @@ export class VirtualCluster {
     const to = [...this.members.values()].find((member) => addressOf(member.name) === address);
     if (to === undefined || !to.up) throw new Error(`Nothing is listening at ${address}`);
     const known = to.trusted.some((member) => member.name === from);
-    const sender: HeartbeatSender = known ? { kind: 'member', name: from } : { kind: 'stranger' };
+    const sender: HeartbeatSender = known ? { kind: 'member', name: from } : { kind: 'untrusted' };
     await to.service.handle(info, sender, signal);
   }
 }

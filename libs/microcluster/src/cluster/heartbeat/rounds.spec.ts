@@ -8,14 +8,14 @@ const ADDRESS = '10.0.0.1:8443';
 let happened: string[];
 let warnings: object[];
 let state: LifeCycleState;
-let refusal: Error | undefined;
+let failure: Error | undefined;
 let round: (round: EngineRound) => Promise<void>;
 
 /** Returns a function that records its call, and rejects if the test has set `failure`. */
 function step<Result>(name: string, result: Result): () => Promise<Result> {
   return () => {
     happened.push(name);
-    return refusal === undefined ? Promise.resolve(result) : Promise.reject(refusal);
+    return failure === undefined ? Promise.resolve(result) : Promise.reject(failure);
   };
 }
 
@@ -34,12 +34,12 @@ function makeRounds(): Rounds {
     },
     heartbeats: {
       beginRound: step('send heartbeats', 'done'),
-      missHeartbeats: step('miss heartbeats', undefined),
+      checkMissedHeartbeats: step('miss heartbeats', undefined),
     },
     watch: { recordRound: () => happened.push('note roles') },
     observer: { poll: () => happened.push('report events') },
     reaper: {
-      look: () => {
+      check: () => {
         happened.push('reap');
         return Promise.resolve();
       },
@@ -52,7 +52,7 @@ beforeEach(() => {
   happened = [];
   warnings = [];
   state = { name: 'ready' };
-  refusal = undefined;
+  failure = undefined;
   makeRounds();
 });
 
@@ -79,14 +79,14 @@ describe('a round of role checks', () => {
     [true, 'heartbeat-round-failed'],
     [false, 'trust-not-refreshed'],
   ])('continues if the heartbeats fail; leader: %s', async (isLeader, event) => {
-    refusal = new Error('no leader');
+    failure = new Error('no leader');
     await run(isLeader);
-    expect(warnings).toEqual([{ event, error: refusal }]);
+    expect(warnings).toEqual([{ event, error: failure }]);
     expect(happened).toContain('report events');
   });
 
   it('does not log a round that a shutdown interrupted', async () => {
-    refusal = new Error('closing');
+    failure = new Error('closing');
     const running = run(true);
     state = { name: 'stopping' };
     await running;

@@ -10,13 +10,13 @@ export interface RoundsDeps {
   readonly identity: Pick<MemberIdentity, 'address'>;
   readonly daemon: Pick<Daemon, 'databaseStatus' | 'isShuttingDown' | 'signal'>;
   readonly runtime: Pick<MemberRuntime, 'onRound'>;
-  readonly heartbeats: Pick<HeartbeatService, 'beginRound' | 'missHeartbeats'>;
+  readonly heartbeats: Pick<HeartbeatService, 'beginRound' | 'checkMissedHeartbeats'>;
   /** Records the leader and the members' roles. */
   readonly watch: { recordRound(round: EngineRound): void };
   /** Reports what has changed in the cluster. */
   readonly observer: { poll(): void };
   /** Removes members that never finished joining. */
-  readonly reaper: { look(round: EngineRound, signal: AbortSignal): Promise<void> };
+  readonly reaper: { check(round: EngineRound, signal: AbortSignal): Promise<void> };
   readonly logger: Pick<LoggerService, 'warn'>;
 }
 
@@ -33,7 +33,7 @@ export class Rounds {
     const { open } = daemon.databaseStatus();
     if (open) await (round.isLeader ? this.lead(round) : this.listen());
     observer.poll();
-    if (open && round.isLeader) void reaper.look(round, daemon.signal);
+    if (open && round.isLeader) void reaper.check(round, daemon.signal);
   }
 
   private async lead({ members }: EngineRound): Promise<void> {
@@ -49,7 +49,7 @@ export class Rounds {
   private async listen(): Promise<void> {
     const { heartbeats, logger } = this.deps;
     try {
-      await heartbeats.missHeartbeats();
+      await heartbeats.checkMissedHeartbeats();
     } catch (error) {
       logger.warn({ event: 'trust-not-refreshed', error });
     }

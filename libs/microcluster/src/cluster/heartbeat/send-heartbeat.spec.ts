@@ -37,7 +37,7 @@ function heartbeatOf(leader: string): HeartbeatInfo {
 describe('sendHeartbeat', () => {
   it('sends the same request as the client, and encodes each round separately', async () => {
     const peers = {
-      with: <T>(_address: string, ask: (to: typeof client) => Promise<T>) => ask(client),
+      with: <T>(_address: string, call: (to: typeof client) => Promise<T>) => call(client),
     };
     const { signal } = new AbortController();
     const first = heartbeatOf('10.0.0.1:8443');

@@ -165,7 +165,7 @@ export class ClusterState {
   askOthers<T>(
     question: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return this.deps.peers.ask(this.deps.peers.others(), question);
+    return this.deps.peers.callEach(this.deps.peers.others(), question);
   }
 
   private limit(): AbortSignal {

@@ -20,7 +20,7 @@ const signal = new AbortController().signal;
 let database: FixtureTables;
 let tables: Tables;
 let deps: AdmissionDeps;
-let looks: number;
+let checks: number;
 /** The members that were propagated to all trust stores. */
 let trusted: string[];
 
@@ -28,7 +28,7 @@ beforeEach(async () => {
   database = await openTables();
   ({ tables } = database);
   await tables.tokens.issue({ name: 'c2', secret: SECRET, expiresAt: undefined }, new Date());
-  looks = 0;
+  checks = 0;
   trusted = [];
   deps = {
     runtime: { opened: { leader: async () => ADDRESS } },
@@ -48,7 +48,7 @@ beforeEach(async () => {
     consistency: {
       // The error message names all members.
       require: async () => {
-        looks += 1;
+        checks += 1;
         throw new MicroclusterError('FAILED', { reason: 'c1, c2 and c3 disagree' });
       },
     },
@@ -80,34 +80,34 @@ describe('a join request with an invalid secret', () => {
     'costs only a token lookup: %j',
     async (secret) => {
       await expect(admit(deps, await joiner({ secret }), signal)).rejects.toMatchObject(NOT_FOUND);
-      expect(looks).toBe(0);
+      expect(checks).toBe(0);
     },
   );
 
   it('causes no leader discovery and is not forwarded', async () => {
-    const asked: string[] = [];
+    const calls: string[] = [];
     deps = {
       ...deps,
       runtime: {
         opened: {
           leader: async () => {
-            asked.push('leader lookup');
+            calls.push('leader lookup');
             return '10.0.0.9:8443';
           },
         },
       },
       peers: {
         with: async (address) => {
-          asked.push(address);
+          calls.push(address);
           throw new MicroclusterError('FAILED', { reason: 'the leader has decided' });
         },
       },
     };
-    const stranger = await joiner({ secret: 'cd'.repeat(32) });
-    await expect(admit(deps, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
-    expect(asked).toEqual([]);
+    const impostor = await joiner({ secret: 'cd'.repeat(32) });
+    await expect(admit(deps, impostor, signal)).rejects.toMatchObject(NOT_FOUND);
+    expect(calls).toEqual([]);
     await expect(admit(deps, await joiner(), signal)).rejects.toThrow('the leader has decided');
-    expect(asked).toEqual(['leader lookup', '10.0.0.9:8443']);
+    expect(calls).toEqual(['leader lookup', '10.0.0.9:8443']);
   });
 
   it('gets a no-leader error that does not reveal the members', async () => {
@@ -134,8 +134,8 @@ describe('a join request with an invalid secret', () => {
         }),
       signal,
     );
-    const stranger = await joiner({ secret: 'cd'.repeat(32) });
-    await expect(admit(deps, stranger, signal)).rejects.toMatchObject(NOT_FOUND);
+    const impostor = await joiner({ secret: 'cd'.repeat(32) });
+    await expect(admit(deps, impostor, signal)).rejects.toMatchObject(NOT_FOUND);
     end?.();
     await busy;
   });
@@ -152,20 +152,20 @@ describe('a join request with a valid token', () => {
         ),
       });
     }
-    expect(looks).toBe(0);
+    expect(checks).toBe(0);
   });
 
   it('gets the reason why it cannot be admitted now', async () => {
     await expect(admit(deps, await joiner(), signal)).rejects.toMatchObject({
       message: 'c1, c2 and c3 disagree',
     });
-    expect(looks).toBe(1);
+    expect(checks).toBe(1);
   });
 
   it('is admitted, and all members trust the joiner before it gets the response', async () => {
     deps = { ...deps, consistency: { require: async () => undefined } };
-    const answer = await admit(deps, await joiner(), signal);
-    expect(answer.trusted_member.name).toBe('c1');
+    const response = await admit(deps, await joiner(), signal);
+    expect(response.trusted_member.name).toBe('c1');
     expect((await tables.members.list()).map(({ name }) => name)).toEqual(['c2']);
     expect(trusted).toEqual(['c2']);
   });

@@ -20,7 +20,7 @@ import { dnsNamesOf, isWithinValidity } from '../../state/certificates/inspect.j
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import { wireOf } from '../certificates/check-key-pair.js';
-import { ownKeysOf, sharedKeyFault } from '../certificates/shared-key.js';
+import { memberKeysOf, sharedKeyFault } from '../certificates/shared-key.js';
 import type { Failpoints } from '../member/failpoints.js';
 import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
@@ -93,7 +93,7 @@ export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMembe
 }
 
 /** The timeout for the token lookup, in milliseconds. Leader discovery takes about as long to time out. */
-const CREDENTIALS_LIMIT = 10_000;
+const TOKEN_LOOKUP_TIMEOUT_MS = 10_000;
 
 /**
  * Rejects an invalid secret on the member that received the request, with one read over an existing connection. An
@@ -112,9 +112,9 @@ export async function checkCredentials(
   if (mismatch !== undefined) {
     throw specificError('RELEASE_DIFFERS', mismatch, { verbatim: true });
   }
-  const limits = { signal, deadlineMs: CREDENTIALS_LIMIT };
+  const callOptions = { signal, deadlineMs: TOKEN_LOOKUP_TIMEOUT_MS };
   await records
-    .read(({ tokens }) => tokens.requireIssued(joiner.secret), limits)
+    .read(({ tokens }) => tokens.requireIssued(joiner.secret), callOptions)
     .catch((error: unknown) => {
       // The database's error message would reveal the members.
       throw [503, 504].includes(statusOf(error)) ? noLeader('', error) : error;
@@ -141,7 +141,7 @@ export async function admitMember(
 ): Promise<TokenResponse> {
   requireEqualSchema(joiner, schema);
   await consistency.require(signal);
-  const own = ownKeysOf([{ name: identity.name, certificate: identity.server.certificate }]);
+  const own = memberKeysOf([{ name: identity.name, certificate: identity.server.certificate }]);
   const additional = [...(await additionalKeyPairs())]
     .filter(([name, pair]) => {
       const fault = sharedKeyFault(pair.certificate, own);

@@ -46,7 +46,7 @@ function requests(): readonly (readonly string[])[] {
   );
 }
 
-function refuse(member: RecordingServer | undefined): void {
+function reject(member: RecordingServer | undefined): void {
   if (member) member.answer = () => ({ status: 403, text: failure(403, 'not authorized') });
 }
 
@@ -57,14 +57,14 @@ describe('a joiner', () => {
   });
 
   it('asks one member to notify the others if some do not trust it yet', async () => {
-    refuse(members[0]);
-    refuse(members[2]);
+    reject(members[0]);
+    reject(members[2]);
     expect(await announce(peers, self)).toHaveLength(3);
     expect(requests()).toEqual([['alone'], ['alone', 'pass on'], ['alone']]);
   });
 
   it('fails if no member trusts it', async () => {
-    members.forEach(refuse);
+    members.forEach(reject);
     await expect(announce(peers, self)).rejects.toThrow(
       'Failed to confirm new member "c4" on any existing system (3): not authorized',
     );

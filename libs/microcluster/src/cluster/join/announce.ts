@@ -8,7 +8,7 @@ import type { PeerAnswer, Peers } from '../peers/peers.js';
  * The timeout for each peer, in milliseconds. An unresponsive peer must not delay a join. It is updated by a heartbeat
  * later.
  */
-export const ANNOUNCE_LIMIT = 10_000;
+export const ANNOUNCE_TIMEOUT_MS = 10_000;
 
 /**
  * Asks all peers to trust this member. One success is enough, because heartbeats update the others.
@@ -20,11 +20,11 @@ export const ANNOUNCE_LIMIT = 10_000;
  * @throws MicroclusterError if no peer trusts this member
  */
 export async function announce(
-  peers: Pick<Peers, 'ask' | 'others' | 'tell'>,
+  peers: Pick<Peers, 'callEach' | 'others' | 'notify'>,
   self: TrustedMember,
 ): Promise<TrustedMember[]> {
-  const replies = await peers.ask(peers.others(), (client) =>
-    client.truststoreAdd(self, { notification: true, timeoutMs: ANNOUNCE_LIMIT }),
+  const replies = await peers.callEach(peers.others(), (client) =>
+    client.truststoreAdd(self, { notification: true, timeoutMs: ANNOUNCE_TIMEOUT_MS }),
   );
   const trusting = replies.find((reply) => 'answer' in reply);
   if (trusting === undefined) {
@@ -37,19 +37,19 @@ export async function announce(
       reason: `Failed to confirm new member "${self.name}" on any existing system (${replies.length}): ${text}`,
     });
   }
-  if (replies.some(isRefused)) {
-    await peers.tell(
+  if (replies.some(isRejected)) {
+    await peers.notify(
       'truststore-add',
-      (client) => client.truststoreAdd(self, { timeoutMs: ANNOUNCE_LIMIT }),
+      (client) => client.truststoreAdd(self, { timeoutMs: ANNOUNCE_TIMEOUT_MS }),
       [trusting.member],
     );
   }
   return replies
-    .filter((reply) => 'answer' in reply || isRefused(reply))
+    .filter((reply) => 'answer' in reply || isRejected(reply))
     .map(({ member }) => member);
 }
 
 /** A peer that rejects this member is online and will trust it soon. A peer that does not respond is offline. */
-function isRefused(reply: PeerAnswer<unknown>): boolean {
+function isRejected(reply: PeerAnswer<unknown>): boolean {
   return 'error' in reply && isClientError(reply.error, 'REPLIED');
 }

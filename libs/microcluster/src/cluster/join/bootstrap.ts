@@ -1,19 +1,19 @@
 /** Makes this daemon the first member of a new cluster (protocol.md, "Bootstrap and join"). */
 import { failedWith } from '../../errors/failed-with.js';
 import { loadOrGenerateKeyPair } from '../../state/certificates/key-pair-files.js';
-import { requireUsable } from '../certificates/rehearsal.js';
-import { requireOwnKey } from '../certificates/shared-key.js';
+import { requireUsable } from '../certificates/handshake-check.js';
+import { requireUniqueKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import {
   firstSteps,
-  initialiseMember,
+  initializeMember,
   lastSteps,
-  type InitialisationDeps,
-  type InitialisationRequest,
-} from './initialise.js';
+  type InitializationDeps,
+  type InitializationRequest,
+} from './initialize.js';
 
-export interface BootstrapDeps extends InitialisationDeps {
+export interface BootstrapDeps extends InitializationDeps {
   readonly records: ClusterRecords;
 }
 
@@ -25,17 +25,17 @@ export interface BootstrapDeps extends InitialisationDeps {
  */
 export async function bootstrapCluster(
   deps: BootstrapDeps,
-  request: InitialisationRequest,
-  asked: AbortSignal,
+  request: InitializationRequest,
+  callerSignal: AbortSignal,
 ): Promise<void> {
-  await initialiseMember(deps, 'bootstrap', request, asked, (signal) =>
+  await initializeMember(deps, 'bootstrap', request, callerSignal, (signal) =>
     bootstrapSteps(deps, request, signal),
   );
 }
 
 function bootstrapSteps(
   deps: BootstrapDeps,
-  request: InitialisationRequest,
+  request: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
   const { daemon, state, identity, trust, runtime, schema, records, hooks } = deps;
@@ -55,7 +55,7 @@ function bootstrapSteps(
         const pair = await loadOrGenerateKeyPair(state.path, 'cluster', { commonName: name });
         await requireUsable(state.path, 'cluster', pair);
         identity.cluster = pair;
-        await requireOwnKey(state, identity);
+        await requireUniqueKey(state, identity);
       },
     },
     {

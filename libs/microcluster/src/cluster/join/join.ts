@@ -10,22 +10,22 @@ import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { parseReceivedCa } from '../../state/certificates/received-ca.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { requireOwnKey } from '../certificates/shared-key.js';
+import { requireUniqueKey } from '../certificates/shared-key.js';
 import type { Step } from '../member/steps.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
-import { announce, ANNOUNCE_LIMIT } from './announce.js';
+import { announce, ANNOUNCE_TIMEOUT_MS } from './announce.js';
 import { completeJoin } from './complete-join.js';
 import {
   firstSteps,
-  initialiseMember,
+  initializeMember,
   lastSteps,
-  type InitialisationDeps,
-  type InitialisationRequest,
-} from './initialise.js';
-import { OwnAdmission } from './own-admission.js';
+  type InitializationDeps,
+  type InitializationRequest,
+} from './initialize.js';
+import { JoinRequest } from './join-request.js';
 
-export interface JoinDeps extends InitialisationDeps {
+export interface JoinDeps extends InitializationDeps {
   readonly args: ParsedDaemonArgs;
   readonly peers: Peers;
   readonly records: ClusterRecords;
@@ -41,12 +41,12 @@ export interface JoinDeps extends InitialisationDeps {
 export async function joinCluster(
   deps: JoinDeps,
   token: string,
-  request: InitialisationRequest,
-  asked: AbortSignal,
+  request: InitializationRequest,
+  callerSignal: AbortSignal,
 ): Promise<void> {
   const decoded = decodeJoinToken(token);
   requireReachable(Address.parse(request.address), decoded.joinAddresses, ownIps());
-  await initialiseMember(deps, 'join', request, asked, (signal) =>
+  await initializeMember(deps, 'join', request, callerSignal, (signal) =>
     joinSteps(deps, decoded, request, signal),
   );
 }
@@ -54,12 +54,12 @@ export async function joinCluster(
 function joinSteps(
   deps: JoinDeps,
   token: JoinToken,
-  request: InitialisationRequest,
+  request: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
   const { daemon, identity, trust, runtime, schema, hooks, peers, records } = deps;
   const { name, address, config } = request;
-  const admission = new OwnAdmission(deps, token, request);
+  const admission = new JoinRequest(deps, token, request);
   const self = (): TrustedMember => ({
     name,
     address,
@@ -70,17 +70,17 @@ function joinSteps(
     ...firstSteps(deps, 'join', request, signal),
     {
       done: 'join:admitted',
-      run: () => admission.ask(signal),
-      undo: () => admission.takeBack(),
+      run: () => admission.send(signal),
+      undo: () => admission.withdraw(),
     },
     {
       done: 'join:certificates-stored',
-      run: () => storeCertificates(deps, admission.told),
+      run: () => storeCertificates(deps, admission.admission),
     },
     {
       done: 'join:trust-stored',
       async run() {
-        const others = admission.told.cluster_members.filter((member) => member.name !== name);
+        const others = admission.admission.cluster_members.filter((member) => member.name !== name);
         await trust.replace([...others, self()]);
       },
     },
@@ -94,7 +94,7 @@ function joinSteps(
     {
       done: 'join:database-opened',
       async run() {
-        const addresses = admission.told.cluster_members.map((member) => member.address);
+        const addresses = admission.admission.cluster_members.map((member) => member.address);
         await runtime
           .openDatabase({ kind: 'join', addresses }, signal)
           .catch(failedWith('Failed to join cluster'));
@@ -146,7 +146,7 @@ async function storeCertificates(
     });
   }
   const others = [admission.trusted_member, ...admission.cluster_members];
-  await requireOwnKey(
+  await requireUniqueKey(
     state,
     identity,
     others.filter((member) => member.name !== identity.name),
@@ -159,12 +159,12 @@ async function introduce(
   reached: readonly TrustedMember[],
   self: TrustedMember,
 ): Promise<void> {
-  await peers.tell(
+  await peers.notify(
     'upgrade-notice',
-    (client) => client.patchDatabase({ notification: true, timeoutMs: ANNOUNCE_LIMIT }),
+    (client) => client.patchDatabase({ notification: true, timeoutMs: ANNOUNCE_TIMEOUT_MS }),
     reached,
   );
-  await peers.tell(
+  await peers.notify(
     'new-member-hook',
     (client, member) =>
       client.runHook(

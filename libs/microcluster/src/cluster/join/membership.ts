@@ -26,7 +26,7 @@ export class Membership {
    *
    * @param signal aborts when the caller disconnects, which rolls back the operation
    */
-  async initialise(control: Control, signal: AbortSignal): Promise<void> {
+  async initialize(control: Control, signal: AbortSignal): Promise<void> {
     const { daemon, startHooks } = this.deps;
     if (!daemon.accepts({ type: 'start' })) {
       const message = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;

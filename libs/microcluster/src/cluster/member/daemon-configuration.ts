@@ -37,10 +37,10 @@ export class DaemonConfiguration {
   constructor(private readonly deps: DaemonConfigurationDeps) {}
 
   /** Returns the stored configuration. With `active`, it has the failure domain that the database is running with. */
-  async read({ inForce = false } = {}): Promise<Required<DaemonConfig>> {
+  async read({ active = false } = {}): Promise<Required<DaemonConfig>> {
     const { args, identity, runtime } = this.deps;
     const stored = await this.stored();
-    const domain = inForce ? runtime.failureDomain : stored['failure-domain'];
+    const domain = active ? runtime.failureDomain : stored['failure-domain'];
     return {
       name: identity.name,
       address: identity.address,
@@ -63,7 +63,7 @@ export class DaemonConfiguration {
    * kept.
    */
   change(change: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
-    return this.make(async () => this.apply(change, await this.stored(), options));
+    return this.serialize(async () => this.apply(change, await this.stored(), options));
   }
 
   /**
@@ -71,14 +71,14 @@ export class DaemonConfiguration {
    * domain is reset, and a different name or address is rejected.
    */
   replace(config: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
-    return this.make(async () => {
+    return this.serialize(async () => {
       this.requireSameMember(config);
       const { 'failure-domain': _domain, ...stored } = await this.stored();
       await this.apply({ servers: {}, ...config }, stored, options);
     });
   }
 
-  private async make(change: () => Promise<void>): Promise<void> {
+  private async serialize(change: () => Promise<void>): Promise<void> {
     await this.queue.run(change);
     await this.deps.failpoints.reach('configuration:applied');
     await this.announce();
@@ -135,7 +135,7 @@ export class DaemonConfiguration {
   private async announce(): Promise<void> {
     const { peers } = this.deps;
     const config = await this.read();
-    const replies = await peers.ask(peers.others(), (client, member) =>
+    const replies = await peers.callEach(peers.others(), (client, member) =>
       client.runHook('on-daemon-config-update', config, {
         target: member.name,
         notification: true,

@@ -35,14 +35,14 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, limitMs: 1_000 }),
     startHooks: new StartHooks({ warn: never }),
     logger: { log: never, warn: never, error: never },
-    isInitialised: () => Promise.resolve(true),
+    isInitialized: () => Promise.resolve(true),
     restart,
     ...deps,
   });
 }
 
 describe('a member that waits for an upgrade', () => {
-  const waitForEver: BringUp = async (signal, waiting) => {
+  const waitForever: BringUp = async (signal, waiting) => {
     waiting(['c2']);
     await once(signal, 'abort');
     throw signal.reason;
@@ -50,7 +50,7 @@ describe('a member that waits for an upgrade', () => {
 
   it('continues as an uninitialized daemon if it is removed', async () => {
     const happened: string[] = [];
-    const daemon = daemonOf(waitForEver, happened);
+    const daemon = daemonOf(waitForever, happened);
     const started = daemon.start();
     await expect.poll(() => daemon.databaseStatus().transactions).toBe(true);
 
@@ -63,7 +63,7 @@ describe('a member that waits for an upgrade', () => {
   });
 
   it('fails its start with the reason if it is stopped', async () => {
-    const daemon = daemonOf(waitForEver, []);
+    const daemon = daemonOf(waitForever, []);
     const started = daemon.start();
     await expect.poll(() => daemon.databaseStatus().transactions).toBe(true);
 
@@ -75,13 +75,13 @@ describe('a member that waits for an upgrade', () => {
 });
 
 it('opens its control socket only once it knows that it is not a member and can bootstrap or join', async () => {
-  let answer: (isMember: boolean) => void = never;
-  const looking = new Promise<boolean>((resolve) => {
-    answer = resolve;
+  let resolveInitialized: (isMember: boolean) => void = never;
+  const initialized = new Promise<boolean>((resolve) => {
+    resolveInitialized = resolve;
   });
   const whenOpened: boolean[] = [];
   const daemon: Daemon = daemonOf(() => Promise.reject(new Error('not a member')), [], {
-    isInitialised: () => looking,
+    isInitialized: () => initialized,
     listeners: {
       openUnix: () => Promise.resolve(void whenOpened.push(daemon.accepts({ type: 'start' }))),
       settle: none,
@@ -92,7 +92,7 @@ it('opens its control socket only once it knows that it is not a member and can 
 
   expect(daemon.accepts({ type: 'start' })).toBe(false);
   expect(daemon.isMember).toBe(true);
-  answer(false);
+  resolveInitialized(false);
   await started;
 
   expect(whenOpened).toEqual([true]);

@@ -45,7 +45,7 @@ export interface DaemonDeps {
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly logger: LoggerService;
   /** Whether the state directory belongs to a member of a cluster. */
-  readonly isInitialised: () => Promise<boolean>;
+  readonly isInitialized: () => Promise<boolean>;
   readonly restart: BringUp;
 }
 
@@ -57,7 +57,7 @@ export class Daemon implements DaemonView {
   /** Resolves when the client that has requested the shutdown has its response. */
   private shutdownResponse: Promise<void> | undefined;
   private readonly context = new AbortController();
-  private readonly drainOver = new AbortController();
+  private readonly drainFinished = new AbortController();
   /** Aborts a start in progress when the member is reset. */
   private readonly forgotten = new AbortController();
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
@@ -79,7 +79,7 @@ export class Daemon implements DaemonView {
    * {@link signal}. Use it for work that a client is waiting for.
    */
   get drained(): AbortSignal {
-    return this.drainOver.signal;
+    return this.drainFinished.signal;
   }
 
   /**
@@ -144,7 +144,7 @@ export class Daemon implements DaemonView {
   async start(): Promise<void> {
     const { hooks, startHooks } = this.deps;
     try {
-      if (await this.deps.isInitialised()) {
+      if (await this.deps.isInitialized()) {
         await this.openControlSocket();
         await this.bringUp();
         if (this.databaseStatus().open) await this.startApplication();
@@ -339,7 +339,7 @@ export class Daemon implements DaemonView {
     this.transition({ type: 'stop' });
     this.context.abort(reason);
     this.deps.startHooks.stop(reason);
-    if (drainMs === 0) this.drainOver.abort(reason);
+    if (drainMs === 0) this.drainFinished.abort(reason);
     if (options.handover) await runtime.handOver();
     try {
       await Promise.all([
@@ -347,7 +347,7 @@ export class Daemon implements DaemonView {
         this.settleControlSocket(drainMs),
       ]);
     } finally {
-      this.drainOver.abort(reason);
+      this.drainFinished.abort(reason);
       if (options.handover) await databaseHooks.close();
       else databaseHooks.abort();
     }

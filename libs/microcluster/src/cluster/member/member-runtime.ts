@@ -34,7 +34,7 @@ export interface RuntimeDeps {
 /** Opens and closes, in the right order, everything that exists only while this machine is a member. */
 export class MemberRuntime {
   private engine: OpenEngine | undefined;
-  private domainInForce = 0n;
+  private activeDomain = 0n;
   private unfollowTrust: (() => void) | undefined;
   private readonly removalListeners = new Set<() => void>();
   private readonly roundListeners = new Set<(round: EngineRound) => Promise<void>>();
@@ -112,7 +112,7 @@ export class MemberRuntime {
       },
     );
     this.engine = engine;
-    this.domainInForce = failureDomain;
+    this.activeDomain = failureDomain;
     engine.onRemoved(() => {
       if (this.engine !== engine) return;
       for (const listener of this.removalListeners) listener();
@@ -124,13 +124,13 @@ export class MemberRuntime {
     await engine.ready(signal);
     this.deps.slot.set(engine.sql);
     // The previous leader may be down, so the first statement gets the whole ready timeout.
-    const limits = { signal, deadlineMs: this.deps.args.timeouts.ready };
-    await this.deps.dataSource.withOptions(limits, () => this.deps.dataSource.initialize());
+    const callOptions = { signal, deadlineMs: this.deps.args.timeouts.ready };
+    await this.deps.dataSource.withOptions(callOptions, () => this.deps.dataSource.initialize());
   }
 
   /** The failure domain that the database is running with. */
   get failureDomain(): bigint {
-    return this.domainInForce;
+    return this.activeDomain;
   }
 
   /**
@@ -139,22 +139,22 @@ export class MemberRuntime {
    * @throws MicroclusterError `FAILED` if the restart fails. The previous domain then stays active.
    */
   async useFailureDomain(domain: bigint): Promise<void> {
-    if (domain === this.domainInForce) return;
+    if (domain === this.activeDomain) return;
     try {
       await this.opened.useFailureDomain(domain, timeLimit(this.deps.args.timeouts.ready));
     } catch (cause) {
       const problem = errorMessage(cause);
-      const reason = `The database could not be restarted with failure domain ${domain}, and keeps ${this.domainInForce}: ${problem}`;
+      const reason = `The database could not be restarted with failure domain ${domain}, and keeps ${this.activeDomain}: ${problem}`;
       throw new MicroclusterError('FAILED', { reason }, { cause });
     }
-    this.domainInForce = domain;
+    this.activeDomain = domain;
     this.deps.logger.log({ event: 'database-restarted', failureDomain: String(domain) });
   }
 
   /** Transfers leadership and the voter role to other members, if there are any. A failure is only logged. */
   async handOver(): Promise<void> {
-    const limit = timeLimit(this.deps.args.timeouts.handover);
-    await this.engine?.handover(limit).catch((error: unknown) => {
+    const timeout = timeLimit(this.deps.args.timeouts.handover);
+    await this.engine?.handover(timeout).catch((error: unknown) => {
       this.deps.logger.warn({ event: 'handover-failed', error });
     });
   }

@@ -20,7 +20,7 @@ export interface StepRunDeps {
 /** One run of an operation. */
 export class StepRun {
   private readonly begun: Step[] = [];
-  private readonly over = new Set<Failpoint>();
+  private readonly completed = new Set<Failpoint>();
 
   constructor(private readonly deps: StepRunDeps) {}
 
@@ -31,7 +31,7 @@ export class StepRun {
       const since = performance.now();
       this.begun.push(step);
       await step.run();
-      this.over.add(step.done);
+      this.completed.add(step.done);
       const tookMs = Math.round(performance.now() - since);
       logger.debug?.({ event: 'step-done', step: step.done, tookMs });
       await failpoints.reach(step.done);
@@ -40,7 +40,7 @@ export class StepRun {
 
   /** Whether the named step has completed. */
   isDone(step: Failpoint): boolean {
-    return this.over.has(step);
+    return this.completed.has(step);
   }
 
   /** Undoes the started steps in reverse order. A failed undo is logged, and the others still run. */

@@ -13,8 +13,8 @@ import { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustEntry } from '../../state/trust/trusted-member.js';
 import { Peers } from './peers.js';
 
-const LIMIT_MS = 10_000;
-const timeouts = timeoutsOf(LIMIT_MS);
+const TIMEOUT_MS = 10_000;
+const timeouts = timeoutsOf(TIMEOUT_MS);
 const pair = await generateKeyPair({ commonName: 'c1' });
 let server: RecordingServer;
 let identity: MemberIdentity;
@@ -34,7 +34,7 @@ afterEach(async () => {
   await server.close();
 });
 
-const ask = () =>
+const call = () =>
   peers.with(`127.0.0.1:${server.port}`, (client) => client.request('GET', '/core/1.0/x'));
 
 async function ended(socket: Socket | undefined): Promise<void> {
@@ -42,15 +42,15 @@ async function ended(socket: Socket | undefined): Promise<void> {
 }
 
 it('sends consecutive requests over one connection', async () => {
-  await ask();
-  await ask();
+  await call();
+  await call();
   expect(server.connections).toHaveLength(1);
 });
 
 it('presents a rotated certificate immediately, and closes the connection that used the old one', async () => {
-  await ask();
+  await call();
   identity.server = await generateKeyPair({ commonName: 'c1' });
-  await ask();
+  await call();
   expect(server.requests[1]?.clientCertificate).toEqual(
     certificateDer(identity.server.certificate),
   );
@@ -58,27 +58,27 @@ it('presents a rotated certificate immediately, and closes the connection that u
 });
 
 it('does not reuse a connection after the cluster certificate is rotated', async () => {
-  await ask();
+  await call();
   identity.cluster = await generateKeyPair({ commonName: 'cluster' });
-  await expect(ask()).rejects.toMatchObject({ code: 'UNTRUSTED' });
+  await expect(call()).rejects.toMatchObject({ code: 'UNTRUSTED' });
   expect(server.requests).toHaveLength(1);
   await ended(server.connections[0]);
 });
 
 it('keeps no connection to a removed member', async () => {
-  await ask();
+  await call();
   members = [];
-  await ask();
+  await call();
   await ended(server.connections[0]);
   await ended(server.connections[1]);
   expect(server.connections).toHaveLength(2);
 });
 
 it('closes its connections when the application shuts down', async () => {
-  await ask();
+  await call();
   peers.onApplicationShutdown();
   await ended(server.connections[0]);
-  await ask();
+  await call();
   await ended(server.connections[1]);
   expect(server.connections).toHaveLength(2);
 });

@@ -41,8 +41,8 @@ export class Peers implements OnApplicationShutdown {
 
   /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
-    const limit = timeLimit(this.args.timeouts.request);
-    return endpointOf(this.target(address)).connect(AbortSignal.any([signal, limit]));
+    const timeout = timeLimit(this.args.timeouts.request);
+    return endpointOf(this.target(address)).connect(AbortSignal.any([signal, timeout]));
   }
 
   /** Closes the keep-alive connections. Later calls each use a separate connection. */
@@ -60,10 +60,10 @@ export class Peers implements OnApplicationShutdown {
   }
 
   /** Runs `call` with a client for the member at `address`, and closes the client afterwards. */
-  async with<T>(address: string, question: (client: MicroclusterClient) => Promise<T>): Promise<T> {
+  async with<T>(address: string, call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
     const client = this.client(address);
     try {
-      return await question(client);
+      return await call(client);
     } finally {
       await client.close();
     }
@@ -79,14 +79,14 @@ export class Peers implements OnApplicationShutdown {
    *
    * @returns one result or error for each member, in the given order
    */
-  async ask<T>(
+  async callEach<T>(
     members: readonly TrustedMember[],
-    question: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
+    call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
     return Promise.all(
       members.map(async (member): Promise<PeerAnswer<T>> => {
         try {
-          const answer = await this.with(member.address, (client) => question(client, member));
+          const answer = await this.with(member.address, (client) => call(client, member));
           return { member, answer };
         } catch (error) {
           return { member, error };
@@ -96,12 +96,12 @@ export class Peers implements OnApplicationShutdown {
   }
 
   /** Notifies `members`, by default all other members. Each failure is logged, and none fails the call. */
-  async tell(
+  async notify(
     what: string,
     message: (client: MicroclusterClient, member: TrustedMember) => Promise<unknown>,
     members: readonly TrustedMember[] = this.others(),
   ): Promise<void> {
-    for (const reply of await this.ask(members, message)) {
+    for (const reply of await this.callEach(members, message)) {
       if ('error' in reply) {
         this.logger.warn({
           event: `${what}-failed`,

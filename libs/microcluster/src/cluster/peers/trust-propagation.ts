@@ -8,7 +8,7 @@ import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { Peers } from './peers.js';
 
 /** The timeout for each peer, in milliseconds. An unresponsive peer must not delay a join or a removal. */
-const PEER_LIMIT = 5_000;
+const PEER_TIMEOUT_MS = 5_000;
 
 /** Whether the change is propagated to the other members. */
 export interface PropagationOptions {
@@ -19,17 +19,17 @@ export interface PropagationOptions {
 export class TrustPropagation {
   constructor(
     private readonly trust: Pick<TrustStore, 'add' | 'byName' | 'remove'>,
-    private readonly peers: Pick<Peers, 'others' | 'tell'>,
+    private readonly peers: Pick<Peers, 'others' | 'notify'>,
   ) {}
 
   /** Trusts `member`. Idempotent. */
   async add(member: TrustedMember, { fanOut }: PropagationOptions): Promise<void> {
     if (fanOut) {
       const others = this.peers.others().filter((peer) => peer.address !== member.address);
-      await this.peers.tell(
+      await this.peers.notify(
         'truststore-add',
         (client) =>
-          client.truststoreAdd(member, { notification: true, signal: timeLimit(PEER_LIMIT) }),
+          client.truststoreAdd(member, { notification: true, signal: timeLimit(PEER_TIMEOUT_MS) }),
         others,
       );
     }
@@ -61,11 +61,11 @@ export class TrustPropagation {
 
   private async passRemovalOn(name: string): Promise<void> {
     const others = this.peers.others().filter((peer) => peer.name !== name);
-    await this.peers.tell(
+    await this.peers.notify(
       'truststore-remove',
       (client) =>
         client
-          .truststoreRemove(name, { notification: true, signal: timeLimit(PEER_LIMIT) })
+          .truststoreRemove(name, { notification: true, signal: timeLimit(PEER_TIMEOUT_MS) })
           .catch((error: unknown) => {
             if (!isClientError(error, 'REPLIED') || error.message !== unknownText(name))
               throw error;

@@ -6,7 +6,7 @@ import { ClusterRecords } from './cluster-records.js';
 const ONLINE = { open: true, transactions: true, text: 'Database is online' };
 
 let dataSource: DqliteDataSource;
-let letGo: () => void;
+let releaseLock: () => void;
 let holding: Promise<void>;
 
 beforeEach(async () => {
@@ -19,14 +19,14 @@ beforeEach(async () => {
     holding = dataSource.transaction(
       () =>
         new Promise<void>((resolve) => {
-          letGo = resolve;
+          releaseLock = resolve;
           held();
         }),
     );
   });
 });
 afterEach(async () => {
-  letGo();
+  releaseLock();
   await holding;
   await dataSource.destroy();
 });
@@ -43,7 +43,7 @@ describe("a member's first write", () => {
   it('succeeds if the lock is released within that timeout', async () => {
     const records = new ClusterRecords(dataSource, () => ONLINE, 60_000);
     const written = records.writeEarly(async () => 'written');
-    letGo();
+    releaseLock();
     await expect(written).resolves.toBe('written');
   });
 });

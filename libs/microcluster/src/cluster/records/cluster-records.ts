@@ -19,7 +19,7 @@ export interface Tables {
 }
 
 /** Whether a transaction may be retried if its outcome is unknown. */
-type Repetition = Pick<RetryCallOptions, 'idempotent'>;
+type RetryOptions = Pick<RetryCallOptions, 'idempotent'>;
 
 /** Access to the framework's tables while the database is open or waits for an upgrade (protocol.md, "Database states"). */
 export class ClusterRecords {
@@ -42,22 +42,25 @@ export class ClusterRecords {
    * unknown
    * @throws MicroclusterError 503 while the database is closed
    */
-  async write<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
+  async write<T>(work: (tables: Tables) => Promise<T>, options: RetryOptions = {}): Promise<T> {
     this.requireDatabase();
     return this.transact(work, options);
   }
 
   /** Like {@link write}, but for a bootstrap, join or restart, before the daemon reports the database as open. */
-  writeEarly<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
-    const limits = { deadlineMs: this.readyMs };
-    return this.dataSource.withOptions(limits, () => this.transact(work, options));
+  writeEarly<T>(work: (tables: Tables) => Promise<T>, options: RetryOptions = {}): Promise<T> {
+    const callOptions = { deadlineMs: this.readyMs };
+    return this.dataSource.withOptions(callOptions, () => this.transact(work, options));
   }
 
   /** Runs `work` on one connection without a transaction, for a single read. @throws the errors of {@link write} */
-  async read<T>(work: (tables: Tables) => Promise<T>, limits: SqlCallOptions = {}): Promise<T> {
+  async read<T>(
+    work: (tables: Tables) => Promise<T>,
+    callOptions: SqlCallOptions = {},
+  ): Promise<T> {
     this.requireDatabase();
     const database = this.dataSource.driver.engine;
-    return this.dataSource.withOptions({ ...limits, internal: true }, () =>
+    return this.dataSource.withOptions({ ...callOptions, internal: true }, () =>
       sessionsOf(this.dataSource)((session) =>
         work(tablesOf(session, this.lastSeen.watch(session, database))),
       ),
@@ -70,7 +73,10 @@ export class ClusterRecords {
     return this.lastSeen.of(this.dataSource.driver.engine);
   }
 
-  private transact<T>(work: (tables: Tables) => Promise<T>, options: Repetition = {}): Promise<T> {
+  private transact<T>(
+    work: (tables: Tables) => Promise<T>,
+    options: RetryOptions = {},
+  ): Promise<T> {
     return this.dataSource.withOptions({ internal: true }, () =>
       this.dataSource.retryableTransaction(
         (manager) => work(tablesOf(executorOf(manager))),

@@ -10,7 +10,7 @@ import type { ClusterRecords } from './cluster-records.js';
 import { compareRecords } from './compare-records.js';
 
 /** How long the records may take to agree, and the polling interval, in milliseconds. */
-const LIMIT = 5_000;
+const TIMEOUT_MS = 5_000;
 const PAUSE = 200;
 
 export interface ConsistencyDeps {
@@ -31,7 +31,7 @@ export class ConsistencyCheck {
    * @throws MicroclusterError with the three lists if they do not agree within 5 s
    */
   async require(signal: AbortSignal, leaving?: string): Promise<void> {
-    const deadline = performance.now() + LIMIT;
+    const deadline = performance.now() + TIMEOUT_MS;
     for (;;) {
       const text = await this.difference(signal, leaving);
       if (text === undefined) return;

@@ -80,9 +80,9 @@ export class MemberList {
 
   /** Returns the table's rows, or the cached rows if no leader responds in time. */
   private async rows(): Promise<Pick<ListedMembers, 'ageMs'> & Pick<SeenMembers, 'rows'>> {
-    const limits = { deadlineMs: this.args.timeouts.probe };
+    const callOptions = { deadlineMs: this.args.timeouts.probe };
     try {
-      const rows = await this.records.read(({ members }) => members.list(), limits);
+      const rows = await this.records.read(({ members }) => members.list(), callOptions);
       return { rows, ageMs: undefined };
     } catch (error) {
       const seen = statusOf(error) === 503 ? this.records.lastSeenMembers() : undefined;

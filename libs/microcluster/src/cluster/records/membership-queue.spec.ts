@@ -7,12 +7,12 @@ import { MembershipQueue } from './membership-queue.js';
 const { signal } = new AbortController();
 
 /** A promise that an operation waits for until the test opens the gate. */
-function closedDoor(): { readonly door: Promise<void>; readonly open: () => void } {
+function closedGate(): { readonly gate: Promise<void>; readonly open: () => void } {
   let open = (): void => undefined;
-  const door = new Promise<void>((resolve) => {
+  const gate = new Promise<void>((resolve) => {
     open = resolve;
   });
-  return { door, open };
+  return { gate, open };
 }
 
 describe('MembershipQueue', () => {
@@ -36,9 +36,9 @@ describe('MembershipQueue', () => {
 
   it('rejects operations while it is full, and accepts them again afterwards', async () => {
     const queue = new MembershipQueue(1);
-    const { door, open } = closedDoor();
-    const inside = [queue.run(() => door, signal), queue.run(() => door, signal)];
-    await expect(queue.run(() => door, signal)).rejects.toMatchObject({
+    const { gate, open } = closedGate();
+    const inside = [queue.run(() => gate, signal), queue.run(() => gate, signal)];
+    await expect(queue.run(() => gate, signal)).rejects.toMatchObject({
       code: 'BUSY_MEMBERSHIP',
       status: 503,
     });
@@ -51,14 +51,14 @@ describe('MembershipQueue', () => {
 describe('a queued operation', () => {
   it('leaves the queue when it is aborted, and never starts', async () => {
     const queue = new MembershipQueue(10);
-    const { door, open } = closedDoor();
-    const first = queue.run(() => door, signal);
-    const gone = new AbortController();
+    const { gate, open } = closedGate();
+    const first = queue.run(() => gate, signal);
+    const caller = new AbortController();
     let hasRun = false;
     const second = queue.run(async () => {
       hasRun = true;
-    }, gone.signal);
-    gone.abort(new Error('the client disconnected'));
+    }, caller.signal);
+    caller.abort(new Error('the client disconnected'));
     await expect(second).rejects.toThrow('the client disconnected');
     open();
     await first;
@@ -68,10 +68,10 @@ describe('a queued operation', () => {
 
   it('fails with 503 on timeout, as with a full queue', async () => {
     const queue = new MembershipQueue(10);
-    const { door, open } = closedDoor();
-    const first = queue.run(() => door, signal);
+    const { gate, open } = closedGate();
+    const first = queue.run(() => gate, signal);
     const failure: unknown = await queue
-      .run(() => door, timeLimit(20))
+      .run(() => gate, timeLimit(20))
       .catch((error: unknown) => error);
     expect(failure).toMatchObject({ name: 'TimeoutError' });
     expect(statusOf(failure)).toBe(503);
@@ -81,14 +81,14 @@ describe('a queued operation', () => {
 
   it('frees its slot when it leaves', async () => {
     const queue = new MembershipQueue(1);
-    const { door, open } = closedDoor();
-    const first = queue.run(() => door, signal);
-    const gone = new AbortController();
-    const second = queue.run(() => door, gone.signal);
-    gone.abort(new Error('the client disconnected'));
+    const { gate, open } = closedGate();
+    const first = queue.run(() => gate, signal);
+    const caller = new AbortController();
+    const second = queue.run(() => gate, caller.signal);
+    caller.abort(new Error('the client disconnected'));
     await expect(second).rejects.toThrow('the client disconnected');
     const third = queue.run(() => Promise.resolve('in'), signal);
-    await expect(queue.run(() => door, signal)).rejects.toMatchObject({
+    await expect(queue.run(() => gate, signal)).rejects.toMatchObject({
       code: 'BUSY_MEMBERSHIP',
     });
     open();
@@ -98,20 +98,20 @@ describe('a queued operation', () => {
 
   it('keeps its position when operations before and after it leave', async () => {
     const queue = new MembershipQueue(10);
-    const { door, open } = closedDoor();
+    const { gate, open } = closedGate();
     const events: string[] = [];
-    const gone = new AbortController();
+    const caller = new AbortController();
     const operation = (name: string) => async () => {
       events.push(`${name} begins`);
-      await door;
+      await gate;
       events.push(`${name} ends`);
     };
     const staying = [queue.run(operation('a'), signal)];
-    const leaving = [queue.run(operation('b'), gone.signal)];
+    const leaving = [queue.run(operation('b'), caller.signal)];
     staying.push(queue.run(operation('c'), signal));
-    leaving.push(queue.run(operation('d'), gone.signal));
+    leaving.push(queue.run(operation('d'), caller.signal));
     staying.push(queue.run(operation('e'), signal));
-    gone.abort(new Error('the clients disconnected'));
+    caller.abort(new Error('the clients disconnected'));
     await Promise.allSettled(leaving);
     expect(events).toEqual(['a begins']);
     open();
@@ -121,16 +121,16 @@ describe('a queued operation', () => {
 
   it('is not aborted once it has started', async () => {
     const queue = new MembershipQueue(10);
-    const { door, open } = closedDoor();
-    const begun = closedDoor();
-    const gone = new AbortController();
+    const { gate, open } = closedGate();
+    const begun = closedGate();
+    const caller = new AbortController();
     const first = queue.run(async () => {
       begun.open();
-      await door;
+      await gate;
       return 'done';
-    }, gone.signal);
-    await begun.door;
-    gone.abort(new Error('the client disconnected'));
+    }, caller.signal);
+    await begun.gate;
+    caller.abort(new Error('the client disconnected'));
     const second = queue.run(() => Promise.resolve('in'), signal);
     open();
     await expect(first).resolves.toBe('done');

@@ -20,7 +20,7 @@ export class MembershipQueue {
    * @param limit how many operations may wait in addition to the running one. Further ones are rejected with
    * `BUSY_MEMBERSHIP` (503), so that clients retry instead of piling up.
    */
-  constructor(private readonly limit: number) {}
+  constructor(private readonly capacity: number) {}
 
   /**
    * Runs `operation` once all earlier ones have settled.
@@ -41,7 +41,7 @@ export class MembershipQueue {
   }
 
   private enter(): Place {
-    if (this.present > this.limit) throw new MicroclusterError('BUSY_MEMBERSHIP', {});
+    if (this.present > this.capacity) throw new MicroclusterError('BUSY_MEMBERSHIP', {});
     this.present += 1;
     const turn = this.tail;
     let resolveLeft = (): void => undefined;

@@ -3,19 +3,25 @@ import { describe, expect, it } from 'vitest';
 import { zeroTime } from '../../protocol/time.js';
 import { decideReaping, type ReapingInput } from './decide-reaping.js';
 
-const limits = { absentMs: 60_000, unfinishedMs: 300_000 };
+const gracePeriods = { absentMs: 60_000, unfinishedMs: 300_000 };
 const alive = new Date('2026-01-01T00:00:00Z');
 const leader = { id: 1, name: 'c1', address: '10.0.0.1:8443', heartbeat: alive };
 const leaderNode = { id: 1n, address: '10.0.0.1:8443' };
 
 function dueAfter(ms: number, input: Pick<ReapingInput, 'rows' | 'nodes'>) {
-  const first = decideReaping({ ...input, self: leader.address, since: new Map(), now: 0, limits });
+  const first = decideReaping({
+    ...input,
+    self: leader.address,
+    since: new Map(),
+    now: 0,
+    gracePeriods,
+  });
   const later = decideReaping({
     ...input,
     self: leader.address,
     since: first.since,
     now: ms,
-    limits,
+    gracePeriods,
   });
   expect(first.due).toEqual([]);
   return later.due;
@@ -62,7 +68,7 @@ describe('reaping', () => {
 
   it('restarts the grace period of a suspect that was healthy in between', () => {
     const suspect = { rows: [leader, joiner], nodes: [leaderNode] };
-    const base = { self: leader.address, limits };
+    const base = { self: leader.address, gracePeriods };
     const first = decideReaping({ ...suspect, ...base, since: new Map(), now: 0 });
     const fine = decideReaping({
       ...base,

@@ -8,7 +8,7 @@ import { canonicalAddress } from '../../protocol/address.js';
 import { isZeroTime } from '../../protocol/time.js';
 
 /** The grace periods of a suspect, in milliseconds. */
-export interface ReapingLimits {
+export interface GracePeriods {
   /** For a suspect that is only in the member table, or only in the Raft configuration. */
   readonly absentMs: number;
   /** For a suspect that is in both, but never completed its join. */
@@ -23,7 +23,7 @@ export interface ReapingInput {
   /** When each suspect was first seen, by key, in milliseconds of a monotonic clock. */
   readonly since: ReadonlyMap<string, number>;
   readonly now: number;
-  readonly limits: ReapingLimits;
+  readonly gracePeriods: GracePeriods;
 }
 
 /** An orphaned node, or a member that never finished joining. */
@@ -55,7 +55,7 @@ export function decideReaping(input: ReapingInput): ReapingDecision {
   for (const suspect of suspectsOf(input)) {
     const first = input.since.get(suspect.key) ?? input.now;
     since.set(suspect.key, first);
-    (input.now - first >= limitOf(suspect, input.limits) ? due : early).push(suspect);
+    (input.now - first >= gracePeriodOf(suspect, input.gracePeriods) ? due : early).push(suspect);
   }
   return { since, due, early };
 }
@@ -93,6 +93,8 @@ function* suspectsOf({
 }
 
 /** A suspect that is in both records has made progress, and gets the longer period. */
-function limitOf({ name, nodeId }: Suspect, limits: ReapingLimits): number {
-  return name !== undefined && nodeId !== undefined ? limits.unfinishedMs : limits.absentMs;
+function gracePeriodOf({ name, nodeId }: Suspect, gracePeriods: GracePeriods): number {
+  return name !== undefined && nodeId !== undefined
+    ? gracePeriods.unfinishedMs
+    : gracePeriods.absentMs;
 }

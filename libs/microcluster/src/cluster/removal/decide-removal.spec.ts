@@ -15,7 +15,7 @@ const three: Omit<RemovalInput, 'name'> = {
   nodes: [node(1), node(2), node(3)],
   record: undefined,
 };
-const target = { name: 'c3', address: at(3), nodeId: 3n, isRepeated: false };
+const target = { name: 'c3', address: at(3), nodeId: 3n, isRetry: false };
 
 describe('decideRemoval', () => {
   it('removes a member that is in all records', () => {
@@ -41,7 +41,7 @@ describe('decideRemoval', () => {
 
   it('requires an address if no record has the name', () => {
     expect(decideRemoval({ ...three, name: 'c9' })).toEqual({
-      kind: 'refuse',
+      kind: 'reject',
       status: 404,
       reason: 'Cluster member "c9" not found in truststore; please provide a node address',
       errorReason: 'MEMBER_NOT_FOUND',
@@ -51,7 +51,7 @@ describe('decideRemoval', () => {
   it('rejects an address that is unknown, differs from the recorded one, or belongs to another member', () => {
     const reasonOf = (name: string, address: string) => {
       const decision = decideRemoval({ ...three, name, address });
-      return decision.kind === 'refuse' ? `${decision.status} ${decision.reason}` : decision.kind;
+      return decision.kind === 'reject' ? `${decision.status} ${decision.reason}` : decision.kind;
     };
     expect(reasonOf('c9', at(9))).toBe(
       '404 Address "10.0.0.9:8443" of cluster member "c9" not found in dqlite or database',
@@ -86,7 +86,7 @@ describe('decideRemoval', () => {
     const gone = { ...three, rows: [row(1), row(2)], trusted: [row(1), row(2)] };
     expect(decideRemoval({ ...gone, record, name: 'c3' })).toEqual({
       kind: 'remove',
-      target: { ...target, isRepeated: true },
+      target: { ...target, isRetry: true },
     });
     const done = { ...gone, nodes: [node(1), node(2)], record: { ...record, isDone: true } };
     expect(decideRemoval({ ...done, name: 'c3' })).toEqual({ kind: 'done' });

@@ -29,14 +29,14 @@ export interface RemovalTarget {
   readonly address: string;
   readonly nodeId: bigint | undefined;
   /** Whether an earlier attempt has taken irreversible steps. If so, work that is already done is not an error. */
-  readonly isRepeated: boolean;
+  readonly isRetry: boolean;
   /** Whether the member is withdrawing its own join. Default `false`. */
   readonly isWithdrawal?: boolean;
 }
 
 export type RemovalDecision =
   | {
-      readonly kind: 'refuse';
+      readonly kind: 'reject';
       readonly status: number;
       readonly reason: string;
       readonly errorReason?: ErrorReason;
@@ -56,38 +56,38 @@ export function decideRemoval(input: RemovalInput): RemovalDecision {
   if (known === undefined && given === undefined) {
     if (input.record?.isDone === true) return { kind: 'done' };
     const reason = `Cluster member "${name}" not found in truststore; please provide a node address`;
-    return { kind: 'refuse', status: 404, reason, errorReason: 'MEMBER_NOT_FOUND' };
+    return { kind: 'reject', status: 404, reason, errorReason: 'MEMBER_NOT_FOUND' };
   }
   if (known !== undefined && given !== undefined && given !== known) {
     const reason = `Provided address "${given}" does not match address "${known}" of cluster member "${name}"`;
-    return refuse(400, reason);
+    return reject(400, reason);
   }
   const address = known ?? given ?? '';
   const node = nodes.find((candidate) => canonicalAddress(candidate.address) === address);
   const row = rows.find((candidate) => canonicalAddress(candidate.address) === address);
   if (row !== undefined && row.name !== name) {
     const reason = `Provided address "${address}" does not match cluster member "${name}": it belongs to "${row.name}"`;
-    return refuse(400, reason);
+    return reject(400, reason);
   }
   if (known === undefined && node === undefined) {
     if (input.record?.isDone === true) return { kind: 'done' };
     const reason = `Address "${address}" of cluster member "${name}" not found in dqlite or database`;
-    return refuse(404, reason);
+    return reject(404, reason);
   }
   if (!rows.some((candidate) => isSettled(candidate, nodes))) {
     const reason = 'Cannot remove cluster members, there are no remaining non-pending members';
-    return refuse(500, reason);
+    return reject(500, reason);
   }
   const isSelf = address === canonicalAddress(input.self);
   if (nodes.length < 2 && (node !== undefined || isSelf)) {
-    return refuse(500, `Cannot leave a cluster with ${nodes.length} members`);
+    return reject(500, `Cannot leave a cluster with ${nodes.length} members`);
   }
   if (isSelf) return { kind: 'step-down' };
   const target = {
     name,
     address,
     nodeId: node?.id ?? open?.nodeId,
-    isRepeated: open !== undefined,
+    isRetry: open !== undefined,
   };
   return { kind: 'remove', target };
 }
@@ -111,6 +111,6 @@ function isSettled(
   return row.role !== PENDING || nodes.some((node) => canonicalAddress(node.address) === address);
 }
 
-function refuse(status: number, reason: string): RemovalDecision {
-  return { kind: 'refuse', status, reason };
+function reject(status: number, reason: string): RemovalDecision {
+  return { kind: 'reject', status, reason };
 }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { refuseWaitingRemoval } from './decide-waiting-removal.js';
+import { checkWaitingRemoval } from './decide-waiting-removal.js';
 
 const lost = {
   name: 'c3',
   force: true,
   hasRow: true,
-  hasGivenUp: false,
+  isWithdrawing: false,
   blockedBy: ['c3'],
   isReachable: false,
 };
@@ -17,9 +17,12 @@ describe('a removal while the database waits for an upgrade', () => {
       'resumes an interrupted removal that has deleted the row',
       { hasRow: false, blockedBy: ['c2'] },
     ],
-    ['removes a joiner that withdraws', { hasGivenUp: true, blockedBy: ['c2'], isReachable: true }],
+    [
+      'removes a joiner that withdraws',
+      { isWithdrawing: true, blockedBy: ['c2'], isReachable: true },
+    ],
   ])('%s', (_what, differences) => {
-    expect(refuseWaitingRemoval({ ...lost, ...differences })).toBeUndefined();
+    expect(checkWaitingRemoval({ ...lost, ...differences })).toBeUndefined();
   });
 
   it.each([
@@ -31,6 +34,6 @@ describe('a removal while the database waits for an upgrade', () => {
     ],
     ['a lost member without force', { force: false }, /only be removed by force/],
   ])('rejects %s', (_what, differences, reason) => {
-    expect(refuseWaitingRemoval({ ...lost, ...differences })).toMatch(reason);
+    expect(checkWaitingRemoval({ ...lost, ...differences })).toMatch(reason);
   });
 });

@@ -7,7 +7,7 @@ export interface WaitingRemovalInput {
   /** Whether the member has a row. If it has none, an earlier removal was interrupted. */
   readonly hasRow: boolean;
   /** Whether the member is withdrawing an unfinished join. */
-  readonly hasGivenUp: boolean;
+  readonly isWithdrawing: boolean;
   /** The members that the upgrade waits for. */
   readonly blockedBy: readonly string[];
   /** Whether its daemon responds at all. */
@@ -26,9 +26,9 @@ export interface WaitingRemovalInput {
  *
  * @returns the reason to reject the removal, or `undefined` if it is allowed
  */
-export function refuseWaitingRemoval(input: WaitingRemovalInput): string | undefined {
-  const { name, force, hasRow, hasGivenUp, blockedBy, isReachable } = input;
-  if (hasGivenUp) return undefined;
+export function checkWaitingRemoval(input: WaitingRemovalInput): string | undefined {
+  const { name, force, hasRow, isWithdrawing, blockedBy, isReachable } = input;
+  if (isWithdrawing) return undefined;
   const waiting = `The database is waiting for an upgrade of ${blockedBy.join(', ')}`;
   if (hasRow && !blockedBy.includes(name)) {
     return `${waiting}, and "${name}" does not hold it up; remove it when the database is online`;

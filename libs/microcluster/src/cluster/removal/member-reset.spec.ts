@@ -10,12 +10,12 @@ import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
 import { Failpoints } from '../member/failpoints.js';
 import { MemberReset } from './member-reset.js';
-import { PendingAnswers } from './pending-answers.js';
+import { PendingResponses } from './pending-responses.js';
 
 let directory: string;
 let state: StateDirectory;
 let trust: TrustStore;
-let answers: PendingAnswers;
+let responses: PendingResponses;
 let reset: MemberReset;
 /** The callback for this member's removal from the Raft configuration. */
 let dropped: () => void;
@@ -29,7 +29,7 @@ beforeEach(async () => {
   trust = await TrustStore.open(state.truststorePath);
   const server = await generateKeyPair();
   await trust.add({ name: 'c1', address: '10.0.0.1:8443', certificate: server.certificate });
-  answers = new PendingAnswers();
+  responses = new PendingResponses();
   isClosed = false;
   let isReset = false;
   let onForgotten = (): void => undefined;
@@ -51,7 +51,7 @@ beforeEach(async () => {
     state,
     identity: new MemberIdentity({ name: 'c1', address: '10.0.0.1:8443', server }),
     trust,
-    answers,
+    responses,
     failpoints: new Failpoints(),
     logger: silentLogger,
   });
@@ -73,13 +73,13 @@ it('keeps its state if the cluster did not request the reset', async () => {
 });
 
 it('delays the reset until it has responded to its own removal request, then deletes its state', async () => {
-  const answered = answers.expect();
+  const responded = responses.expect();
   dropped();
-  const told = reset.run();
+  const requested = reset.run();
   await trust.reload();
   expect(isClosed).toBe(false);
-  answered();
-  await told;
+  responded();
+  await requested;
   expect(isClosed).toBe(true);
   expect(await keptStates()).toEqual([]);
 });

@@ -5,12 +5,12 @@ import type { LoggerService } from '@nestjs/common';
 import type { Daemon } from '../member/daemon.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
-import type { PendingAnswers } from './pending-answers.js';
+import type { PendingResponses } from './pending-responses.js';
 
 export interface ResetDeps extends ForgetDeps {
   readonly daemon: Pick<Daemon, 'accepts' | 'databaseStatus' | 'reset'>;
   readonly runtime: Pick<MemberRuntime, 'close' | 'onRemoved'>;
-  readonly answers: PendingAnswers;
+  readonly responses: PendingResponses;
   readonly logger: LoggerService;
 }
 
@@ -18,7 +18,7 @@ export interface ResetDeps extends ForgetDeps {
 export class MemberReset {
   private running: Promise<void> | undefined;
   /** Whether the cluster requested the reset that is running or about to run. */
-  private isTold = false;
+  private isRequested = false;
 
   constructor(private readonly deps: ResetDeps) {
     deps.runtime.onRemoved(() => {
@@ -28,7 +28,7 @@ export class MemberReset {
 
   /** Waits for responses that the reset would interrupt, then wipes the member. Concurrent calls share one reset. */
   run(): Promise<void> {
-    this.isTold = true;
+    this.isRequested = true;
     return this.once();
   }
 
@@ -51,16 +51,16 @@ export class MemberReset {
   private once(): Promise<void> {
     this.running ??= this.reset().finally(() => {
       this.running = undefined;
-      this.isTold = false;
+      this.isRequested = false;
     });
     return this.running;
   }
 
   private async reset(): Promise<void> {
-    const { daemon, state, logger, answers } = this.deps;
-    await answers.wait();
+    const { daemon, state, logger, responses } = this.deps;
+    await responses.wait();
     if (!daemon.accepts({ type: 'reset' })) return;
-    const keepAs = this.isTold ? undefined : asideName(currentDate());
+    const keepAs = this.isRequested ? undefined : asideName(currentDate());
     await daemon.reset(() => forgetMember(this.deps, keepAs));
     const kept = keepAs === undefined ? {} : { stateKeptIn: path.join(state.path, keepAs) };
     logger.warn({ event: 'member-reset', ...kept });

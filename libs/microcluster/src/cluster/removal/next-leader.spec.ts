@@ -1,10 +1,10 @@
 /** Tests that a removal goes to the leader, or to its successor if the leader is unavailable. */
 import { describe, expect, it } from 'vitest';
 import { MicroclusterClientError } from '../../errors/client-error.js';
-import { askWhoLeads, leaderAfter } from './next-leader.js';
+import { callLeader, leaderAfter } from './next-leader.js';
 
 const [FORMER, NEXT] = ['10.0.0.1:8443', '10.0.0.2:8443'] as const;
-const LIMIT_MS = 250;
+const TIMEOUT_MS = 250;
 const never = new AbortController().signal;
 
 describe('the successor of a leader', () => {
@@ -22,7 +22,7 @@ describe('the successor of a leader', () => {
         signal.addEventListener('abort', () => reject(new Error('aborted')));
       });
     for (const findLeader of [() => Promise.resolve(FORMER), stuck]) {
-      await expect(leaderAfter(FORMER, findLeader, never, LIMIT_MS)).rejects.toThrow(
+      await expect(leaderAfter(FORMER, findLeader, never, TIMEOUT_MS)).rejects.toThrow(
         `${FORMER} leads no more, and no other leader shows; try again in a few seconds`,
       );
     }
@@ -30,8 +30,8 @@ describe('the successor of a leader', () => {
 
   it('is not awaited after the caller aborts or the lookup fails', async () => {
     const given = AbortSignal.abort(new Error('the client left'));
-    const look = () => Promise.resolve(FORMER);
-    await expect(leaderAfter(FORMER, look, given)).rejects.toThrow('the client left');
+    const lookup = () => Promise.resolve(FORMER);
+    await expect(leaderAfter(FORMER, lookup, given)).rejects.toThrow('the client left');
     const broken = () => Promise.reject(new Error('closed'));
     await expect(leaderAfter(FORMER, broken, never)).rejects.toThrow('closed');
   });
@@ -42,17 +42,17 @@ describe('a forwarded removal', () => {
 
   /** Forwards a removal, which the members in `rejections` reject. Resolves with the addresses that were called. */
   async function pass(
-    refusals: Readonly<Record<string, Error>>,
+    rejections: Readonly<Record<string, Error>>,
     findLeader = async (): Promise<string | undefined> => NEXT,
   ) {
-    const asked: string[] = [];
-    const ask = async (address: string): Promise<void> => {
-      asked.push(address);
-      const refusal = refusals[address];
-      if (refusal !== undefined) throw refusal;
+    const calls: string[] = [];
+    const call = async (address: string): Promise<void> => {
+      calls.push(address);
+      const rejection = rejections[address];
+      if (rejection !== undefined) throw rejection;
     };
-    await askWhoLeads(FORMER, ask, findLeader);
-    return asked;
+    await callLeader(FORMER, call, findLeader);
+    return calls;
   }
 
   it('is performed by the leader', async () => {
@@ -64,16 +64,16 @@ describe('a forwarded removal', () => {
   });
 
   it("fails with the leader's error if no other member is the leader, or if the error is not a 503", async () => {
-    const looks = [
+    const lookups = [
       () => Promise.resolve(FORMER),
       () => Promise.resolve(undefined),
       () => Promise.reject(new Error('closed')),
     ];
-    for (const look of looks) {
-      await expect(pass({ [FORMER]: unavailable }, look)).rejects.toBe(unavailable);
+    for (const lookup of lookups) {
+      await expect(pass({ [FORMER]: unavailable }, lookup)).rejects.toBe(unavailable);
     }
-    const refused = MicroclusterClientError.replied(404, 'no such member');
-    await expect(pass({ [FORMER]: refused })).rejects.toBe(refused);
+    const rejected = MicroclusterClientError.replied(404, 'no such member');
+    await expect(pass({ [FORMER]: rejected })).rejects.toBe(rejected);
     const lost = MicroclusterClientError.local('DISCONNECTED', 'the connection ended');
     await expect(pass({ [FORMER]: lost })).rejects.toBe(lost);
   });

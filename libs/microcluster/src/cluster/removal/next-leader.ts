@@ -8,7 +8,7 @@ import { canonicalAddress } from '../../protocol/address.js';
 /** The polling interval, in milliseconds. */
 const LEADER_POLL = 100;
 /** In milliseconds. Many times longer than a leadership transfer or an election. */
-const SUCCESSION_LIMIT = 10_000;
+const SUCCESSION_TIMEOUT_MS = 10_000;
 
 /** Returns the current leader's address, or `undefined` if there is no leader. */
 export type FindLeader = (signal: AbortSignal) => Promise<string | undefined>;
@@ -29,10 +29,10 @@ export async function leaderAfter(
   former: string,
   findLeader: FindLeader,
   signal: AbortSignal,
-  limitMs = SUCCESSION_LIMIT,
+  timeoutMs = SUCCESSION_TIMEOUT_MS,
 ): Promise<string> {
-  const limit = timeLimit(limitMs);
-  const either = AbortSignal.any([signal, limit]);
+  const timeout = timeLimit(timeoutMs);
+  const either = AbortSignal.any([signal, timeout]);
   try {
     for (;;) {
       const leader = await findLeader(either);
@@ -41,7 +41,7 @@ export async function leaderAfter(
     }
   } catch (error) {
     signal.throwIfAborted();
-    if (!limit.aborted) throw error;
+    if (!timeout.aborted) throw error;
     const message = `${former} leads no more, and no other leader shows`;
     throw specificError('NO_LEADER', message, { cause: error });
   }
@@ -56,17 +56,17 @@ export async function leaderAfter(
  * @returns the result of `call`
  * @throws any error of `call`
  */
-export async function askWhoLeads<T>(
+export async function callLeader<T>(
   leader: string,
-  ask: (address: string) => Promise<T>,
+  call: (address: string) => Promise<T>,
   findLeader: () => Promise<string | undefined>,
 ): Promise<T> {
   try {
-    return await ask(leader);
+    return await call(leader);
   } catch (error) {
     if (!isClientError(error, 'REPLIED') || error.status !== 503) throw error;
     const now = await findLeader().catch(() => undefined);
     if (now === undefined || isSameMember(now, leader)) throw error;
-    return ask(now);
+    return call(now);
   }
 }

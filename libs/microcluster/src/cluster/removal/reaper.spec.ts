@@ -24,29 +24,29 @@ afterEach(() => database.close());
  * @returns the certificates of the remaining members
  */
 async function reap(
-  ask: () => Promise<never>,
-  looks = 1,
-  pauses: readonly number[] = Array.from({ length: looks }, (_, at) => (at === 0 ? HOUR : 0)),
+  probe: () => Promise<never>,
+  checks = 1,
+  pauses: readonly number[] = Array.from({ length: checks }, (_, at) => (at === 0 ? HOUR : 0)),
 ): Promise<readonly string[]> {
   let now = 0;
   const peers = {
-    with: ask,
-    ask: async () => [],
+    with: probe,
+    callEach: async () => [],
     others: () => [],
   };
   const leader = leaderOf(database, { hosts: [1], peers, hooks: { run: async () => undefined } });
   const reaper = new Reaper({ ...leader, now: () => now });
   const round = { isLeader: true, leader: at(1), members: leader.nodes };
   const { signal } = new AbortController();
-  await reaper.look(round, signal);
+  await reaper.check(round, signal);
   for (const pause of pauses) {
     now += pause;
-    await reaper.look(round, signal);
+    await reaper.check(round, signal);
   }
   return (await database.tables.members.list()).map(({ certificate }) => certificate);
 }
 
-const nobody = async (): Promise<never> => {
+const unreachable = async (): Promise<never> => {
   throw MicroclusterClientError.local('UNREACHABLE', 'connection refused');
 };
 const silence = async (): Promise<never> => {
@@ -54,7 +54,7 @@ const silence = async (): Promise<never> => {
 };
 
 it('removes a joiner that has died', async () => {
-  expect(await reap(nobody)).toEqual(['cert-1']);
+  expect(await reap(unreachable)).toEqual(['cert-1']);
 });
 
 it('removes an unresponsive joiner only after three consecutive timeouts', async () => {
@@ -63,21 +63,21 @@ it('removes an unresponsive joiner only after three consecutive timeouts', async
 });
 
 it('restarts the grace period of a joiner that was alive recently', async () => {
-  let asked = 0;
+  let calls = 0;
   const restarting = async () => {
-    asked += 1;
-    if (asked > 2) return nobody();
+    calls += 1;
+    if (calls > 2) return unreachable();
     throw MicroclusterClientError.replied(503, 'Database is not yet initialized');
   };
   expect(await reap(restarting, 2, [MINUTE - 1, 1])).toEqual(['cert-1', 'cert-2']);
-  expect(await reap(nobody, 2, [MINUTE - 1, 1])).toEqual(['cert-1']);
+  expect(await reap(unreachable, 2, [MINUTE - 1, 1])).toEqual(['cert-1']);
 });
 
 it('keeps a joiner that rejoined under the same name during the probe', async () => {
-  const anew = async () => {
+  const rejoin = async () => {
     await database.tables.members.remove('c2');
     await addPending(database.tables, 2, 'cert-2-new');
-    return nobody();
+    return unreachable();
   };
-  expect(await reap(anew)).toEqual(['cert-1', 'cert-2-new']);
+  expect(await reap(rejoin)).toEqual(['cert-1', 'cert-2-new']);
 });

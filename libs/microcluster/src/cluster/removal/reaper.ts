@@ -9,7 +9,7 @@ import type { MembershipQueue } from '../records/membership-queue.js';
 import {
   decideReaping,
   isStillSuspect,
-  type ReapingLimits,
+  type GracePeriods,
   type Suspect,
 } from './decide-reaping.js';
 import type { NetworkEffectsDeps } from './removal-effects.js';
@@ -21,7 +21,7 @@ const ABSENT_LEAST = 15_000;
 const UNFINISHED_ROUNDS = 30;
 const UNFINISHED_LEAST = 60_000;
 /** A suspect must time out in this many consecutive checks, because an overloaded machine responds late. */
-const SILENT_LOOKS = 3;
+const MAX_PROBE_TIMEOUTS = 3;
 
 export interface ReaperDeps extends Pick<
   NetworkEffectsDeps,
@@ -43,13 +43,13 @@ export class Reaper {
   /** The number of consecutive checks in which each suspect has timed out. */
   private readonly silences = new Map<string, number>();
   private running: Promise<void> | undefined;
-  private readonly limits: ReapingLimits;
+  private readonly gracePeriods: GracePeriods;
   private readonly now: () => number;
 
   constructor(private readonly deps: ReaperDeps) {
     this.now = deps.now ?? (() => performance.now());
     const interval = deps.args.heartbeatIntervalMs;
-    this.limits = {
+    this.gracePeriods = {
       absentMs: Math.max(ABSENT_LEAST, ABSENT_ROUNDS * interval),
       unfinishedMs: Math.max(UNFINISHED_LEAST, UNFINISHED_ROUNDS * interval),
     };
@@ -61,7 +61,7 @@ export class Reaper {
    * @returns a promise that resolves when the check is finished, and never rejects. The calling loop must not await it,
    * because a removal pauses that loop.
    */
-  look(round: EngineRound, signal: AbortSignal): Promise<void> {
+  check(round: EngineRound, signal: AbortSignal): Promise<void> {
     this.running ??= this.reap(round, signal)
       .catch((error: unknown) => {
         if (!signal.aborted) this.deps.logger.warn({ event: 'reaping-failed', error });
@@ -82,7 +82,7 @@ export class Reaper {
       nodes: round.members,
       since: this.since,
       now,
-      limits: this.limits,
+      gracePeriods: this.gracePeriods,
     });
     this.since = since;
     // A slow join has not failed. Restarting the period also gives a machine that reboots right after joining time to
@@ -113,7 +113,7 @@ export class Reaper {
     this.silences.delete(key);
     const failure = await this.failureOf(address, signal);
     if (failure === undefined) return 'alive';
-    if (!isClientError(failure, 'TIMEOUT') || silences >= SILENT_LOOKS) return 'gone';
+    if (!isClientError(failure, 'TIMEOUT') || silences >= MAX_PROBE_TIMEOUTS) return 'gone';
     this.silences.set(key, silences);
     return 'silent';
   }
@@ -142,7 +142,7 @@ export class Reaper {
       if (!isStillSuspect(suspect, await this.currentRecords(signal))) return;
       logger.warn({ event: 'member-reaped', member: name, address, node: nodeId });
       if (name !== undefined) {
-        const target = { name, address, nodeId, isRepeated: true };
+        const target = { name, address, nodeId, isRetry: true };
         await removeOtherMember(this.deps, target, true, signal);
       } else if (nodeId !== undefined) await runtime.opened.removeMember(nodeId, signal);
     }, signal);

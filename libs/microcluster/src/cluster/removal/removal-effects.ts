@@ -30,7 +30,7 @@ export interface NetworkEffectsDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly identity: MemberIdentity;
   readonly runtime: { readonly opened: ReplicationMembers };
-  readonly peers: Pick<Peers, 'ask' | 'others' | 'with'>;
+  readonly peers: Pick<Peers, 'callEach' | 'others' | 'with'>;
   readonly propagation: Pick<TrustPropagation, 'forget'>;
   readonly hooks: Pick<HookRunner, 'run'>;
   /** Whether this member's database is open. It is not open while the member waits for an upgrade. */
@@ -84,9 +84,9 @@ export class NetworkEffects implements RemovalEffects {
     const { hooks, peers, identity, args, isOpen } = this.deps;
     const missed: string[] = [];
     if (isOpen()) {
-      const limit = { hook: 'postRemove', limitMs: args.timeouts.request, signal } as const;
+      const timeout = { hook: 'postRemove', limitMs: args.timeouts.request, signal } as const;
       const run = (bounded: AbortSignal) => hooks.run('postRemove', { signal: bounded }, { force });
-      await runWithin(limit, run).catch(
+      await runWithin(timeout, run).catch(
         failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
       );
     } else {
@@ -94,9 +94,13 @@ export class NetworkEffects implements RemovalEffects {
       missed.push(identity.name);
     }
     const rest = peers.others().filter((member) => member.name !== name);
-    const limit = AbortSignal.any([signal, timeLimit(args.timeouts.request)]);
-    const replies = await peers.ask(rest, (client, { name: peer }) =>
-      client.runHook('post-remove', { force }, { target: peer, notification: true, signal: limit }),
+    const timeout = AbortSignal.any([signal, timeLimit(args.timeouts.request)]);
+    const replies = await peers.callEach(rest, (client, { name: peer }) =>
+      client.runHook(
+        'post-remove',
+        { force },
+        { target: peer, notification: true, signal: timeout },
+      ),
     );
     for (const reply of replies) {
       if (!('error' in reply)) continue;

@@ -212,7 +212,7 @@ describe('a removal', () => {
     });
 
     async function removeThird(isWithdrawal?: boolean): Promise<void> {
-      const named = { name: 'c3', address: at(3), nodeId: undefined, isRepeated: false };
+      const named = { name: 'c3', address: at(3), nodeId: undefined, isRetry: false };
       const target = isWithdrawal === undefined ? named : { ...named, isWithdrawal };
       await new FakeCluster().removeTarget(target, true);
     }

@@ -67,9 +67,9 @@ function removalSteps(
   force: boolean,
   signal: AbortSignal,
 ): readonly RemovalStep[] {
-  const { name, nodeId, isRepeated } = target;
+  const { name, nodeId, isRetry } = target;
   const clusterKey = identity.hasCluster ? publicKeyIdOf(identity.cluster.certificate) : undefined;
-  let isAway = false;
+  let isOffline = false;
   let hasForgotten = false;
   return [
     {
@@ -77,12 +77,12 @@ function removalSteps(
       name: 'reach',
       async run() {
         // Otherwise the first step that needs the member reports that it is unreachable.
-        if (!force && !isRepeated) return undefined;
+        if (!force && !isRetry) return undefined;
         try {
           await effects.reach(target, signal);
           return undefined;
         } catch (error) {
-          isAway = true;
+          isOffline = true;
           return errorMessage(error);
         }
       },
@@ -91,8 +91,8 @@ function removalSteps(
       done: 'removal:pre-remove-hook',
       name: 'pre-remove hook',
       async run() {
-        if (isRepeated) return 'it ran before the interruption';
-        if (isAway) return 'the member cannot be reached';
+        if (isRetry) return 'it ran before the interruption';
+        if (isOffline) return 'the member cannot be reached';
         await effects
           .runPreRemove(target, force, signal)
           .catch(
@@ -135,13 +135,13 @@ function removalSteps(
       done: 'removal:reset',
       name: 'reset',
       async run() {
-        if (isAway) return 'the member cannot be reached; it notices at its next start';
+        if (isOffline) return 'the member cannot be reached; it notices at its next start';
         try {
-          const nobody = await effects.reset(target, force, signal);
-          hasForgotten = nobody === undefined;
-          return nobody;
+          const reason = await effects.reset(target, force, signal);
+          hasForgotten = reason === undefined;
+          return reason;
         } catch (error) {
-          if (isRepeated) return errorMessage(error);
+          if (isRetry) return errorMessage(error);
           return failedWith(`Failed to reset cluster member "${name}"`)(error);
         }
       },

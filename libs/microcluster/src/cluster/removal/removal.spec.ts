@@ -4,7 +4,7 @@ import { statusOf } from '../../errors/error-mapping.js';
 import { addPending, openTables, type FixtureTables } from '../records/tables.fixture.js';
 import { UpgradeNotices } from '../upgrade/upgrade-notices.js';
 import { leaderOf } from './leader.fixture.js';
-import { PendingAnswers } from './pending-answers.js';
+import { PendingResponses } from './pending-responses.js';
 import { Removal } from './removal.js';
 
 const LONG_MS = 60_000;
@@ -32,9 +32,9 @@ afterEach(async () => {
 function removals(requestMs: number, onHook: (signal: AbortSignal) => void = () => undefined) {
   const peers = {
     with: async () => never,
-    ask: async () => [],
+    callEach: async () => [],
     others: () => [],
-    tell: async () => undefined,
+    notify: async () => undefined,
   };
   const hooks = {
     run: (_name: string, { signal }: { readonly signal: AbortSignal }, ..._details: unknown[]) => {
@@ -59,7 +59,7 @@ function removals(requestMs: number, onHook: (signal: AbortSignal) => void = () 
     schema: { blockers: () => [] },
     notices: new UpgradeNotices(),
     consistency: { require: async () => undefined },
-    answers: new PendingAnswers(),
+    responses: new PendingResponses(),
   });
   return (name: string, { force = false, signal = new AbortController().signal } = {}) =>
     removal.remove({ name, address: undefined, force, signal, afterReply: () => undefined });
@@ -74,13 +74,13 @@ describe('a removal whose hook hangs on the leader', () => {
     'Failed to execute post-remove hook on cluster member "c1": The hook "postRemove" did not finish within 50 ms and was abandoned';
 
   it('fails after the request timeout, and unblocks the next removal', async () => {
-    const told: AbortSignal[] = [];
-    const remove = removals(50, (signal) => told.push(signal));
+    const signals: AbortSignal[] = [];
+    const remove = removals(50, (signal) => signals.push(signal));
     const [first, second] = await Promise.allSettled([remove('c2'), remove('c3')]);
     for (const outcome of [first, second]) {
       expect(outcome).toMatchObject({ reason: { status: 503, message: failure } });
     }
-    expect(told.map(({ aborted }) => aborted)).toEqual([true, true]);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true]);
     expect(await names()).toEqual(['c1']);
   });
 
@@ -113,13 +113,13 @@ describe('a queued removal', () => {
     await busy;
     const waiting = new AbortController();
     const second = remove('c3', { signal: waiting.signal });
-    const limit = new DOMException('The time limit has passed', 'TimeoutError');
-    begun.abort(limit);
-    waiting.abort(limit);
+    const timeout = new DOMException('The time limit has passed', 'TimeoutError');
+    begun.abort(timeout);
+    waiting.abort(timeout);
 
     const reason: unknown = await second.catch((error: unknown) => error);
 
-    expect(reason).toBe(limit);
+    expect(reason).toBe(timeout);
     expect(statusOf(reason)).toBe(503);
     expect(await Promise.race([ended, Promise.resolve('continues')])).toBe('continues');
     expect(await names()).toEqual(['c1', 'c3']);

@@ -14,9 +14,9 @@ import type { MembershipQueue } from '../records/membership-queue.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import type { UpgradeNotices } from '../upgrade/upgrade-notices.js';
 import { decideRemoval, type RemovalDecision, type RemovalTarget } from './decide-removal.js';
-import { refuseWaitingRemoval } from './decide-waiting-removal.js';
-import { askWhoLeads, isSameMember, leaderAfter } from './next-leader.js';
-import type { PendingAnswers } from './pending-answers.js';
+import { checkWaitingRemoval } from './decide-waiting-removal.js';
+import { callLeader, isSameMember, leaderAfter } from './next-leader.js';
+import type { PendingResponses } from './pending-responses.js';
 import type { NetworkEffectsDeps } from './removal-effects.js';
 import { removeOtherMember, type RemovalDeps } from './removal-steps.js';
 
@@ -40,7 +40,7 @@ export interface RemovalServiceDeps extends Pick<
   NetworkEffectsDeps,
   'args' | 'identity' | 'runtime' | 'peers'
 > {
-  readonly peers: Pick<Peers, 'ask' | 'others' | 'tell' | 'with'>;
+  readonly peers: Pick<Peers, 'callEach' | 'others' | 'notify' | 'with'>;
   readonly effects: RemovalDeps['effects'];
   readonly failpoints: Failpoints;
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
@@ -50,7 +50,7 @@ export interface RemovalServiceDeps extends Pick<
   readonly schema: Pick<SchemaGate, 'blockers'>;
   readonly notices: UpgradeNotices;
   readonly consistency: Pick<ConsistencyCheck, 'require'>;
-  readonly answers: PendingAnswers;
+  readonly responses: PendingResponses;
   /** Serializes membership changes on the leader. */
   readonly queue: MembershipQueue;
 }
@@ -74,9 +74,9 @@ export class Removal {
       const outcome = await this.deps.queue.run(() => this.lead(request), request.signal);
       if (outcome !== 'stepped-down') return outcome;
       // Wait outside the queue: a successor that transfers leadership back also forwards the request back.
-      leader = await leaderAfter(leader, (limit) => opened.leader(limit), request.signal);
+      leader = await leaderAfter(leader, (timeout) => opened.leader(timeout), request.signal);
     }
-    return askWhoLeads(
+    return callLeader(
       leader,
       (address) => this.forward(address, request),
       () => opened.leader(request.signal),
@@ -93,7 +93,7 @@ export class Removal {
     const isWaiting = !daemon.databaseStatus().open;
     const decision = await this.decide(request);
     switch (decision.kind) {
-      case 'refuse':
+      case 'reject':
         throw new MicroclusterError(
           'FAILED',
           { reason: decision.reason },
@@ -110,7 +110,7 @@ export class Removal {
         return 'stepped-down';
       case 'remove': {
         if (isWaiting) await this.requireRemovable(decision.target, request);
-        if (!force && !decision.target.isRepeated) {
+        if (!force && !decision.target.isRetry) {
           await consistency.require(request.signal, decision.target.address);
         }
         const target = { ...decision.target, isWithdrawal };
@@ -130,11 +130,11 @@ export class Removal {
   ): Promise<void> {
     const { records, schema, effects } = this.deps;
     const rows = await records.read(({ members }) => members.list());
-    const reason = refuseWaitingRemoval({
+    const reason = checkWaitingRemoval({
       name,
       force,
       hasRow: rows.some((row) => row.name === name),
-      hasGivenUp:
+      isWithdrawing:
         isWithdrawal === true && rows.some((row) => row.name === name && isZeroTime(row.heartbeat)),
       blockedBy: schema.blockers(rows),
       isReachable: await effects.reach(target, signal).then(
@@ -150,9 +150,9 @@ export class Removal {
   /** The removed member may have been the last one that blocked the upgrade. */
   private async wakeWaiting(signal: AbortSignal): Promise<void> {
     const { notices, peers, args } = this.deps;
-    notices.give();
+    notices.notify();
     const timeoutMs = args.timeouts.probe;
-    await peers.tell('upgrade-notice', (client) =>
+    await peers.notify('upgrade-notice', (client) =>
       client.patchDatabase({ notification: true, signal, timeoutMs }),
     );
   }
@@ -177,9 +177,9 @@ export class Removal {
 
   /** If this member is the target, the leader will reset it. The reset must wait until our response has been sent. */
   private async forward(leader: string, request: RemovalRequest): Promise<readonly SkippedStep[]> {
-    const { peers, answers, identity } = this.deps;
+    const { peers, responses, identity } = this.deps;
     const { name, address, force, isWithdrawal, signal } = request;
-    if (name === identity.name) request.afterReply(answers.expect());
+    if (name === identity.name) request.afterReply(responses.expect());
     return peers.with(leader, (client) =>
       client.removeMember(name, {
         force,

@@ -6,8 +6,8 @@ import { errorMessage } from '../../errors/causes.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { dateFaults } from '../certificates/expiry.js';
-import { requireUsable } from '../certificates/rehearsal.js';
-import { shownCertificates } from '../certificates/shown-certificates.js';
+import { requireUsable } from '../certificates/handshake-check.js';
+import { presentedCertificates } from '../certificates/presented-certificates.js';
 import type { Peers } from '../peers/peers.js';
 
 const BETWEEN_MEMBERS: ReadonlySet<string> = new Set(['server', 'cluster']);
@@ -15,7 +15,7 @@ const BETWEEN_MEMBERS: ReadonlySet<string> = new Set(['server', 'cluster']);
 export interface CertificateFaultsDeps {
   readonly state: Pick<StateDirectory, 'path' | 'certificatesPath'>;
   readonly identity: MemberIdentity;
-  readonly peers: Pick<Peers, 'others' | 'ask'>;
+  readonly peers: Pick<Peers, 'others' | 'callEach'>;
   /** The timeout of each probe, in milliseconds. */
   readonly probeMs: number;
 }
@@ -25,16 +25,16 @@ export async function certificateFaults(
   deps: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  for (const look of [datesOutOfForce, unusablePairs, otherCertificate]) {
-    const faults = await look(deps, signal);
+  for (const check of [invalidDates, unusablePairs, otherCertificate]) {
+    const faults = await check(deps, signal);
     if (faults.length > 0) return faults;
   }
   return [];
 }
 
-async function datesOutOfForce({ identity, state }: CertificateFaultsDeps): Promise<string[]> {
-  const shown = await shownCertificates(identity, state).catch(() => []);
-  return dateFaults(shown, currentDate())
+async function invalidDates({ identity, state }: CertificateFaultsDeps): Promise<string[]> {
+  const presented = await presentedCertificates(identity, state).catch(() => []);
+  return dateFaults(presented, currentDate())
     .filter(({ name }) => BETWEEN_MEMBERS.has(name))
     .map(({ problem, todo }) => `${problem}; ${todo}`);
 }
@@ -54,7 +54,7 @@ async function otherCertificate(
   { state, peers, probeMs }: CertificateFaultsDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const replies = await peers.ask(peers.others(), (client) =>
+  const replies = await peers.callEach(peers.others(), (client) =>
     client.serverInfo({ signal, timeoutMs: probeMs }),
   );
   const names = replies

@@ -2,19 +2,19 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
 
-const verdict = fc.constantFrom<PeerVerdict>('accepts', 'refuses', 'unclear');
+const verdict = fc.constantFrom<PeerVerdict>('accepts', 'rejects', 'unclear');
 
 describe('whether the cluster removed this member', () => {
   it.each<[PeerVerdict[], boolean]>([
     [[], false],
-    [['refuses'], true],
+    [['rejects'], true],
     [['unclear'], false],
-    [['refuses', 'unclear'], false],
-    [['refuses', 'refuses'], true],
-    [['refuses', 'refuses', 'unclear'], false],
-    [['refuses', 'refuses', 'unclear', 'unclear'], false],
-    [['refuses', 'refuses', 'refuses', 'unclear'], true],
-    [['refuses', 'refuses', 'refuses', 'accepts'], false],
+    [['rejects', 'unclear'], false],
+    [['rejects', 'rejects'], true],
+    [['rejects', 'rejects', 'unclear'], false],
+    [['rejects', 'rejects', 'unclear', 'unclear'], false],
+    [['rejects', 'rejects', 'rejects', 'unclear'], true],
+    [['rejects', 'rejects', 'rejects', 'accepts'], false],
   ])('%j: %s', (verdicts, expected) => {
     expect(isRemovedBy(verdicts)).toBe(expected);
   });
@@ -22,7 +22,7 @@ describe('whether the cluster removed this member', () => {
   it('is false if any member accepts this one, or if none rejects it', () => {
     fc.assert(
       fc.property(fc.array(verdict, { maxLength: 12 }), (verdicts) => {
-        fc.pre(verdicts.includes('accepts') || !verdicts.includes('refuses'));
+        fc.pre(verdicts.includes('accepts') || !verdicts.includes('rejects'));
         expect(isRemovedBy(verdicts)).toBe(false);
       }),
     );
@@ -31,9 +31,9 @@ describe('whether the cluster removed this member', () => {
   it('is true only if more than half of the other members reject this one', () => {
     fc.assert(
       fc.property(fc.array(verdict, { minLength: 2, maxLength: 12 }), (verdicts) => {
-        const refusals = verdicts.filter((one) => one === 'refuses').length;
+        const rejections = verdicts.filter((one) => one === 'rejects').length;
         fc.pre(isRemovedBy(verdicts));
-        expect(refusals * 2).toBeGreaterThan(verdicts.length);
+        expect(rejections * 2).toBeGreaterThan(verdicts.length);
       }),
     );
   });

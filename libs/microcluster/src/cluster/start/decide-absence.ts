@@ -5,7 +5,7 @@ export type PeerVerdict =
   /** It trusts this member. */
   | 'accepts'
   /** It is the expected member, and does not trust this one. */
-  | 'refuses'
+  | 'rejects'
   /** It did not respond, or its response is inconclusive. */
   | 'unclear';
 
@@ -18,6 +18,6 @@ export type PeerVerdict =
 export function isRemovedBy(verdicts: readonly PeerVerdict[]): boolean {
   if (verdicts.length === 0 || verdicts.includes('accepts')) return false;
   const majority = Math.floor((verdicts.length + 1) / 2) + 1;
-  const refusals = verdicts.filter((verdict) => verdict === 'refuses').length;
-  return refusals >= Math.min(majority, verdicts.length);
+  const rejections = verdicts.filter((verdict) => verdict === 'rejects').length;
+  return rejections >= Math.min(majority, verdicts.length);
 }

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { holdsMember, isInitialised, requireKeyPair } from './holds-member.js';
+import { holdsMember, isInitialized, requireKeyPair } from './holds-member.js';
 
 let root: string;
 let database: string;
@@ -42,13 +42,13 @@ describe('a state directory', () => {
   it('of a member whose database is not mounted is not treated as new', async () => {
     const state = { databasePath: database, truststorePath: path.join(root, 'truststore') };
     await mkdir(state.truststorePath);
-    expect(await isInitialised(state)).toBe(false);
+    expect(await isInitialized(state)).toBe(false);
     await write({ 'truststore/c1.yaml': '' });
-    await expect(isInitialised(state)).rejects.toThrow(
+    await expect(isInitialized(state)).rejects.toThrow(
       `${database} cannot be read: it is empty although this machine knows the members`,
     );
     await write({ 'database/info.yaml': '' });
-    expect(await isInitialised(state)).toBe(true);
+    expect(await isInitialized(state)).toBe(true);
   });
 
   it.each(['crt', 'key'])(

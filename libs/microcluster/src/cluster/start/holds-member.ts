@@ -11,7 +11,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import { isPresent } from '../../state/file-presence.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import { interruptedInitialisation } from '../join/initialisation-note.js';
+import { interruptedInitialization } from '../join/initialization-journal.js';
 
 const OTHERWISE =
   ', or, if the other members are well, remove this one there, empty its state directory and join again';
@@ -38,7 +38,7 @@ export async function holdsMember(databasePath: string): Promise<boolean> {
  * @throws MicroclusterError the errors of {@link holdsMember}, and if a member's database directory is empty, for
  * example because its disk is not mounted
  */
-export async function isInitialised(
+export async function isInitialized(
   state: Pick<StateDirectory, 'databasePath' | 'truststorePath'>,
 ): Promise<boolean> {
   if (await holdsMember(state.databasePath)) return true;
@@ -57,11 +57,11 @@ export async function isInitialised(
  *
  * @throws MicroclusterError `STATE_FILE_UNREADABLE` naming the missing file
  */
-export async function requireOwnIdentity(
+export async function requireMemberKeyPair(
   state: Pick<StateDirectory, 'path' | 'databasePath'>,
 ): Promise<void> {
   // An interrupted bootstrap or join is rolled back at startup, including its key pair.
-  if ((await interruptedInitialisation(state.path)) !== undefined) return;
+  if ((await interruptedInitialization(state.path)) !== undefined) return;
   if (!(await holdsMember(state.databasePath))) return;
   // Loading the pair also completes a write that a crash interrupted.
   if ((await loadKeyPair(state.path, 'server')) === undefined) {

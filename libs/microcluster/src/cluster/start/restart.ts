@@ -29,9 +29,9 @@ import type { SchemaGate, Waiting } from '../upgrade/schema-gate.js';
 import { certificateFaults } from './certificate-faults.js';
 import { refillTable } from './emptied-table.js';
 import { requireKeyPair } from './holds-member.js';
-import { requireCompleteConfig, requireSameIdentity } from './identity-by-hand.js';
+import { requireCompleteConfig, requireSameIdentity } from './identity-mismatch.js';
 import { movedMembers } from './moved-members.js';
-import { isAccepted, untilRefused } from './refusal-watch.js';
+import { isAccepted, untilRejected } from './rejection-watch.js';
 
 export interface RestartDeps {
   readonly args: ParsedDaemonArgs;
@@ -64,7 +64,7 @@ export async function restartMember(
     await new StepRun(deps).run(restartSteps(deps, signal, waiting));
     return 'member';
   } catch (error) {
-    if (!saysRemoved(error)) throw error;
+    if (!isRemovalError(error)) throw error;
     requireSameIdentity(state.path, identity, deps.trust);
     const aside = asideName(currentDate());
     const { name } = identity;
@@ -82,7 +82,7 @@ function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting):
     {
       done: 'restart:database-opened',
       run: () =>
-        openUnlessRefused(deps, signal).catch(async (error: unknown) =>
+        openUnlessRemoved(deps, signal).catch(async (error: unknown) =>
           failedWith('Failed to re-establish cluster connection')(
             await withCertificateFaults(deps, error, signal),
           ),
@@ -113,24 +113,24 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
 }
 
 /** Opens the database, and aborts if the peers show in the meantime that this member was removed. */
-async function openUnlessRefused(deps: RestartDeps, signal: AbortSignal): Promise<void> {
+async function openUnlessRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { identity, runtime } = deps;
   const watching = new AbortController();
   const opening = new AbortController();
-  const refusal = untilRemoved(deps, AbortSignal.any([signal, watching.signal])).then(
+  const rejection = untilRemoved(deps, AbortSignal.any([signal, watching.signal])).then(
     () => opening.abort(new MicroclusterError('MEMBER_REMOVED', { name: identity.name })),
     // The watch ends when the database is open, or the daemon stops.
     () => undefined,
   );
   try {
-    const limit = AbortSignal.any([signal, opening.signal]);
-    await runtime.openDatabase({ kind: 'restart' }, limit);
+    const timeout = AbortSignal.any([signal, opening.signal]);
+    await runtime.openDatabase({ kind: 'restart' }, timeout);
   } catch (error) {
     opening.signal.throwIfAborted();
     throw error;
   } finally {
     watching.abort();
-    await refusal;
+    await rejection;
   }
 }
 
@@ -141,13 +141,13 @@ async function openUnlessRefused(deps: RestartDeps, signal: AbortSignal): Promis
 async function untilRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   const { args, identity, peers, runtime, state } = deps;
   const watch = { identity, peers, probeMs: args.timeouts.probe };
-  await untilRefused(watch, signal);
+  await untilRejected(watch, signal);
   const present = identity.server;
   const pending = await readPendingIdentity(state.path);
   if (pending === undefined || isSameCertificate(pending.certificate, present.certificate)) return;
   identity.server = pending;
   await runtime.refreshTrust();
-  await untilRefused(watch, signal);
+  await untilRejected(watch, signal);
   identity.server = present;
 }
 
@@ -227,7 +227,7 @@ async function passGate(
   // An offline member checks again by itself, and must not delay this member's startup.
   const timeoutMs = args.timeouts.probe;
   const notify = () =>
-    peers.tell('upgrade-notice', (client) =>
+    peers.notify('upgrade-notice', (client) =>
       client.patchDatabase({ notification: true, timeoutMs }),
     );
   let announced: Promise<void> | undefined;
@@ -242,7 +242,7 @@ async function passGate(
   await notify();
 }
 
-function saysRemoved(error: unknown): boolean {
+function isRemovalError(error: unknown): boolean {
   return [...causesOf(error)].some(
     (cause) => isMicroclusterError(cause, 'MEMBER_REMOVED') || isDqliteError(cause, 'NODE_REMOVED'),
   );

@@ -2,14 +2,17 @@
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import { interruptedInitialisation, type InitialisationNote } from '../join/initialisation-note.js';
-import { putBackKeys, settleKeys, undoInitialisation } from '../join/undo-initialisation.js';
+import {
+  interruptedInitialization,
+  type InitializationRecord,
+} from '../join/initialization-journal.js';
+import { putBackKeys, settleKeys, undoInitialization } from '../join/undo-initialization.js';
 import { withdraw } from '../join/withdraw.js';
 import type { ForgetDeps } from '../member/forget-member.js';
-import { isInitialised } from './holds-member.js';
+import { isInitialized } from './holds-member.js';
 
 /** The timeout for withdrawing an interrupted join, in milliseconds. */
-const WITHDRAWAL_LIMIT = 15_000;
+const WITHDRAWAL_TIMEOUT_MS = 15_000;
 
 interface UndoDeps extends ForgetDeps {
   readonly args: ParsedDaemonArgs;
@@ -19,22 +22,22 @@ interface UndoDeps extends ForgetDeps {
 /** The operation was never acknowledged, so it can be rolled back and retried. Does nothing if none was interrupted. */
 export async function undoInterrupted(deps: UndoDeps): Promise<void> {
   const { state, logger } = deps;
-  const interrupted = await interruptedInitialisation(state.path);
+  const interrupted = await interruptedInitialization(state.path);
   if (interrupted === undefined) {
     // The wipe deletes the journal before the operator's keys are restored, so a crash may have left that step undone.
-    if (!(await isInitialised(state))) await putBackKeys(deps);
+    if (!(await isInitialized(state))) await putBackKeys(deps);
     return settleKeys(deps);
   }
   const { operation, name } = interrupted;
   logger.warn({ event: 'interrupted-initialisation-undone', operation, name });
   if (operation === 'join') await withdrawInterrupted(deps, interrupted);
-  await undoInitialisation(deps);
+  await undoInitialization(deps);
 }
 
 /** Withdraws a join that the cluster may have admitted. If that fails, the leader eventually reaps the joiner. */
 async function withdrawInterrupted(
   deps: UndoDeps,
-  { name, asked }: InitialisationNote,
+  { name, asked }: InitializationRecord,
 ): Promise<void> {
   const { identity, trust } = deps;
   const certificates = new Map<string, string>();
@@ -45,5 +48,5 @@ async function withdrawInterrupted(
   certificates.delete(trust.byName(name)?.address ?? '');
   const addressees = [...certificates].map(([address, certificate]) => ({ address, certificate }));
   if (addressees.length === 0) return;
-  await withdraw(deps, addressees, name, timeLimit(WITHDRAWAL_LIMIT));
+  await withdraw(deps, addressees, name, timeLimit(WITHDRAWAL_TIMEOUT_MS));
 }

@@ -14,7 +14,7 @@ import {
   type LifeCycleEvent,
   type LifeCycleState,
 } from '../member/life-cycle.js';
-import { refuseWaitingRemoval } from '../removal/decide-waiting-removal.js';
+import { checkWaitingRemoval } from '../removal/decide-waiting-removal.js';
 import { awaitUpgrade, type UpgradeSteps } from './await-upgrade.js';
 import { UpgradeNotices } from './upgrade-notices.js';
 
@@ -112,10 +112,10 @@ export class VirtualCluster {
     const [, leader] = leading;
     if (leader.state.name === 'waiting') {
       const check = this.check('schema', leader.release);
-      const reason = refuseWaitingRemoval({
+      const reason = checkWaitingRemoval({
         name,
         force: true,
-        hasGivenUp: false,
+        isWithdrawing: false,
         hasRow: this.rows.has(name),
         blockedBy: check.kind === 'wait' ? check.blockedBy : [],
         isReachable: false,
@@ -123,7 +123,7 @@ export class VirtualCluster {
       if (reason !== undefined) return false;
     }
     this.rows.delete(name);
-    for (const [, { notices }] of this.running()) notices.give();
+    for (const [, { notices }] of this.running()) notices.notify();
     return true;
   }
 
@@ -146,7 +146,7 @@ export class VirtualCluster {
         `${name} is ready with release ${process.release} on schema ${this.schema}`,
       );
     }
-    for (const [, other] of this.running()) if (this.chance.arrives()) other.notices.give();
+    for (const [, other] of this.running()) if (this.chance.arrives()) other.notices.notify();
   }
 
   private stepsOf(name: string, process: Process): UpgradeSteps {

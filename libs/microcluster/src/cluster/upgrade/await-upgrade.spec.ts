@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualCluster, type Chance } from './await-upgrade.fixture.js';
-import { awaitUpgrade, WAIT_LIMIT } from './await-upgrade.js';
+import { awaitUpgrade, RECHECK_MS } from './await-upgrade.js';
 import { UpgradeNotices } from './upgrade-notices.js';
 
 beforeEach(() => {
@@ -44,7 +44,7 @@ describe('a cluster of three', () => {
     await upgrade(cluster, 'c1', 2);
     await upgrade(cluster, 'c2', 2);
     expect(cluster.stateOf('c1')).toBe('waiting');
-    await pass(WAIT_LIMIT);
+    await pass(RECHECK_MS);
     expect(cluster.stateOf('c1')).toBe('ready');
   });
 
@@ -101,7 +101,7 @@ describe("a member whose release matches the database's schema", () => {
     const cluster = new VirtualCluster(['c1', 'c2', 'c3'], prompt);
     cluster.broken = 2;
     for (const name of cluster.members) await upgrade(cluster, name, 2);
-    await pass(WAIT_LIMIT);
+    await pass(RECHECK_MS);
     expect(cluster.members.map((name) => cluster.stateOf(name))).toEqual(Array(3).fill('down'));
 
     await upgrade(cluster, 'c1', 1);
@@ -120,7 +120,7 @@ describe('a member that gets a notice during a check', () => {
     const blockers = [['c2'], []];
     const compare = async () => {
       const blockedBy = blockers.shift() ?? [];
-      if (blockedBy.length > 0) notices.give();
+      if (blockedBy.length > 0) notices.notify();
       return blockedBy;
     };
     const seen: unknown[] = [];
@@ -237,7 +237,7 @@ describe('any number of members with any releases, started, killed and removed i
         for (const happened of steps) await apply(cluster, happened);
         for (const one of cluster.members) cluster.crash(one);
         for (const one of cluster.members) cluster.start(one, cluster.schema);
-        await pass(2 * WAIT_LIMIT + 60_000);
+        await pass(2 * RECHECK_MS + 60_000);
         expect(cluster.violations).toEqual([]);
         const states = cluster.members.map((one) => cluster.stateOf(one));
         expect(states).toEqual(states.map(() => 'ready'));
@@ -259,7 +259,7 @@ async function finish(cluster: VirtualCluster, kept: readonly string[]): Promise
   }
   await pass(60_000);
   for (const one of lost) cluster.removeByForce(one);
-  await pass(2 * WAIT_LIMIT + 60_000);
+  await pass(2 * RECHECK_MS + 60_000);
 }
 
 /** Returns the values in turn, and then starts over. */

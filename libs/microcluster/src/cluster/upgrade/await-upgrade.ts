@@ -6,7 +6,7 @@ import type { UpgradePhase } from '../../database/schema/check-versions.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
 /** A waiting member checks again after this many milliseconds, even without a notice. */
-export const WAIT_LIMIT = 30_000;
+export const RECHECK_MS = 30_000;
 
 /** The protocol's database operations. */
 export interface UpgradeSteps {
@@ -38,11 +38,11 @@ export async function awaitUpgrade(
   waiting: (blockedBy: readonly string[]) => void,
 ): Promise<void> {
   do {
-    await everybodyHas('schema');
+    await waitForAllMembers('schema');
   } while (!(await steps.update()));
-  await everybodyHas('extensions');
+  await waitForAllMembers('extensions');
 
-  async function everybodyHas(phase: UpgradePhase): Promise<void> {
+  async function waitForAllMembers(phase: UpgradePhase): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
       // Read the count first: a notice during the comparison may report a change that the comparison missed.
@@ -50,7 +50,7 @@ export async function awaitUpgrade(
       const blockedBy = await steps.compare(phase);
       if (blockedBy.length === 0) return;
       waiting(blockedBy);
-      await notices.wait(count, WAIT_LIMIT, signal);
+      await notices.wait(count, RECHECK_MS, signal);
     }
   }
 }

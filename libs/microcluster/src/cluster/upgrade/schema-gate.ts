@@ -27,17 +27,17 @@ import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { awaitUpgrade } from './await-upgrade.js';
-import { FailedUpdates } from './failed-updates.js';
-import { untilPossible } from './until-possible.js';
+import { FailedMigrations } from './failed-migrations.js';
+import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
 /** The statement timeout, in milliseconds. Migrations and patches may rebuild large tables. */
-const UPDATE_LIMIT = 60 * 60_000;
+const MIGRATION_TIMEOUT_MS = 60 * 60_000;
 /**
  * Another member may be migrating, which locks the database until it finishes. Members that start together also cause
  * elections. Retries are safe, because a second comparison or migration finds what the first has stored.
  */
-const AS_OFTEN_AS_NEEDED = { deadlineMs: UPDATE_LIMIT, idempotent: true };
+const RETRY_OPTIONS = { deadlineMs: MIGRATION_TIMEOUT_MS, idempotent: true };
 /** A file of statements that run once at the next start (protocol.md, "State directory"). */
 const PATCH_FILE = 'patch.global.sql';
 
@@ -71,7 +71,7 @@ export class SchemaGate implements Release {
   /** Applies the pending migrations. */
   async apply(): Promise<void> {
     const update = () => this.updateThrough(this.dataSource);
-    const applied = await this.dataSource.retrying(update, AS_OFTEN_AS_NEEDED);
+    const applied = await this.dataSource.retrying(update, RETRY_OPTIONS);
     if (applied.internal.length + applied.external.length > 0) {
       this.args.logger.log({ event: 'schema-updated', ...applied });
     }
@@ -87,8 +87,8 @@ export class SchemaGate implements Release {
     const source = this.dataSource.onEngine(engine);
     await source.initialize();
     try {
-      const limits = { signal, deadlineMs: UPDATE_LIMIT };
-      return await source.withOptions(limits, () => this.updateThrough(source));
+      const callOptions = { signal, deadlineMs: MIGRATION_TIMEOUT_MS };
+      return await source.withOptions(callOptions, () => this.updateThrough(source));
     } finally {
       await source.destroy();
     }
@@ -109,8 +109,8 @@ export class SchemaGate implements Release {
     const before = await this.storedVersions(name);
     const { versions: release, notices } = this;
     const { stateDir, logger } = this.args;
-    await untilPossible(
-      { release, failed: new FailedUpdates(stateDir), notices, logger },
+    await retryFailedMigration(
+      { release, failed: new FailedMigrations(stateDir), notices, logger },
       (hasFailed) => this.upgrade(name, hasFailed, signal, waiting),
       signal,
       (failure) => waiting([], failure),
@@ -127,10 +127,10 @@ export class SchemaGate implements Release {
     signal: AbortSignal,
     waiting: Waiting,
   ): Promise<void> {
-    if (await this.isWorthATrial(name, hasFailed)) await this.tryUpdates(signal);
+    if (await this.needsDryRun(name, hasFailed)) await this.tryUpdates(signal);
     const steps = {
       compare: (phase: UpgradePhase) => this.compare(phase, name),
-      update: () => this.applyUnlessRefused(),
+      update: () => this.applyUnlessRejected(),
     };
     await awaitUpgrade(steps, this.notices, signal, waiting);
   }
@@ -146,13 +146,13 @@ export class SchemaGate implements Release {
 
   /** The operator may have emptied all tables, including the one with the schema versions. */
   private async restoreSchemaVersions(): Promise<void> {
-    const look = () =>
+    const check = () =>
       this.dataSource.readTransaction((manager) => readSchemaVersions(executorOf(manager)));
-    const { internal } = await this.dataSource.retrying(look, AS_OFTEN_AS_NEEDED);
+    const { internal } = await this.dataSource.retrying(check, RETRY_OPTIONS);
     if (internal > 0) return;
     const refill = (manager: EntityManager) =>
       restoreSchemaVersions(executorOf(manager), currentDate());
-    const versions = await this.dataSource.retryableTransaction(refill, AS_OFTEN_AS_NEEDED);
+    const versions = await this.dataSource.retryableTransaction(refill, RETRY_OPTIONS);
     if (versions === undefined) return;
     this.args.logger.warn({ event: 'schema-versions-refilled', ...versions });
   }
@@ -184,7 +184,7 @@ export class SchemaGate implements Release {
   private async applyPatch(): Promise<void> {
     const file = path.join(this.args.stateDir, PATCH_FILE);
     const apply = () => sessionsOf(this.dataSource)((session) => applyGlobalPatch(session, file));
-    const isApplied = await this.dataSource.retrying(apply, AS_OFTEN_AS_NEEDED);
+    const isApplied = await this.dataSource.retrying(apply, RETRY_OPTIONS);
     if (isApplied) this.args.logger.log({ event: 'patch-applied', file });
   }
 
@@ -194,8 +194,8 @@ export class SchemaGate implements Release {
    * separate transaction, which would stay committed. A migration that has failed before should not lock the database
    * again.
    */
-  private isWorthATrial(name: string, hasFailed: boolean): Promise<boolean> {
-    const look = async (manager: EntityManager) => {
+  private needsDryRun(name: string, hasFailed: boolean): Promise<boolean> {
+    const check = async (manager: EntityManager) => {
       const executor = executorOf(manager);
       const schema = await readSchemaVersions(executor);
       if (!isNewer(this.versions, schema)) return false;
@@ -204,7 +204,7 @@ export class SchemaGate implements Release {
       const others = members.filter((member) => member.name !== name);
       return checkRelease('schema', this, others).kind === 'wait';
     };
-    return this.dataSource.retrying(() => this.dataSource.readTransaction(look), {
+    return this.dataSource.retrying(() => this.dataSource.readTransaction(check), {
       deadlineMs: this.args.timeouts.ready,
       idempotent: true,
     });
@@ -212,12 +212,12 @@ export class SchemaGate implements Release {
 
   private async tryUpdates(signal: AbortSignal): Promise<void> {
     const { stateDir, minimumFreeBytes, updateTrialTimeout: timeoutMs, logger } = this.args;
-    const apply = (copy: SqlEngine, limit: AbortSignal) => this.applyOn(copy, limit);
+    const apply = (copy: SqlEngine, timeout: AbortSignal) => this.applyOn(copy, timeout);
     const deps = { stateDir, minimumFreeBytes, timeoutMs, logger, apply };
     await dryRunMigrations(deps, this.dataSource, signal);
   }
 
-  private async applyUnlessRefused(): Promise<boolean> {
+  private async applyUnlessRejected(): Promise<boolean> {
     try {
       await this.apply();
       return true;
@@ -244,6 +244,6 @@ export class SchemaGate implements Release {
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
       return check.kind === 'wait' ? check.blockedBy : [];
     };
-    return this.dataSource.retryableTransaction(exchange, AS_OFTEN_AS_NEEDED);
+    return this.dataSource.retryableTransaction(exchange, RETRY_OPTIONS);
   }
 }

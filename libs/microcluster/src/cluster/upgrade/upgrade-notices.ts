@@ -5,17 +5,17 @@ import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
  * Notices come from `PATCH /core/internal/database`, and from this member when it removes one that blocked the upgrade.
  */
 export class UpgradeNotices {
-  private given = 0;
+  private notices = 0;
   private readonly waiting = new Set<() => void>();
 
   /** The number of notices so far. Read it before a check, and pass it to {@link wait}. */
   get count(): number {
-    return this.given;
+    return this.notices;
   }
 
   /** Wakes all current waiters, and those that read {@link count} earlier and are about to wait. */
-  give(): void {
-    this.given += 1;
+  notify(): void {
+    this.notices += 1;
     for (const wake of this.waiting) {
       wake();
     }
@@ -26,9 +26,9 @@ export class UpgradeNotices {
    *
    * @throws the reason of `signal` if it aborts
    */
-  async wait(since: number, limitMs: number, signal: AbortSignal): Promise<void> {
+  async wait(since: number, timeoutMs: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    if (this.given !== since) return;
+    if (this.notices !== since) return;
     await new Promise<void>((resolve, reject) => {
       const done = () => {
         clearTimeout(timer);
@@ -41,7 +41,7 @@ export class UpgradeNotices {
         this.waiting.delete(done);
         reject(signal.reason);
       };
-      const timer = setTimeout(done, limitMs);
+      const timer = setTimeout(done, timeoutMs);
       this.waiting.add(done);
       signal.addEventListener('abort', aborted, { once: true });
     });

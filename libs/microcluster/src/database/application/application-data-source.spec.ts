@@ -166,7 +166,7 @@ it('blocks a member that waits for an upgrade from using the old schema', async 
 
   const { sql } = application.app.get(MemberRuntime).opened;
   await sql.run("UPDATE core_cluster_members SET schema_external = 2 WHERE name = 'c2'");
-  application.app.get(UpgradeNotices).give();
+  application.app.get(UpgradeNotices).notify();
   await started;
 
   await sell();

@@ -3,7 +3,7 @@ import type { Provider } from '@nestjs/common';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { CertificateCatchUp } from '../../cluster/certificates/catch-up.js';
 import { CertificateRotation } from '../../cluster/certificates/certificate-rotation.js';
-import { Deliveries } from '../../cluster/certificates/deliveries.js';
+import { PendingCertificateUpdates } from '../../cluster/certificates/pending-certificate-updates.js';
 import { IdentityCatchUp } from '../../cluster/certificates/identity-catch-up.js';
 import { IdentityRotation } from '../../cluster/certificates/identity-rotation.js';
 import { LocalCertificates } from '../../cluster/certificates/local-certificates.js';
@@ -24,9 +24,9 @@ import { TrustStore } from '../../state/trust/trust-store.js';
 
 export const CERTIFICATE_PROVIDERS: Provider[] = [
   {
-    provide: Deliveries,
+    provide: PendingCertificateUpdates,
     inject: [StateDirectory],
-    useFactory: (state: StateDirectory) => new Deliveries(state.certificatesPath),
+    useFactory: (state: StateDirectory) => new PendingCertificateUpdates(state.certificatesPath),
   },
   {
     provide: LocalCertificates,
@@ -81,13 +81,13 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
   },
   {
     provide: CertificateRotation,
-    inject: [DAEMON_ARGS, Failpoints, Peers, LocalCertificates, Deliveries, Daemon],
+    inject: [DAEMON_ARGS, Failpoints, Peers, LocalCertificates, PendingCertificateUpdates, Daemon],
     useFactory: (
       args: ParsedDaemonArgs,
       failpoints: Failpoints,
       peers: Peers,
       local: LocalCertificates,
-      deliveries: Deliveries,
+      pendingUpdates: PendingCertificateUpdates,
       daemon: Daemon,
     ) =>
       new CertificateRotation({
@@ -95,7 +95,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
         failpoints,
         peers,
         local,
-        deliveries,
+        pendingUpdates,
         logger: args.logger,
         isOpen: () => daemon.databaseStatus().open,
       }),
@@ -136,14 +136,21 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
   },
   {
     provide: CertificateCatchUp,
-    inject: [DAEMON_ARGS, StateDirectory, MemberIdentity, Peers, LocalCertificates, Deliveries],
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      Peers,
+      LocalCertificates,
+      PendingCertificateUpdates,
+    ],
     useFactory: (
       args: ParsedDaemonArgs,
       state: StateDirectory,
       identity: MemberIdentity,
       peers: Peers,
       local: LocalCertificates,
-      deliveries: Deliveries,
+      pendingUpdates: PendingCertificateUpdates,
     ) =>
       new CertificateCatchUp({
         args,
@@ -151,7 +158,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
         identity,
         peers,
         local,
-        deliveries,
+        pendingUpdates,
         logger: args.logger,
       }),
   },

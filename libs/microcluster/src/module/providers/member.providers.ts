@@ -13,7 +13,7 @@ import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { MemberList } from '../../cluster/records/member-list.js';
-import { isInitialised } from '../../cluster/start/holds-member.js';
+import { isInitialized } from '../../cluster/start/holds-member.js';
 import { restartMember } from '../../cluster/start/restart.js';
 import { undoInterrupted } from '../../cluster/start/undo-interrupted.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
@@ -116,9 +116,9 @@ export const MEMBER_PROVIDERS: Provider[] = [
         runtime,
         logger,
         databaseHooks: new DatabaseHooks({ hooks, logger, limitMs: args.timeouts.request }),
-        isInitialised: async () => {
+        isInitialized: async () => {
           await undoInterrupted(startupDeps);
-          return isInitialised(state);
+          return isInitialized(state);
         },
         restart: (signal, waiting) =>
           restartMember({ ...startupDeps, peers, schema, records }, signal, waiting),

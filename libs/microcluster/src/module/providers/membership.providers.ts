@@ -12,7 +12,7 @@ import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { ConsistencyCheck } from '../../cluster/records/consistency-check.js';
 import { MembershipQueue } from '../../cluster/records/membership-queue.js';
 import { MemberReset } from '../../cluster/removal/member-reset.js';
-import { PendingAnswers } from '../../cluster/removal/pending-answers.js';
+import { PendingResponses } from '../../cluster/removal/pending-responses.js';
 import { Reaper } from '../../cluster/removal/reaper.js';
 import { NetworkEffects } from '../../cluster/removal/removal-effects.js';
 import { Removal } from '../../cluster/removal/removal.js';
@@ -31,7 +31,7 @@ import { forwarderOf } from '../target-forwarding.js';
 const MAX_QUEUED_CHANGES = 64;
 
 export const MEMBERSHIP_PROVIDERS: Provider[] = [
-  PendingAnswers,
+  PendingResponses,
   { provide: MembershipQueue, useFactory: () => new MembershipQueue(MAX_QUEUED_CHANGES) },
   {
     provide: ConsistencyCheck,
@@ -144,7 +144,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       ClusterRecords,
       ConsistencyCheck,
       NetworkEffects,
-      PendingAnswers,
+      PendingResponses,
       MembershipQueue,
     ],
     useFactory: (
@@ -160,7 +160,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       records: ClusterRecords,
       consistency: ConsistencyCheck,
       effects: NetworkEffects,
-      answers: PendingAnswers,
+      responses: PendingResponses,
       queue: MembershipQueue,
     ) =>
       new Removal({
@@ -176,7 +176,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
         records,
         consistency,
         effects,
-        answers,
+        responses,
         queue,
         logger: args.logger,
       }),
@@ -191,7 +191,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       Failpoints,
       Daemon,
       MemberRuntime,
-      PendingAnswers,
+      PendingResponses,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -201,7 +201,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       failpoints: Failpoints,
       daemon: Daemon,
       runtime: MemberRuntime,
-      answers: PendingAnswers,
+      responses: PendingResponses,
     ) =>
       new MemberReset({
         state,
@@ -210,7 +210,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
         failpoints,
         daemon,
         runtime,
-        answers,
+        responses,
         logger: args.logger,
       }),
   },

@@ -1,6 +1,6 @@
 /** Providers for health checks and metrics. */
 import type { Provider } from '@nestjs/common';
-import { shownExpiries } from '../../cluster/certificates/shown-certificates.js';
+import { presentedExpiries } from '../../cluster/certificates/presented-certificates.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { StartHooks } from '../../cluster/hooks/start-hooks.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -50,7 +50,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
         runtime,
         eventLoop,
         isListening: () => listeners.has(CORE_LISTENER),
-        certificates: () => shownExpiries({ identity, state }),
+        certificates: () => presentedExpiries({ identity, state }),
         limitMs: args.timeouts.probe,
       }),
   },
@@ -87,7 +87,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             watch,
             heartbeats,
             version: args.version,
-            certificates: () => shownExpiries({ identity, state }),
+            certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,
           }),
         (collect) => startHooks.runAhead(collect),

@@ -5,7 +5,7 @@ import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { currentDate, performance } from '@microcluster/dqlite/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
-import { FailedUpdates } from '../../cluster/upgrade/failed-updates.js';
+import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { sameAddress } from '../../protocol/address.js';
@@ -107,7 +107,7 @@ export async function collectFacts(
     now: currentDate(),
     self,
     daemonError,
-    failedUpdates: await new FailedUpdates(daemon.stateDir).release().catch(() => undefined),
+    failedUpdates: await new FailedMigrations(daemon.stateDir).release().catch(() => undefined),
     table,
     lastNodes: [...(lastNodes ?? [])],
     members,

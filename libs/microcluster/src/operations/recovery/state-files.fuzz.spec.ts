@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
-import { interruptedInitialisation } from '../../cluster/join/initialisation-note.js';
+import { interruptedInitialization } from '../../cluster/join/initialization-journal.js';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import type { MicroclusterErrorCode } from '../../errors/catalogue.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
@@ -221,7 +221,7 @@ describe('a damaged file', () => {
       asked: { addresses: ['127.0.0.1:1'], certificate: pair.certificate },
     });
     await survives('initialising.json', note, async () => {
-      expect(await interruptedInitialisation(root)).toMatchObject({ name: expect.any(String) });
+      expect(await interruptedInitialization(root)).toMatchObject({ name: expect.any(String) });
     });
   });
 

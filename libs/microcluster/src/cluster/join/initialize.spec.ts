@@ -54,11 +54,11 @@ it.each<[string, (began: () => void) => LifecycleHooks]>([
   const began = vi.fn<() => void>();
   const client = await start(hooks(began));
   const interrupted = new AbortController();
-  const asked = client.control(bootstrap, { signal: interrupted.signal });
-  asked.catch(() => undefined);
+  const request = client.control(bootstrap, { signal: interrupted.signal });
+  request.catch(() => undefined);
   await expect.poll(() => began.mock.calls).not.toEqual([]);
   interrupted.abort();
-  await expect(asked).rejects.toMatchObject({ code: 'ABORTED' });
+  await expect(request).rejects.toMatchObject({ code: 'ABORTED' });
   await expect
     .poll(() => client.clusterMembers().catch(String))
     .toContain('Database is not yet initialized');
@@ -76,8 +76,8 @@ it('runs preRemove to undo the hooks that ran before the client disconnected', a
     preRemove: (_context, { force }) => undone(force),
   });
   const interrupted = new AbortController();
-  const asked = client.control(bootstrap, { signal: interrupted.signal });
-  asked.catch(() => undefined);
+  const request = client.control(bootstrap, { signal: interrupted.signal });
+  request.catch(() => undefined);
   await expect.poll(() => began.mock.calls).not.toEqual([]);
   interrupted.abort();
   await expect.poll(() => client.clusterMembers().catch(String)).toContain('not yet initialized');

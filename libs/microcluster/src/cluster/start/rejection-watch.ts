@@ -12,31 +12,31 @@ import { isRemovedBy, type PeerVerdict } from './decide-absence.js';
 /**
  * This many consecutive checks must agree, because trust may be changing. The pause between them is in milliseconds.
  */
-const LOOKS = 3;
+const REQUIRED_CHECKS = 3;
 const PAUSE = 2_000;
 
-export interface RefusalWatchDeps {
+export interface RejectionWatchDeps {
   readonly identity: Pick<MemberIdentity, 'server'>;
-  readonly peers: Pick<Peers, 'others' | 'ask'>;
+  readonly peers: Pick<Peers, 'others' | 'callEach'>;
   /** The timeout of each probe, in milliseconds. */
   readonly probeMs: number;
 }
 
 /** Resolves once it is certain that this member was removed. Rejects if `signal` aborts. */
-export async function untilRefused(deps: RefusalWatchDeps, signal: AbortSignal): Promise<void> {
-  for (let agreed = 0; agreed < LOOKS;) {
+export async function untilRejected(deps: RejectionWatchDeps, signal: AbortSignal): Promise<void> {
+  for (let agreed = 0; agreed < REQUIRED_CHECKS;) {
     await pause(PAUSE, undefined, { signal });
-    agreed = (await isRefused(deps, signal)) ? agreed + 1 : 0;
+    agreed = (await isRejected(deps, signal)) ? agreed + 1 : 0;
   }
 }
 
 /** Probes every known member once. If this member's certificate has expired, all reject it, which proves nothing. */
-export async function isRefused(
-  { identity, peers, probeMs }: RefusalWatchDeps,
+export async function isRejected(
+  { identity, peers, probeMs }: RejectionWatchDeps,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!isWithinValidity(identity.server.certificate, currentDate())) return false;
-  const replies = await peers.ask(peers.others(), (client, member) =>
+  const replies = await peers.callEach(peers.others(), (client, member) =>
     verdictOf(client, member, { signal, timeoutMs: probeMs }),
   );
   return isRemovedBy(replies.map((reply) => ('answer' in reply ? reply.answer : 'unclear')));
@@ -44,10 +44,10 @@ export async function isRefused(
 
 /** Whether any known member accepts this one now. */
 export async function isAccepted(
-  { peers, probeMs }: Pick<RefusalWatchDeps, 'peers' | 'probeMs'>,
+  { peers, probeMs }: Pick<RejectionWatchDeps, 'peers' | 'probeMs'>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const replies = await peers.ask(peers.others(), (client, member) =>
+  const replies = await peers.callEach(peers.others(), (client, member) =>
     verdictOf(client, member, { signal, timeoutMs: probeMs }),
   );
   return replies.some((reply) => 'answer' in reply && reply.answer === 'accepts');
@@ -69,5 +69,5 @@ async function verdictOf(
   const isKnown =
     info.name === member.name &&
     canonicalAddress(info.address) === canonicalAddress(member.address);
-  return isKnown ? 'refuses' : 'unclear';
+  return isKnown ? 'rejects' : 'unclear';
 }

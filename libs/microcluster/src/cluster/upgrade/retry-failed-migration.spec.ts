@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { SchemaUpdateError } from '../../database/schema/schema-update-error.js';
-import { FailedUpdates } from './failed-updates.js';
-import { untilPossible } from './until-possible.js';
+import { FailedMigrations } from './failed-migrations.js';
+import { retryFailedMigration } from './retry-failed-migration.js';
 import { UpgradeNotices } from './upgrade-notices.js';
 
 const NEW = { internal: 6, external: 2 };
-const MENDED = { internal: 6, external: 3 };
+const FIXED = { internal: 6, external: 3 };
 const failure = SchemaUpdateError.failed('external', 2, 'external, secret', new Error('secret'));
 
 let stateDir: string;
@@ -29,13 +29,18 @@ async function start(release: typeof NEW, ...errors: readonly Error[]) {
     const error = left.shift();
     return error === undefined ? Promise.resolve() : Promise.reject(error);
   };
-  await untilPossible(
-    { release, failed: new FailedUpdates(stateDir), notices, logger: { error: () => undefined } },
+  await retryFailedMigration(
+    {
+      release,
+      failed: new FailedMigrations(stateDir),
+      notices,
+      logger: { error: () => undefined },
+    },
     upgrade,
     new AbortController().signal,
     (why) => {
       waits.push(why);
-      notices.give();
+      notices.notify();
     },
   );
   return { knew, waits };
@@ -54,7 +59,7 @@ describe('a release whose migration fails', () => {
 
   it('does not affect the next release', async () => {
     await expect(start(NEW, failure)).rejects.toBe(failure);
-    await expect(start(MENDED, failure)).rejects.toBe(failure);
+    await expect(start(FIXED, failure)).rejects.toBe(failure);
   });
 
   it('is not confused with an outdated release or an unavailable database', async () => {

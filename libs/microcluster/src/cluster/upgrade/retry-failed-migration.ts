@@ -2,17 +2,17 @@
 import type { LoggerService } from '@nestjs/common';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { isMigrationFault } from '../../database/migration-dry-run/migration-fault.js';
-import { WAIT_LIMIT } from './await-upgrade.js';
-import type { FailedUpdates } from './failed-updates.js';
+import { RECHECK_MS } from './await-upgrade.js';
+import type { FailedMigrations } from './failed-migrations.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
 /** The retry delay doubles up to this many milliseconds. */
 const LONGEST_PAUSE = 10 * 60_000;
 
-export interface UntilPossibleDeps {
+export interface MigrationRetryDeps {
   /** The versions of this member's release. */
   readonly release: SchemaVersions;
-  readonly failed: Pick<FailedUpdates, 'areOf' | 'remember' | 'forget'>;
+  readonly failed: Pick<FailedMigrations, 'includes' | 'remember' | 'forget'>;
   readonly notices: UpgradeNotices;
   readonly logger: Pick<LoggerService, 'error'>;
 }
@@ -26,15 +26,15 @@ export interface UntilPossibleDeps {
  * @param waiting receives the reason for waiting. It omits the database's error message, because clients see it too.
  * @throws SchemaUpdateError for the first failure; any other error of `upgrade`; the reason of `signal`
  */
-export async function untilPossible(
-  { release, failed, notices, logger }: UntilPossibleDeps,
+export async function retryFailedMigration(
+  { release, failed, notices, logger }: MigrationRetryDeps,
   upgrade: (hasFailed: boolean) => Promise<void>,
   signal: AbortSignal,
   waiting: (failure: string) => void,
 ): Promise<void> {
-  for (let pauseMs = WAIT_LIMIT; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE)) {
+  for (let pauseMs = RECHECK_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE)) {
     const { count } = notices;
-    const hasFailed = await failed.areOf(release);
+    const hasFailed = await failed.includes(release);
     try {
       await upgrade(hasFailed);
       await failed.forget();

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { PendingAnswers } from './pending-answers.js';
+import { PendingResponses } from './pending-responses.js';
 
 describe('the pending responses of a self-removal', () => {
   it('do not delay a reset while no request is in flight', async () => {
-    await expect(new PendingAnswers().wait()).resolves.toBeUndefined();
+    await expect(new PendingResponses().wait()).resolves.toBeUndefined();
   });
 
   it('delay a reset until the last of several requests has its response', async () => {
-    const answers = new PendingAnswers();
-    const releases = [answers.expect(), answers.expect()];
+    const responses = new PendingResponses();
+    const releases = [responses.expect(), responses.expect()];
     let isOver = false;
     const wait = async () => {
-      await answers.wait();
+      await responses.wait();
       isOver = true;
     };
     const waiting = wait();
@@ -25,8 +25,8 @@ describe('the pending responses of a self-removal', () => {
   });
 
   it('let a reset proceed on timeout', async () => {
-    const answers = new PendingAnswers();
-    answers.expect();
-    await expect(answers.wait(10)).resolves.toBeUndefined();
+    const responses = new PendingResponses();
+    responses.expect();
+    await expect(responses.wait(10)).resolves.toBeUndefined();
   });
 });

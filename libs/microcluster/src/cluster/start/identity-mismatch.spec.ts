@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import type { TrustEntry } from '../../state/trust/trusted-member.js';
-import { requireCompleteConfig, requireSameIdentity } from './identity-by-hand.js';
+import { requireCompleteConfig, requireSameIdentity } from './identity-mismatch.js';
 
 const [server, other] = await Promise.all([generateKeyPair(), generateKeyPair()]);
 

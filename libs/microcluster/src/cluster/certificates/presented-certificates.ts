@@ -11,7 +11,7 @@ import type { CertificateFile } from './expiry.js';
  *
  * @throws MicroclusterError `INVALID_KEY_PAIR` if a certificate and its key file do not match
  */
-export async function shownCertificates(
+export async function presentedCertificates(
   identity: Pick<MemberIdentity, 'server' | 'cluster' | 'hasCluster'>,
   state: Pick<StateDirectory, 'path' | 'certificatesPath'>,
 ): Promise<CertificateFile[]> {
@@ -32,13 +32,13 @@ export async function shownCertificates(
 }
 
 /** Returns their expiry dates. @throws the errors of {@link presentedCertificates} */
-export async function shownExpiries({
+export async function presentedExpiries({
   identity,
   state,
 }: {
-  readonly identity: Parameters<typeof shownCertificates>[0];
-  readonly state: Parameters<typeof shownCertificates>[1];
+  readonly identity: Parameters<typeof presentedCertificates>[0];
+  readonly state: Parameters<typeof presentedCertificates>[1];
 }): Promise<{ readonly name: string; readonly expires: Date }[]> {
-  const shown = await shownCertificates(identity, state);
-  return shown.map(({ name, certificate }) => ({ name, expires: expiryOf(certificate) }));
+  const presented = await presentedCertificates(identity, state);
+  return presented.map(({ name, certificate }) => ({ name, expires: expiryOf(certificate) }));
 }

@@ -15,7 +15,7 @@ const file = new StateFile<SchemaVersions>({
   onCorrupt: { action: 'ignore' },
 });
 
-export class FailedUpdates {
+export class FailedMigrations {
   private readonly directory: string;
 
   constructor(stateDir: string) {
@@ -23,7 +23,7 @@ export class FailedUpdates {
   }
 
   /** Whether the migrations of the release with these versions are known to have failed. */
-  async areOf(release: SchemaVersions): Promise<boolean> {
+  async includes(release: SchemaVersions): Promise<boolean> {
     const failed = await this.release();
     return failed?.internal === release.internal && failed.external === release.external;
   }

@@ -11,17 +11,17 @@ import {
 } from '../../state/certificates/operator-keys.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';
-import { endInitialisation } from './initialisation-note.js';
+import { endInitialization } from './initialization-journal.js';
 
 /**
  * Returns the daemon to the uninitialized state, and restores the key pairs and other files that the operator provided.
  */
-export async function undoInitialisation(deps: ForgetDeps): Promise<void> {
+export async function undoInitialization(deps: ForgetDeps): Promise<void> {
   const { state } = deps;
   await backUpOperatorFiles(state.path);
   await forgetMember(deps);
   await putBackKeys(deps);
-  await endInitialisation(state.path);
+  await endInitialization(state.path);
   await finishOperatorKeyBackup(state.path, currentDate());
 }
 

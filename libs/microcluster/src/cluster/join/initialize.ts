@@ -6,7 +6,7 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
-import { requireUsable } from '../certificates/rehearsal.js';
+import { requireUsable } from '../certificates/handshake-check.js';
 import { runWithin } from '../hooks/hook-limit.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
@@ -15,10 +15,10 @@ import type { ForgetDeps } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
-import { beginInitialisation, endInitialisation } from './initialisation-note.js';
-import { settleKeys, undoInitialisation } from './undo-initialisation.js';
+import { beginInitialization, endInitialization } from './initialization-journal.js';
+import { settleKeys, undoInitialization } from './undo-initialization.js';
 
-export interface InitialisationDeps extends ForgetDeps {
+export interface InitializationDeps extends ForgetDeps {
   readonly args: Pick<ParsedDaemonArgs, 'timeouts'>;
   readonly daemon: Daemon;
   readonly runtime: MemberRuntime;
@@ -28,14 +28,14 @@ export interface InitialisationDeps extends ForgetDeps {
 }
 
 /** The new member's name, address and application-defined configuration. */
-export interface InitialisationRequest {
+export interface InitializationRequest {
   readonly name: string;
   /** A canonical `ip:port`. */
   readonly address: string;
   readonly config: InitConfig;
 }
 
-export type Initialisation = 'bootstrap' | 'join';
+export type Initialization = 'bootstrap' | 'join';
 
 /**
  * Runs the steps of a bootstrap or join. If one fails, all are rolled back without a restart, and the daemon is
@@ -45,11 +45,11 @@ export type Initialisation = 'bootstrap' | 'join';
  * @param steps all steps, including {@link firstSteps} and {@link lastSteps}
  * @throws the error of the failed step
  */
-export async function initialiseMember(
-  deps: InitialisationDeps,
-  operation: Initialisation,
-  request: InitialisationRequest,
-  asked: AbortSignal,
+export async function initializeMember(
+  deps: InitializationDeps,
+  operation: Initialization,
+  request: InitializationRequest,
+  callerSignal: AbortSignal,
   steps: (signal: AbortSignal) => readonly Step[],
 ): Promise<void> {
   const { daemon, state, logger } = deps;
@@ -57,15 +57,15 @@ export async function initialiseMember(
   daemon.transition({ type: 'start' });
   const run = new StepRun(deps);
   try {
-    await run.run(steps(AbortSignal.any([daemon.signal, asked])));
+    await run.run(steps(AbortSignal.any([daemon.signal, callerSignal])));
     daemon.transition({ type: 'opened' });
   } catch (error) {
     logger.error({ event: `${operation}-failed`, name: request.name, error });
     if (!daemon.isShuttingDown()) {
       const undo = async () => {
         await run.undo();
-        if (run.isDone(`${operation}:noted`)) await undoInitialisation(deps);
-        else await endInitialisation(state.path);
+        if (run.isDone(`${operation}:noted`)) await undoInitialization(deps);
+        else await endInitialization(state.path);
       };
       // If the wipe fails, reset() exits the process. The journal and the partial wipe remain for the next start.
       await daemon.reset(undo).catch((failure: unknown) => {
@@ -79,9 +79,9 @@ export async function initialiseMember(
 
 /** Writes the journal, runs the `preInit` hook, which may veto, and sets the member's name, address and certificate. */
 export function firstSteps(
-  deps: InitialisationDeps,
-  operation: Initialisation,
-  { name, address, config }: InitialisationRequest,
+  deps: InitializationDeps,
+  operation: Initialization,
+  { name, address, config }: InitializationRequest,
   signal: AbortSignal,
 ): readonly Step[] {
   const { state, identity, hooks } = deps;
@@ -91,7 +91,7 @@ export function firstSteps(
       done: `${operation}:noted`,
       async run() {
         await backUpOperatorKeys(state.path);
-        await beginInitialisation(state.path, { operation, name });
+        await beginInitialization(state.path, { operation, name });
       },
     },
     {
@@ -120,8 +120,8 @@ export function firstSteps(
  * @param complete records the completion for the other members
  */
 export function lastSteps(
-  { state }: InitialisationDeps,
-  operation: Initialisation,
+  { state }: InitializationDeps,
+  operation: Initialization,
   signal: AbortSignal,
   complete: () => Promise<void> = () => Promise.resolve(),
 ): readonly Step[] {
@@ -131,7 +131,7 @@ export function lastSteps(
       async run() {
         // A hook may have ignored its signal. This is the last point at which the caller can cancel.
         signal.throwIfAborted();
-        await endInitialisation(state.path);
+        await endInitialization(state.path);
       },
     },
     { done: `${operation}:completed`, run: complete },
@@ -142,7 +142,7 @@ export function lastSteps(
  * Lets the application undo the work of its hooks, within one request timeout. The state is wiped regardless. The hook
  * runs even if the caller has disconnected.
  */
-async function runPreRemove({ daemon, hooks, args }: InitialisationDeps): Promise<void> {
+async function runPreRemove({ daemon, hooks, args }: InitializationDeps): Promise<void> {
   const { signal } = daemon;
   await runWithin({ hook: 'preRemove', limitMs: args.timeouts.request, signal }, (bounded) =>
     hooks.run('preRemove', { signal: bounded }, { force: true }),
@@ -151,7 +151,7 @@ async function runPreRemove({ daemon, hooks, args }: InitialisationDeps): Promis
 
 /** Regenerates the server certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */
 async function ensureServerCertificate(
-  { state, identity }: InitialisationDeps,
+  { state, identity }: InitializationDeps,
   name: string,
 ): Promise<void> {
   if (!dnsNamesOf(identity.server.certificate).includes(name)) {

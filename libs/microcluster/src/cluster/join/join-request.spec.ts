@@ -7,28 +7,28 @@ import { expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../settings/settings.fixture.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
-import { askForAdmission } from './own-admission.js';
+import { requestAdmission } from './join-request.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const NO_LEADER = { status: 503, error: 'The cluster has no leader at the moment' };
-const REFUSAL = { status: 500, error: 'membership is inconsistent' };
+const REJECTION = { status: 500, error: 'membership is inconsistent' };
 
 const cluster = await generateKeyPair({ commonName: 'cluster' });
 const joiner = await generateKeyPair({ commonName: 'c3' });
 
-interface Answer {
+interface ScriptedResponse {
   readonly status: number;
   readonly error: string;
 }
 
 /** Starts a member that sends these responses in turn, and repeats the last. @returns its address and request count */
-async function member(...answers: readonly Answer[]) {
-  let asked = 0;
+async function member(...responses: readonly ScriptedResponse[]) {
+  let calls = 0;
   const server = createServer(
     { key: cluster.privateKey, cert: cluster.certificate },
     (_, response) => {
-      const { status, error } = answers[Math.min(asked, answers.length - 1)] ?? REFUSAL;
-      asked += 1;
+      const { status, error } = responses[Math.min(calls, responses.length - 1)] ?? REJECTION;
+      calls += 1;
       response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
       response.end(JSON.stringify({ type: 'error', error, error_code: status, metadata: null }));
     },
@@ -37,7 +37,7 @@ async function member(...answers: readonly Answer[]) {
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
-  return { address: `127.0.0.1:${port}`, asked: () => asked };
+  return { address: `127.0.0.1:${port}`, calls: () => calls };
 }
 
 function join(joinAddresses: readonly string[]): Promise<unknown> {
@@ -46,12 +46,12 @@ function join(joinAddresses: readonly string[]): Promise<unknown> {
     schema: { versions: { internal: 6, external: 0 }, extensions: [] },
     args: {
       timeouts: {
-        request: LIMIT_MS,
-        statement: LIMIT_MS,
+        request: TIMEOUT_MS,
+        statement: TIMEOUT_MS,
         stall: 60_000,
-        ready: LIMIT_MS,
-        probe: LIMIT_MS,
-        handover: LIMIT_MS,
+        ready: TIMEOUT_MS,
+        probe: TIMEOUT_MS,
+        handover: TIMEOUT_MS,
       },
       routes: {},
     },
@@ -59,19 +59,19 @@ function join(joinAddresses: readonly string[]): Promise<unknown> {
   };
   const fingerprint = fingerprintOf(cluster.certificate);
   const token = { name: 'c3', secret: 'ab'.repeat(32), fingerprint, joinAddresses };
-  const watch = { asking: async () => undefined, maybeAdmitted: () => undefined };
+  const watch = { beforeRequest: async () => undefined, maybeAdmitted: () => undefined };
   const request = { name: 'c3', address: '127.0.0.1:9' };
-  return askForAdmission(deps, token, request, new AbortController().signal, watch);
+  return requestAdmission(deps, token, request, new AbortController().signal, watch);
 }
 
 it('stops at a rejection, even if another member has no leader', async () => {
-  const members = [await member(REFUSAL), await member(NO_LEADER)];
-  await expect(join(members.map(({ address }) => address))).rejects.toThrow(REFUSAL.error);
-  expect(members.map(({ asked }) => asked())).toEqual([1, 1]);
+  const members = [await member(REJECTION), await member(NO_LEADER)];
+  await expect(join(members.map(({ address }) => address))).rejects.toThrow(REJECTION.error);
+  expect(members.map(({ calls }) => calls())).toEqual([1, 1]);
 });
 
 it('retries while there is no leader', async () => {
-  const one = await member(NO_LEADER, NO_LEADER, REFUSAL);
+  const one = await member(NO_LEADER, NO_LEADER, REJECTION);
   await expect(join([one.address])).rejects.toThrow(`3 join attempts were unsuccessful`);
 });
 

@@ -4,23 +4,23 @@ import { STATE_LAYOUT } from '../../state/layout.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 
-const file = new StateFile<PendingDeliveries>({
+const file = new StateFile<MembersByCertificate>({
   entry: STATE_LAYOUT.pendingCertificateUpdates,
   format: jsonFormat(z.record(z.string(), z.array(z.string()))),
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
 /** Member names by certificate name. */
-export type PendingDeliveries = Readonly<Record<string, readonly string[]>>;
+export type MembersByCertificate = Readonly<Record<string, readonly string[]>>;
 
-export class Deliveries {
+export class PendingCertificateUpdates {
   private readonly queue = new SerialQueue();
 
   /** @param directory `certificates/` in the state directory */
   constructor(private readonly directory: string) {}
 
   /** Returns all pending updates. An unreadable file counts as empty, because the operator can repeat a rotation. */
-  async pending(): Promise<PendingDeliveries> {
+  async pending(): Promise<MembersByCertificate> {
     return (await file.read(this.directory)) ?? {};
   }
 
@@ -37,11 +37,13 @@ export class Deliveries {
     }));
   }
 
-  private change(update: (pending: PendingDeliveries) => PendingDeliveries): Promise<void> {
+  private change(update: (pending: MembersByCertificate) => MembersByCertificate): Promise<void> {
     return this.queue.run(() => this.store(update));
   }
 
-  private async store(update: (pending: PendingDeliveries) => PendingDeliveries): Promise<void> {
+  private async store(
+    update: (pending: MembersByCertificate) => MembersByCertificate,
+  ): Promise<void> {
     const before = await this.pending();
     const after = Object.entries(update(before)).filter(([, members]) => members.length > 0);
     if (after.length > 0) {

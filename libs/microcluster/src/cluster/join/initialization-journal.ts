@@ -4,7 +4,7 @@ import { Journal } from '../../state/journal.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
 import { jsonFormat } from '../../state/state-file.js';
 
-const noteSchema = z.object({
+const recordSchema = z.object({
   operation: z.enum(['bootstrap', 'join']),
   name: z.string(),
   /** The members that the joiner contacted: their `ip:port` addresses, and the PEM certificate that they present. */
@@ -12,33 +12,33 @@ const noteSchema = z.object({
 });
 
 /** The operation, the member's name, and the peers that may know about the join. */
-export type InitialisationNote = z.output<typeof noteSchema>;
+export type InitializationRecord = z.output<typeof recordSchema>;
 
-const journal = new Journal<InitialisationNote>({
+const journal = new Journal<InitializationRecord>({
   entry: STATE_LAYOUT.initializationJournal,
-  format: jsonFormat(noteSchema, (note) => `${JSON.stringify(note)}\n`),
+  format: jsonFormat(recordSchema, (record) => `${JSON.stringify(record)}\n`),
   onCorrupt: { action: 'assume', value: { operation: 'join', name: '' } },
 });
 
 /** Writes or updates the journal. Call this before the operation writes anything else. */
-export async function beginInitialisation(
+export async function beginInitialization(
   directory: string,
-  note: InitialisationNote,
+  record: InitializationRecord,
 ): Promise<void> {
-  await journal.begin(directory, note);
+  await journal.begin(directory, record);
 }
 
 /**
  * Deletes the journal once the operation is complete or rolled back. The deletion is durable: a journal that reappeared
  * after a power loss would roll back an acknowledged member.
  */
-export async function endInitialisation(directory: string): Promise<void> {
+export async function endInitialization(directory: string): Promise<void> {
   await journal.end(directory);
 }
 
 /** Returns the operation that a crash interrupted, if any. An unreadable journal still counts as one. */
-export async function interruptedInitialisation(
+export async function interruptedInitialization(
   directory: string,
-): Promise<InitialisationNote | undefined> {
+): Promise<InitializationRecord | undefined> {
   return journal.pending(directory);
 }

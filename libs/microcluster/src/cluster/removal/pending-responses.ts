@@ -2,10 +2,10 @@
 import { sleep as pause } from '@microcluster/dqlite/timers';
 
 /** The longest delay, in milliseconds. */
-const WAIT_LIMIT = 30_000;
+const WAIT_TIMEOUT_MS = 30_000;
 
 /** Counts the requests in flight whose response a reset would interrupt. */
-export class PendingAnswers {
+export class PendingResponses {
   private held = 0;
   private released: (() => void)[] = [];
 
@@ -22,11 +22,11 @@ export class PendingAnswers {
   }
 
   /** Resolves when no such request is in flight, or after the timeout, by default 30 s. */
-  async wait(limitMs: number = WAIT_LIMIT): Promise<void> {
+  async wait(timeoutMs: number = WAIT_TIMEOUT_MS): Promise<void> {
     if (this.held === 0) return;
     const timer = new AbortController();
-    const limit = pause(limitMs, undefined, { signal: timer.signal }).catch(() => undefined);
-    await Promise.race([new Promise<void>((resolve) => this.released.push(resolve)), limit]);
+    const timeout = pause(timeoutMs, undefined, { signal: timer.signal }).catch(() => undefined);
+    await Promise.race([new Promise<void>((resolve) => this.released.push(resolve)), timeout]);
     timer.abort();
   }
 }

@@ -23,15 +23,15 @@ import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
-import { beginInitialisation } from './initialisation-note.js';
+import { beginInitialization } from './initialization-journal.js';
 import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
 
 /** The timeout for fetching the certificate at one of the token's addresses, in milliseconds. */
-const FETCH_LIMIT = 5_000;
+const FETCH_TIMEOUT_MS = 5_000;
 /** The delay before a retry if the cluster was busy or had no leader, in milliseconds. */
 const RETRY_PAUSE = 1_000;
 /** The timeout for withdrawing a failed join, in milliseconds. */
-const WITHDRAWAL_LIMIT = 60_000;
+const WITHDRAWAL_TIMEOUT_MS = 60_000;
 
 export interface JoinerDeps {
   readonly identity: Pick<MemberIdentity, 'clientIdentity' | 'server'>;
@@ -41,10 +41,10 @@ export interface JoinerDeps {
 }
 
 /** Once the cluster may have admitted this member, a failed join must be withdrawn, even after a crash. */
-export class OwnAdmission {
+export class JoinRequest {
   private readonly addressees = new Map<string, WithdrawalAddressee>();
   private response: TokenResponse | undefined;
-  private isNoted = false;
+  private isJournaled = false;
 
   constructor(
     private readonly deps: JoinerDeps & { readonly state: StateDirectory },
@@ -53,39 +53,39 @@ export class OwnAdmission {
   ) {}
 
   /** The cluster's response. Available once {@link send} has resolved. */
-  get told(): TokenResponse {
+  get admission(): TokenResponse {
     if (this.response === undefined) throw new Error('nobody has admitted this member yet');
     return this.response;
   }
 
   /** Resolves when the cluster has admitted this member. @throws MicroclusterError with the last attempt's error */
-  async ask(signal: AbortSignal): Promise<void> {
-    const admission = await askForAdmission(this.deps, this.token, this.request, signal, {
-      asking: (certificate) => this.note(certificate),
-      maybeAdmitted: (address, certificate) => this.mayKnowUs(address, certificate),
+  async send(signal: AbortSignal): Promise<void> {
+    const admission = await requestAdmission(this.deps, this.token, this.request, signal, {
+      beforeRequest: (certificate) => this.recordInJournal(certificate),
+      maybeAdmitted: (address, certificate) => this.recordContacted(address, certificate),
     });
     for (const { address } of [admission.trusted_member, ...admission.cluster_members]) {
-      this.mayKnowUs(address, admission.cluster_cert);
+      this.recordContacted(address, admission.cluster_cert);
     }
     this.response = admission;
   }
 
   /** Withdraws the request if any member may have processed it. */
-  async takeBack(): Promise<void> {
+  async withdraw(): Promise<void> {
     const addressees = [...this.addressees.values()];
     if (addressees.length === 0) return;
-    await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_LIMIT));
+    await withdraw(this.deps, addressees, this.request.name, timeLimit(WITHDRAWAL_TIMEOUT_MS));
   }
 
-  private async note(certificate: string): Promise<void> {
-    if (this.isNoted) return;
+  private async recordInJournal(certificate: string): Promise<void> {
+    if (this.isJournaled) return;
     const { name } = this.request;
     const asked = { addresses: [...this.token.joinAddresses], certificate };
-    await beginInitialisation(this.deps.state.path, { operation: 'join', name, asked });
-    this.isNoted = true;
+    await beginInitialization(this.deps.state.path, { operation: 'join', name, asked });
+    this.isJournaled = true;
   }
 
-  private mayKnowUs(address: string, certificate: string): void {
+  private recordContacted(address: string, certificate: string): void {
     this.addressees.delete(address);
     this.addressees.set(address, { address, certificate });
   }
@@ -94,7 +94,7 @@ export class OwnAdmission {
 /** Callbacks that record which members may have processed the request. */
 export interface AdmissionWatch {
   /** Called before a request is sent. @param certificate the cluster's certificate, in PEM format */
-  asking(certificate: string): Promise<void>;
+  beforeRequest(certificate: string): Promise<void>;
   /** Called when the response from `address` was lost, so the request may have succeeded. */
   maybeAdmitted(address: string, certificate: string): void;
 }
@@ -105,7 +105,7 @@ type Outcome =
   /** The cluster is reachable but cannot decide now, because its queue is full or it has no leader. */
   | { readonly kind: 'busy'; readonly error: Error }
   /** The request was rejected. Any other member would reject it too. */
-  | { readonly kind: 'refused'; readonly error: Error }
+  | { readonly kind: 'rejected'; readonly error: Error }
   /** The address is unreachable. */
   | { readonly kind: 'failed'; readonly error: Error };
 
@@ -117,7 +117,7 @@ type Outcome =
  * @param watch is notified when the cluster may have processed the request
  * @throws MicroclusterError with the status and message of the last failure
  */
-export async function askForAdmission(
+export async function requestAdmission(
   deps: JoinerDeps,
   token: JoinToken,
   request: { readonly name: string; readonly address: string },
@@ -129,16 +129,16 @@ export async function askForAdmission(
     let last: Error | undefined;
     const kinds = new Set<Outcome['kind']>();
     for (const address of token.joinAddresses) {
-      const outcome = await askAt(deps, token, request, address, signal, watch);
+      const outcome = await requestAt(deps, token, request, address, signal, watch);
       if (outcome.kind === 'admitted') return outcome.response;
       failures += 1;
-      if (outcome.kind === 'refused' || !kinds.has('refused')) last = outcome.error;
+      if (outcome.kind === 'rejected' || !kinds.has('rejected')) last = outcome.error;
       kinds.add(outcome.kind);
     }
-    const mayChange = kinds.has('busy') && !kinds.has('refused');
+    const mayChange = kinds.has('busy') && !kinds.has('rejected');
     if (!mayChange || performance.now() > deadline) {
-      const isNobodyThere = kinds.size === 1 && kinds.has('failed');
-      const isElsewhere = isNobodyThere && token.joinAddresses.every(isLoopback);
+      const isUnreachable = kinds.size === 1 && kinds.has('failed');
+      const isElsewhere = isUnreachable && token.joinAddresses.every(isLoopback);
       throw unsuccessful(
         failures,
         last,
@@ -149,7 +149,7 @@ export async function askForAdmission(
   }
 }
 
-async function askAt(
+async function requestAt(
   deps: JoinerDeps,
   token: JoinToken,
   request: { readonly name: string; readonly address: string },
@@ -160,15 +160,15 @@ async function askAt(
   const { identity, schema, args, logger } = deps;
   let certificate: string;
   try {
-    const limit = AbortSignal.any([signal, timeLimit(FETCH_LIMIT)]);
-    certificate = await fetchPeerCertificate(address, limit, routeTo(address, args).via);
+    const timeout = AbortSignal.any([signal, timeLimit(FETCH_TIMEOUT_MS)]);
+    certificate = await fetchPeerCertificate(address, timeout, routeTo(address, args).via);
   } catch (error) {
     signal.throwIfAborted();
     logger.warn({ event: 'join-address-unreachable', address, error });
     return { kind: 'failed', error: toError(error) };
   }
   requireFingerprint(token, certificate);
-  await watch.asking(certificate);
+  await watch.beforeRequest(certificate);
   const client = clientOf({ address, certificate }, deps);
   try {
     const response = await client.addMember(
@@ -191,7 +191,7 @@ async function askAt(
     if (mayHaveTakenEffect(error)) watch.maybeAdmitted(address, certificate);
     signal.throwIfAborted();
     logger.warn({ event: 'join-refused', address, error });
-    const kind = isClientError(error, 'REPLIED') ? 'refused' : 'failed';
+    const kind = isClientError(error, 'REPLIED') ? 'rejected' : 'failed';
     return { kind: isWorthRetrying(error) ? 'busy' : kind, error: toError(error) };
   } finally {
     await client.close();
