@@ -199,7 +199,7 @@ describe('a member', () => {
       expect(failure).toContain(
         `Error: Failed to re-establish cluster connection: ${join(database, 'metadata1')}: it is missing or cut off`,
       );
-      expect(failure).toContain('remove this node from the cluster and let it join again');
+      expect(failure).toContain('remove this node from the cluster and rejoin it');
       expect(await contentOf(first)).toEqual(before);
       for (const [at, name] of names.entries()) {
         await writeFile(join(database, name), whole[at] ?? '');

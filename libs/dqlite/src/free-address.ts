@@ -1,26 +1,26 @@
-/** Finds loopback addresses that nobody uses, for tests. */
+/** Finds unused loopback addresses, for tests. */
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { isSystemError } from './errors/system-error.js';
 
-/** Below the ports that systems give to outgoing connections, any of which could take one before it is used. */
+/** Below the ephemeral port range, so that an outgoing connection cannot take a port before the test uses it. */
 const FIRST_PORT = 10_000;
-/** Each worker of a test runner has ports of its own, so that none takes one that another has found. */
+/** Each test worker has its own block of ports, so that two workers never get the same port. */
 const WORKERS = 20;
 const PORTS_PER_WORKER = 1_000;
 
-/** Runs that go on at the same time number their workers alike, and begin at different blocks, most of them. */
+/** Concurrent test runs number their workers alike. Adding the parent's pid usually gives them different blocks. */
 const block = (workerNumber() + process.ppid) % WORKERS;
 const firstPort = FIRST_PORT + PORTS_PER_WORKER * block;
-/** A worker runs one file after another, and ports of the file before may still be closing. */
+/** Starts at a random port, because ports of the worker's previous test file may still be closing. */
 let offset = randomInt(PORTS_PER_WORKER);
 
 /**
- * An address `127.0.0.1:port` on which nobody listens, and that nobody else is given: no other worker of Vitest or
- * Jest, and in this process not before 1,000 others were.
+ * Returns an unused address `127.0.0.1:port`. No other Vitest or Jest worker gets the same port, and this process
+ * reuses it only after cycling through 1,000 ports.
  *
- * @throws Error when all of this worker's ports are taken
+ * @throws Error if all of this worker's ports are in use
  */
 export async function freeAddress(): Promise<string> {
   for (let tried = 0; tried < PORTS_PER_WORKER; tried += 1) {
@@ -30,7 +30,7 @@ export async function freeAddress(): Promise<string> {
   }
   const last = firstPort + PORTS_PER_WORKER - 1;
   throw new Error(
-    `All ports from ${firstPort} to ${last} are taken on 127.0.0.1; end what listens there`,
+    `All ports from ${firstPort} to ${last} are in use on 127.0.0.1. Stop the processes that listen on them`,
   );
 }
 
@@ -48,7 +48,7 @@ async function isFree(port: number): Promise<boolean> {
   return true;
 }
 
-/** Which of its workers the test runner says that this is; any number outside of one. */
+/** The test runner's number for this worker, or a random number outside a test runner. */
 function workerNumber(): number {
   const number = Number(process.env['VITEST_POOL_ID'] ?? process.env['JEST_WORKER_ID']);
   return Number.isInteger(number) && number > 0 ? number : randomInt(WORKERS);

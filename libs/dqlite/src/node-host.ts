@@ -1,9 +1,12 @@
-/** The interface of whatever runs a native dqlite node for us: a supervised child process, or this process in tests. */
+/**
+ * The interface of the host that runs a native dqlite node: a supervised child process, or the current process in
+ * tests.
+ */
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import type { NodeInfo } from './values.js';
 
-/** A key pair that this node shows to its peers, PEM encoded. */
+/** A PEM-encoded certificate and key that this node presents to its peers. */
 export interface TlsIdentity {
   readonly certificate: string;
   readonly privateKey: string;
@@ -13,22 +16,24 @@ export interface TlsIdentity {
  * How Raft traffic reaches the peers.
  *
  * - `tcp`: libdqlite listens on the node's address itself and dials its peers directly.
- * - `tls`: a TLS listener of our own on the node's address; plain dqlite inside (dqlite-protocol.md, "Connections").
- * - `tunnel`: no listener; sockets are handed in by the owner of the Core API port, and peers are dialled
- *   through their Core API (protocol.md, "Database tunnel").
+ * - `tls`: we run a TLS listener on the node's address, which carries plain dqlite (dqlite-protocol.md, "Connections").
+ * - `tunnel`: there is no listener. The owner of the Core API port passes sockets in, and peers are dialed through
+ *   their Core API (protocol.md, "Database tunnel").
  */
 export type NodeTransport =
   | { readonly kind: 'tcp' }
   | { readonly kind: 'tls'; readonly identity: TlsIdentity; readonly trusted: string }
   | ({ readonly kind: 'tunnel' } & TunnelTrust);
 
-/** What a node in `tunnel` mode believes; replaced as a whole by {@link NodeHost.updateTrust}. */
+/**
+ * The keys and trusted certificates of a node in `tunnel` mode. {@link NodeHost.updateTrust} replaces them all at once.
+ */
 export interface TunnelTrust {
-  /** Presented to peers when dialling: this member's server certificate. */
+  /** This member's server certificate, which it presents when it dials a peer. */
   readonly identity: TlsIdentity;
   /** Presented to peers that dial us: the cluster certificate. */
   readonly serving: TlsIdentity;
-  /** The cluster certificates (PEM) that a dialled peer may present; more than one during a rotation. */
+  /** The cluster certificates (PEM) that a dialed peer may present. There is more than one during a rotation. */
   readonly trustedServers: readonly string[];
   /** The certificates (PEM) of members whose connections are accepted. */
   readonly trustedPeers: readonly string[];
@@ -39,7 +44,7 @@ export interface TunnelTrust {
   readonly blockedAddresses?: readonly string[];
   /** @deprecated Use {@link blockedAddresses}. */
   readonly strangers?: readonly string[];
-  /** Where peers are dialled, by address, instead of at their address: what stands between members in a test. */
+  /** Maps a peer's address to the address to dial instead. Tests use it to put a proxy between members. */
   readonly routes?: Readonly<Record<string, string>>;
 }
 
@@ -50,13 +55,19 @@ export interface NodeStartOptions {
   readonly directory: string;
   readonly transport: NodeTransport;
   readonly failureDomain?: bigint;
-  /** Expected one-way latency, milliseconds, 1 to 3,600,000. Election timeout is 15 times it. Default 200: an election takes at most some 3 s, and a stall of the database process below that costs nothing. */
+  /**
+   * Expected one-way latency in milliseconds, from 1 to 3,600,000. The election timeout is 15 times this value. Default
+   * 200, which gives about 3 s, so a shorter stall of the database process does not make followers time out.
+   */
   readonly networkLatencyMs?: number;
-  /** Entries between two snapshots and entries kept after one. Default: what suits the size of the data at the start. */
+  /**
+   * The number of entries between snapshots, and the number kept after one. Default: derived from the data size at
+   * startup.
+   */
   readonly snapshot?: { readonly threshold: number; readonly trailing: number };
 }
 
-/** What libdqlite takes only when a node starts. */
+/** The settings that libdqlite accepts only when a node starts. */
 export type NodeChange = Pick<NodeStartOptions, 'failureDomain' | 'networkLatencyMs'>;
 
 export type NodeStatus = 'stopped' | 'starting' | 'running' | 'restarting' | 'stopping' | 'failed';
@@ -66,20 +77,32 @@ export interface NodeHost {
   readonly status: NodeStatus;
   /** Resolves when the node accepts connections. */
   start(options: NodeStartOptions, signal?: AbortSignal): Promise<void>;
-  /** A stream to the engine of the local node, whatever the transport. */
+  /** Opens a stream to the local node's engine, regardless of the transport. */
   dialLocal(signal: AbortSignal): Promise<Duplex>;
-  /** Takes over an inbound TCP socket whose ClientHello offered our ALPN name; `head` is what was read of it. */
+  /**
+   * Takes over an inbound TCP socket whose ClientHello offered our ALPN name. `head` holds the bytes that were already
+   * read.
+   */
   acceptRaw(socket: Socket, head: Buffer): void;
-  /** Takes over an inbound, already authenticated byte stream (a Go peer's upgraded connection). Ends when `peerCertificate` (PEM) loses trust. */
+  /**
+   * Takes over an inbound stream that is already authenticated: the upgraded connection of a Go member. The stream is
+   * closed if `peerCertificate` (PEM) is no longer trusted.
+   */
   acceptStream(stream: Duplex, peerCertificate: string): void;
-  /** Replaces keys and trust; connections of peers that are no longer trusted end within a second. */
+  /**
+   * Replaces the keys and trusted certificates. Connections of peers that are no longer trusted close within a second.
+   */
   updateTrust(trust: TunnelTrust): Promise<void>;
   /**
-   * Stops the running node and starts it again, changed. Meanwhile it is `restarting`. A rejection means that it goes on
-   * as it was, or does as soon as it can be started. A host without this method cannot change a node.
+   * Restarts the running node with changed settings. The status is `restarting` in the meantime. If this rejects, the
+   * node keeps its old settings, and runs with them as soon as it can start. A host without this method cannot change a
+   * node's settings.
    */
   restart?(change: NodeChange, signal: AbortSignal): Promise<void>;
-  /** Says whether the application is inside a transaction. A host that supervises this process is more patient then. */
+  /**
+   * Reports whether the application is inside a transaction. A host that supervises this process then allows it more
+   * time.
+   */
   reportTransaction?(isOpen: boolean): void;
   /** Drains clients, then stops the node. Idempotent. */
   stop(signal?: AbortSignal): Promise<void>;

@@ -1,4 +1,4 @@
-/** The one way in which these packages parse YAML. */
+/** The YAML parser that all these packages use. */
 import { parse, type ParseOptions, type SchemaOptions } from 'yaml';
 
 export type YamlOptions = Pick<ParseOptions, 'intAsBigInt'> & Pick<SchemaOptions, 'schema'>;

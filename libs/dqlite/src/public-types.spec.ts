@@ -14,7 +14,7 @@ import {
 } from './index.js';
 
 describe('values', () => {
-  it('are exact: identifiers are bigints, roles have names', () => {
+  it('use bigints for identifiers and names for roles', () => {
     expectTypeOf<NodeInfo['id']>().toEqualTypeOf<bigint>();
     expectTypeOf<NodeRole>().toEqualTypeOf<'voter' | 'stand-by' | 'spare'>();
     expectTypeOf<bigint>().toExtend<SqlValue>();
@@ -23,7 +23,7 @@ describe('values', () => {
 });
 
 describe('an application and its client', () => {
-  it('answer promises, and take signals', () => {
+  it('return promises and accept signals', () => {
     expectTypeOf<DqliteApp['client']>().parameter(0).toEqualTypeOf<string>();
     expectTypeOf<DqliteApp['client']>().returns.toEqualTypeOf<DqliteClient>();
     expectTypeOf<Awaited<ReturnType<DqliteClient['query']>>['rows'][number]>().toExtend<
@@ -35,7 +35,7 @@ describe('an application and its client', () => {
 });
 
 describe('errors', () => {
-  it('are told apart by their code', () => {
+  it('are distinguished by their code', () => {
     expectTypeOf<'NO_LEADER'>().toExtend<DqliteErrorCode>();
     expectTypeOf<'OTHER'>().not.toExtend<DqliteErrorCode>();
     const error: unknown = undefined;

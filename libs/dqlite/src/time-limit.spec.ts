@@ -13,13 +13,13 @@ function collect(): void {
 }
 
 describe('a time limit', () => {
-  it.each([2 ** 31, Infinity])('of %d ms does not pass at once', async (ms) => {
+  it.each([2 ** 31, Infinity])('of %d ms does not expire immediately', async (ms) => {
     const limit = timeLimit(ms);
     await once(timeLimit(20), 'abort');
     expect(limit.aborted).toBe(false);
   });
 
-  it('fires although only a combined signal refers to it and garbage is collected meanwhile', async () => {
+  it('fires even if only a combined signal refers to it during garbage collection', async () => {
     const other = new AbortController();
     const combine = () => AbortSignal.any([other.signal, timeLimit(200)]);
     const collecting = setInterval(collect, 20);

@@ -1,19 +1,19 @@
-/** An `AbortSignal` that surely fires after a time. */
+/** A timeout signal that is guaranteed to fire. */
 import { setTimeout } from './timers.js';
 
-/** The longest wait of a timer of Node, milliseconds, 24 days: one that is to wait longer fires at once. */
+/** The maximum delay of a Node timer, about 24 days. A timer with a longer delay fires immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** A limit in milliseconds as a timer takes it; 24 days stand for whatever is longer, `Infinity` too. */
+/** Clamps a timeout, including `Infinity`, to the maximum that a timer supports. */
 export function timerMs(ms: number): number {
   return Math.min(ms, MAX_TIMER_MS);
 }
 
 /**
- * As `AbortSignal.timeout`, which must not be used in combination with `AbortSignal.any`: Node 20 and 22 collect a
- * timeout that nothing but a combined signal refers to, and whoever waits for that then waits for ever.
+ * Like `AbortSignal.timeout`, but safe to combine with `AbortSignal.any`. Node 20 and 22 garbage-collect a timeout
+ * signal that only a combined signal refers to, and the combined signal then never fires.
  *
- * @param ms milliseconds; the pending timer does not keep the process alive
+ * @param ms the timeout in milliseconds; the pending timer does not keep the process alive
  * @returns a signal whose reason is a `TimeoutError`
  */
 export function timeLimit(ms: number): AbortSignal {

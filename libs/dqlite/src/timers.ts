@@ -42,7 +42,7 @@ export interface SleepOptions {
   readonly ref?: boolean;
 }
 
-/** `setTimeout` of `node:timers/promises`. */
+/** Like `setTimeout` from `node:timers/promises`. */
 export function sleep(ms: number, _value?: undefined, options: SleepOptions = {}): Promise<void> {
   return wait(ms, options);
 }

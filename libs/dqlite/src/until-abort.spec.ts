@@ -1,4 +1,4 @@
-/** Tests of waiting that an abort ends, whenever it comes. */
+/** An abort ends the wait, regardless of when it happens. */
 import { describe, expect, it } from 'vitest';
 import { untilAbort } from './until-abort.js';
 
@@ -12,7 +12,7 @@ describe('untilAbort', () => {
     await expect(untilAbort(Promise.reject(new Error('no')), signal)).rejects.toThrow('no');
   });
 
-  it('ends with an abort that comes while it waits', async () => {
+  it('resolves with false if the signal aborts during the wait', async () => {
     const controller = new AbortController();
     const wait = untilAbort(never, controller.signal);
     controller.abort();
@@ -20,7 +20,7 @@ describe('untilAbort', () => {
     await expect(wait).resolves.toBe(false);
   });
 
-  it('does not wait when the abort came before', async () => {
+  it('does not wait if the signal is already aborted', async () => {
     await expect(untilAbort(never, AbortSignal.abort())).resolves.toBe(false);
   });
 });

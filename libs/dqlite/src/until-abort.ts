@@ -1,11 +1,11 @@
-/** Waits for something, but not beyond an abort. */
+/** Waits for a promise, or until a signal aborts. */
 
 /**
- * Waits until `work` settles or `signal` aborts, also when it had aborted before. `work` is only no longer
- * waited for; a rejection that comes later is nobody's.
+ * Waits until `work` settles or `signal` aborts, and returns immediately if the signal is already aborted. An abort
+ * does not cancel `work`, and a later rejection is ignored.
  *
- * @returns whether `work` resolved; false when the abort came first
- * @throws what `work` rejects with
+ * @returns true if `work` resolved; false if the abort came first
+ * @throws the rejection of `work`
  */
 export async function untilAbort(work: Promise<unknown>, signal: AbortSignal): Promise<boolean> {
   let onAbort = (): void => undefined;
@@ -13,7 +13,7 @@ export async function untilAbort(work: Promise<unknown>, signal: AbortSignal): P
     onAbort = () => resolve(false);
   });
   signal.addEventListener('abort', onAbort, { once: true });
-  // An abort of the past fires no event.
+  // A signal that is already aborted fires no event.
   if (signal.aborted) onAbort();
   try {
     return await Promise.race([work.then(() => true), aborted]);

@@ -1,4 +1,4 @@
-/** The plain values that every part of the library speaks of: SQL values, nodes, roles, byte streams. */
+/** The basic types that the whole library shares: SQL values, nodes, roles and byte streams. */
 import type { Duplex } from 'node:stream';
 
 /**
@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
  */
 export type SqlValue = null | number | bigint | string | boolean | Date | Buffer;
 
-/** A text as its bytes in UTF-8, for who copies it and need not know what it says. */
+/** A TEXT value as raw UTF-8 bytes, for code that copies it without decoding it. */
 export class StoredText {
   constructor(readonly bytes: Uint8Array) {}
 
@@ -16,12 +16,12 @@ export class StoredText {
   }
 }
 
-/** A floating-point number also where it is a whole one, which a `number` would be sent as. */
+/** A number that is bound as REAL even if it is whole. A whole `number` is bound as INTEGER. */
 export class StoredReal {
   constructor(readonly value: number) {}
 }
 
-/** A value bound to a parameter. `Date` is sent as text in UTC, `boolean` as 0 or 1, `undefined` is refused. */
+/** A value bound to a parameter. `Date` is sent as text in UTC, and `boolean` as 0 or 1. `undefined` is rejected. */
 export type SqlParameter =
   | null
   | number
@@ -33,10 +33,13 @@ export type SqlParameter =
   | StoredText
   | StoredReal;
 
-/** What a node does in the Raft configuration: votes, follows the log, or holds neither (dqlite-protocol.md, "Requests"). */
+/**
+ * A node's role in the Raft configuration. A voter votes and replicates the log, a stand-by only replicates it, and a
+ * spare does neither (dqlite-protocol.md, "Requests").
+ */
 export type NodeRole = 'voter' | 'stand-by' | 'spare';
 
-/** A node as the Raft configuration knows it. */
+/** A node in the Raft configuration. */
 export interface NodeInfo {
   /** 64-bit identifier; exceeds 2^53. */
   readonly id: bigint;

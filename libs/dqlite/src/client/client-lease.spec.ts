@@ -1,4 +1,4 @@
-/** Leases whose statements are given in parallel, against a server that writes down what it is sent. */
+/** Concurrent statements on a lease, against a fake server that records its requests. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../transport/index.js';
 import { readRequest, response, wireValue } from '../wire/server-side.fixture.js';
@@ -10,9 +10,9 @@ const [BUSY, SQL_ERROR] = [5n, 1n];
 
 let server: ScriptedServer;
 let client: DqliteClient;
-/** What was sent since the first BEGIN. */
+/** The statements sent since the first BEGIN. */
 let sent: string[];
-/** A statement that within a transaction finds the database busy, however often it is repeated. */
+/** A statement that always gets BUSY inside a transaction. */
 let busy: string | undefined;
 let onSent: (sql: string) => void;
 
@@ -51,13 +51,13 @@ afterEach(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-/** Whether each statement of a group was run, or why not. */
+/** The outcome of each statement: `done`, or its error code. */
 async function outcomes(statements: readonly Promise<unknown>[]): Promise<unknown[]> {
   const settled = await Promise.allSettled(statements);
   return settled.map((one) => (one.status === 'fulfilled' ? 'done' : one.reason.code));
 }
 
-/** Inserts one row after the other, whatever becomes of the earlier ones. */
+/** Inserts the rows sequentially, and continues after errors. */
 async function insertAll(lease: ClientLease, values: readonly number[]): Promise<unknown[]> {
   const results: unknown[] = [];
   for (const value of values) {
@@ -66,8 +66,8 @@ async function insertAll(lease: ClientLease, values: readonly number[]): Promise
   return results;
 }
 
-describe('statements given in parallel to a transaction', () => {
-  it('are not sent behind its ROLLBACK when one of them fails', async () => {
+describe('concurrent statements in a transaction', () => {
+  it('are not sent after the ROLLBACK when one of them fails', async () => {
     let others: Promise<unknown[]> | undefined;
     await expect(
       client.transaction((tx) => {
@@ -85,7 +85,7 @@ describe('statements given in parallel to a transaction', () => {
     expect(sent.slice(-2)).toEqual(['INSERT INTO t VALUES (2)', 'ROLLBACK']);
   });
 
-  it('are not sent behind its COMMIT, one after the other', async () => {
+  it('are not sent after the COMMIT when they are issued sequentially', async () => {
     let late: Promise<unknown[]> | undefined;
     await client.transaction(async (tx) => {
       await tx.exec('INSERT INTO t VALUES (1)');
@@ -96,23 +96,26 @@ describe('statements given in parallel to a transaction', () => {
     expect(sent.at(-1)).toBe('COMMIT');
   });
 
-  it.each(['commit', 'rollback'] as const)('are refused when given behind its %s', async (end) => {
-    const lease = await client.acquire();
-    await lease.begin();
-    const ending = lease[end]();
-    const late = outcomes([
-      lease.exec('INSERT INTO t VALUES (1)'),
-      lease.query('INSERT INTO t VALUES (2) RETURNING n'),
-      lease.stream('SELECT 1').next(),
-    ]);
-    await ending;
+  it.each(['commit', 'rollback'] as const)(
+    'are rejected when they are issued after the %s',
+    async (end) => {
+      const lease = await client.acquire();
+      await lease.begin();
+      const ending = lease[end]();
+      const late = outcomes([
+        lease.exec('INSERT INTO t VALUES (1)'),
+        lease.query('INSERT INTO t VALUES (2) RETURNING n'),
+        lease.stream('SELECT 1').next(),
+      ]);
+      await ending;
 
-    expect(await late).toEqual(['TRANSACTION_ENDED', 'TRANSACTION_ENDED', 'TRANSACTION_ENDED']);
-    expect(sent).toEqual(['BEGIN IMMEDIATE', end.toUpperCase()]);
-    await lease.release();
-  });
+      expect(await late).toEqual(['TRANSACTION_ENDED', 'TRANSACTION_ENDED', 'TRANSACTION_ENDED']);
+      expect(sent).toEqual(['BEGIN IMMEDIATE', end.toUpperCase()]);
+      await lease.release();
+    },
+  );
 
-  it('are not repeated behind its ROLLBACK because the database was busy before', async () => {
+  it('are not retried after the ROLLBACK when they got BUSY', async () => {
     busy = 'INSERT INTO t VALUES (1)';
     const lease = await client.acquire();
     await lease.begin();
@@ -125,7 +128,7 @@ describe('statements given in parallel to a transaction', () => {
     await lease.release();
   });
 
-  it('belong to it also when they are given before its BEGIN is answered', async () => {
+  it('join the transaction when they are issued before BEGIN completes', async () => {
     const lease = await client.acquire();
 
     expect(await outcomes([lease.begin(), lease.exec('INSERT INTO t VALUES (1)')])).toEqual([
@@ -138,8 +141,8 @@ describe('statements given in parallel to a transaction', () => {
   });
 });
 
-describe('a lease that is released', () => {
-  it('leaves no BEGIN on the connection that it gives back', async () => {
+describe('a released lease', () => {
+  it('does not return a connection with an open transaction to the pool', async () => {
     const lease = await client.acquire();
     const given = outcomes([lease.exec('DELETE FROM t'), lease.begin()]);
     const released = new Promise<void>((resolve) => {
@@ -152,7 +155,7 @@ describe('a lease that is released', () => {
     expect(sent).toEqual([]);
   });
 
-  it('lets its connection serve the next one', async () => {
+  it('makes its connection available for reuse', async () => {
     await expect(
       client.transaction(async (tx) => {
         await tx.exec("INSERT INTO t VALUES ('duplicate')");

@@ -1,4 +1,4 @@
-/** A connection of the client in one user's hands: statements and transactions that belong together. */
+/** A connection that one caller uses exclusively, for statements and transactions that belong together. */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
@@ -19,42 +19,42 @@ import { retrying } from './leader/retry.js';
 import type { StatementOptions } from './leader/statement-options.js';
 import { classify, type Statement } from './sql/statement.js';
 
-/** What a lease needs of its client. */
+/** The lease's dependencies on its client. */
 export interface LeaseHost {
   readonly pool: LeaderPool;
-  /** The database's queue of writers. */
+  /** The client's write lock for this database. */
   readonly writers: FifoLock;
   readonly barrier: ReadBarrier;
   deadline(options: StatementOptions | undefined): Deadline;
   retried(error: DqliteError): void;
-  /** A transaction of the application has begun or ended. */
+  /** Called when an application transaction begins or ends. */
   transactionChanged(isOpen: boolean): void;
 }
 
 /**
- * Uses one connection until {@link release}. Outside of a transaction, what is safe to repeat is repeated, on another
- * connection if need be; within one, nothing is repeated but statements that found the database busy.
+ * Uses one connection until {@link release}. Outside a transaction, a statement is retried when that is safe, on
+ * another connection if necessary. Inside a transaction, a statement is retried only if the database was busy.
  *
- * From its first write until commit, rollback or release, a lease holds the database's write ticket, for which
- * other writers of this client wait.
+ * A lease holds the client's write lock from its first write until commit, rollback or release. Other writers of this
+ * client wait for that lock.
  */
 export class ClientLease {
   readonly #host: LeaseHost;
   #pooled: PooledConnection | undefined;
   #holdsWriteLock: boolean;
-  /** Whether the ticket was asked for in advance and outlives single statements. */
+  /** Whether the write lock was acquired with the lease, and is therefore kept between statements. */
   #keepsWriteLock: boolean;
   #isReleased = false;
-  /** Whether the last statement was given: nothing may follow it. */
+  /** Whether the final COMMIT was issued, after which all statements are rejected. */
   #isFinishing = false;
-  /** Statements given in parallel share one wait for the ticket and one for a connection. */
+  /** Concurrent statements share one wait for the write lock and one wait for a connection. */
   #pendingWriteLock: Promise<void> | undefined;
   #pendingConnection: Promise<PooledConnection> | undefined;
   #runningWrites = 0;
   readonly #isInternal: boolean;
   #isTransactionReported = false;
 
-  /** @internal Made by `DqliteClient.acquire`. */
+  /** @internal Created by `DqliteClient.acquire`. */
   constructor(
     host: LeaseHost,
     pooled: PooledConnection | undefined,
@@ -68,12 +68,12 @@ export class ClientLease {
     this.#keepsWriteLock = holdsWriteLock;
   }
 
-  /** Whether a transaction is open (or was ended by an error and still needs its rollback). */
+  /** Whether a transaction is open, or was aborted by an error and still needs a rollback. */
   get inTransaction(): boolean {
     return this.#status !== 'none';
   }
 
-  /** Begins a transaction; an immediate one (the default) takes its turn among the writers at once. */
+  /** Begins a transaction. An immediate transaction, the default, acquires the write lock first. */
   async begin(
     mode: 'immediate' | 'deferred' = 'immediate',
     options?: StatementOptions,
@@ -86,14 +86,14 @@ export class ClientLease {
     await this.exec('COMMIT', [], options);
   }
 
-  /** @internal Commits and accepts nothing from then on: what comes too late for the transaction must not commit by itself. */
+  /** @internal Commits and rejects all later statements, which would otherwise autocommit outside the transaction. */
   async commitAndFinish(options?: StatementOptions): Promise<void> {
     const committed = this.commit(options);
     this.#isFinishing = true;
     await committed;
   }
 
-  /** Undoes the transaction. Succeeds also when an error or the loss of the connection has undone it already. */
+  /** Rolls the transaction back. Also succeeds if an error or a lost connection has already rolled it back. */
   async rollback(options?: StatementOptions): Promise<void> {
     if (this.#pooled?.connection.closed === true) {
       this.#releaseConnection();
@@ -103,7 +103,7 @@ export class ClientLease {
     if (this.inTransaction) await this.exec('ROLLBACK', [], options);
   }
 
-  /** Runs one statement that yields no rows. */
+  /** Runs one statement that returns no rows. */
   async exec(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -145,7 +145,7 @@ export class ClientLease {
     );
   }
 
-  /** Runs one statement and yields its rows as they arrive; the deadline bounds each wait for more. */
+  /** Runs one statement and yields its rows as they arrive. The timeout applies to each wait for more rows. */
   stream(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -154,7 +154,7 @@ export class ClientLease {
     return rowsOf(this.streamParts(sql, parameters, options));
   }
 
-  /** {@link stream}, with as many rows at a time as arrive together. */
+  /** Like {@link stream}, but yields the rows in the chunks in which they arrive. */
   async *streamParts(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -166,7 +166,7 @@ export class ClientLease {
       return;
     }
     const deadline = this.#host.deadline(options);
-    // Until the first rows are here, nothing was seen, and the query may start over.
+    // The query can be retried until the first rows arrive, because the caller has not seen any yet.
     const { rows, first } = await this.#run(statement, deadline, options, async (session) => {
       const rows = session.stream(statement, parameters, deadline);
       return { rows, first: await rows.next() };
@@ -181,9 +181,10 @@ export class ClientLease {
   }
 
   /**
-   * Gives the connection back; an open transaction is rolled back. Idempotent, never throws.
+   * Returns the connection to the pool and rolls back any open transaction. Idempotent; never throws.
    *
-   * @param error why the work ended; the connection is then closed rather than kept
+   * @param error the error that ended the work. If it is not a `DqliteError` and no transaction is open, the connection
+   * is closed instead of reused.
    */
   async release(error?: unknown): Promise<void> {
     if (this.#isReleased) return;
@@ -207,12 +208,12 @@ export class ClientLease {
     return this.#pooled?.connection.transaction;
   }
 
-  /** A statement that waited, for the ticket or to be repeated, must not outlive the transaction to which it was given. */
+  /** A statement that waited for the write lock or for a retry must not run after its transaction has ended. */
   #requireTransaction(transaction: symbol, { address }: DqliteConnection): void {
     if (this.#transaction !== transaction) throw new DqliteError('TRANSACTION_ENDED', { address });
   }
 
-  /** Whether the connection carries something that another one would lack: a transaction, settings, temporary tables. */
+  /** Whether the connection has state that a replacement would lack: a transaction, settings or temporary tables. */
   get #isPinned(): boolean {
     return this.inTransaction || this.#pooled?.connection.isTainted === true;
   }
@@ -279,7 +280,7 @@ export class ClientLease {
     throw new DqliteError('CLOSED', { what: 'The lease' });
   }
 
-  /** The connection to use now; outside of a transaction, a lost connection is replaced. */
+  /** Returns the current connection. Outside a transaction, a lost connection is replaced. */
   async #connection(deadline: Deadline): Promise<DqliteConnection> {
     if (this.#isReleased) throw new DqliteError('CLOSED', { what: 'The lease' });
     if (this.#pooled?.connection.closed === true && !this.#isPinned) this.#releaseConnection();
@@ -304,7 +305,10 @@ export class ClientLease {
     }
   }
 
-  /** Outside of a transaction: the next attempt uses another connection if this one is done for. */
+  /**
+   * Discards the connection if the error made it unusable, so that the next attempt gets another. Not for use in a
+   * transaction.
+   */
   #discardIfLost(error: unknown): void {
     if (
       isDqliteError(
@@ -322,7 +326,7 @@ export class ClientLease {
     }
   }
 
-  /** The ticket goes to the next writer as soon as nothing is left uncommitted. */
+  /** Releases the write lock as soon as there are no uncommitted writes. */
   #afterStatement(kind: Statement['kind']): void {
     this.#reportTransaction();
     if (this.inTransaction) return;

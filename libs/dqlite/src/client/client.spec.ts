@@ -1,4 +1,4 @@
-/** The client against a real node: statements, values, transactions, the queue of writers, and the rules about statements. */
+/** The client against a real node: statements, values, transactions, the write lock and rejected statements. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DqliteClient } from './index.js';
 import { startCluster, supportsReturning, type TestCluster } from './node.fixture.js';
@@ -27,13 +27,13 @@ describe('values', () => {
     ['empty text', ''],
     ['bytes', Buffer.from([0, 1, 2, 255])],
     ['no bytes', Buffer.alloc(0)],
-  ])('%s comes back as it was', async (_, value) => {
+  ])('round-trips %s', async (_, value) => {
     const { rows } = await client.query('SELECT ?', [value]);
 
     expect(rows).toEqual([[value]]);
   });
 
-  it('reads DATETIME and BOOLEAN columns as the wire has them', async () => {
+  it('returns DATETIME and BOOLEAN columns as the protocol converts them', async () => {
     await client.exec('CREATE TABLE d (t DATETIME, b BOOLEAN)');
     const time = new Date('2024-02-29T12:34:56.789Z');
     await client.exec('INSERT INTO d VALUES (?, ?), (1709210096, 0), (NULL, NULL)', [time, true]);
@@ -48,7 +48,7 @@ describe('values', () => {
   });
 });
 
-it('lets a call take as long as it likes where its deadline is Infinity', async () => {
+it('does not time out a call whose deadline is Infinity', async () => {
   const wait = { deadlineMs: Infinity };
   const slow =
     'WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 500000) SELECT count(*) FROM c';
@@ -60,7 +60,7 @@ it('lets a call take as long as it likes where its deadline is Infinity', async 
 });
 
 describe('writers', () => {
-  it('take turns: 16 at once never see the database busy', async () => {
+  it('are serialized, so 16 concurrent writers never get BUSY', async () => {
     const results = await Promise.all(
       Array.from({ length: 16 }, async (_, writer) => {
         for (let i = 0; i < 20; i++) await client.exec('INSERT INTO t (v) VALUES (?)', [writer]);
@@ -74,7 +74,7 @@ describe('writers', () => {
     expect(client.stats.busy).toBe(0);
   });
 
-  it('whose parameters cannot be sent do not hold up those behind them', async () => {
+  it('with invalid parameters do not block the queue', async () => {
     const results = await Promise.allSettled(
       Array.from({ length: 5000 }, (_, i) =>
         client.exec('INSERT INTO t (v) VALUES (?)', [i < 4990 ? 'a\0b' : 'late']),
@@ -105,7 +105,7 @@ describe('writers', () => {
 
 describe('RETURNING', () => {
   it.skipIf(supportsReturning())(
-    'is refused without any effect if the server lacks it',
+    'is rejected without any effect if the server lacks it',
     async () => {
       const insert = "INSERT INTO t (v) VALUES ('r') RETURNING v";
       const rejected = {
@@ -148,7 +148,7 @@ describe('transactions', () => {
     expect((await client.query('SELECT n FROM tx')).rows).toEqual([[1]]);
   });
 
-  it('do not interleave, nor see what others have not committed', async () => {
+  it('do not interleave or see uncommitted writes', async () => {
     const writer = await client.acquire();
     await writer.begin();
     await writer.exec('INSERT INTO tx VALUES (10)');
@@ -165,7 +165,7 @@ describe('transactions', () => {
     ]);
   });
 
-  it('that read first and lose the race are run again', async () => {
+  it('are retried if they read first and then conflict with another write', async () => {
     let runs = 0;
     await client.transaction(
       async (tx) => {
@@ -180,7 +180,7 @@ describe('transactions', () => {
     expect((await client.query('SELECT n FROM tx WHERE n >= 20')).rows).toEqual([[20], [21]]);
   });
 
-  it('that may run only once report the lost race instead', async () => {
+  it('report the conflict instead if rerun is false', async () => {
     const run = client.transaction(
       async (tx) => {
         await tx.query('SELECT count(*) FROM tx');
@@ -193,7 +193,7 @@ describe('transactions', () => {
     await expect(run).rejects.toMatchObject({ code: 'BUSY_SNAPSHOT', retry: 'transaction' });
   });
 
-  it('take statements given in parallel', async () => {
+  it('accept concurrent statements', async () => {
     for (const mode of ['deferred', 'immediate'] as const) {
       await client.transaction(
         (tx) => Promise.all([35, 36, 37].map((n) => tx.exec('INSERT INTO tx VALUES (?)', [n]))),
@@ -206,7 +206,7 @@ describe('transactions', () => {
     expect(client.stats).toMatchObject({ waitingWriters: 0, usedConnections: 0 });
   });
 
-  it('can be nested by savepoints', async () => {
+  it('can be nested with savepoints', async () => {
     await client.transaction(async (tx) => {
       await tx.exec('SAVEPOINT a');
       await tx.exec('INSERT INTO tx VALUES (40)');
@@ -218,13 +218,13 @@ describe('transactions', () => {
     expect((await client.query('SELECT n FROM tx WHERE n >= 40')).rows).toEqual([[41]]);
   });
 
-  it('cannot be begun on the client itself, where each call may use another connection', async () => {
+  it('cannot be controlled by statements on the client, where each call may use a different connection', async () => {
     for (const sql of ['BEGIN', 'COMMIT', 'ROLLBACK', 'SAVEPOINT a']) {
       await expect(client.exec(sql)).rejects.toMatchObject({ code: 'STATEMENT_REFUSED' });
     }
   });
 
-  it('left open by a lease are rolled back at its release', async () => {
+  it('are rolled back when their lease is released', async () => {
     const lease = await client.acquire({ write: true });
     await lease.begin();
     await lease.exec('INSERT INTO tx VALUES (50)');
@@ -237,7 +237,7 @@ describe('transactions', () => {
 });
 
 describe('waiting', () => {
-  it('for the write ticket ends at the deadline and says what was waited for', async () => {
+  it('for the write lock times out with a message that names the database', async () => {
     const lease = await client.acquire({ write: true });
 
     await expect(
@@ -247,7 +247,7 @@ describe('waiting', () => {
     await client.exec('INSERT INTO t (v) VALUES (1)');
   });
 
-  it('for a connection does not block a writer that holds the ticket', async () => {
+  it('for a connection does not block the holder of the write lock', async () => {
     const small = cluster.client({ poolSize: 1 });
     const reader = await small.acquire();
 
@@ -261,7 +261,7 @@ describe('waiting', () => {
     await reader.release();
   });
 
-  it('ends at once for a signal', async () => {
+  it('ends immediately if the signal is aborted', async () => {
     const signal = AbortSignal.abort();
 
     await expect(client.query('SELECT 1', [], { signal })).rejects.toMatchObject({
@@ -270,7 +270,7 @@ describe('waiting', () => {
     });
   });
 
-  it('for a long statement can be cancelled, which frees the write lock', async () => {
+  it('for a long statement can be canceled, and writes continue', async () => {
     const cancel = new AbortController();
     const endless = client.query(
       'WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM r) SELECT i FROM r',
@@ -285,8 +285,8 @@ describe('waiting', () => {
   });
 });
 
-describe('several statements in one text', () => {
-  it('are run one after the other on one connection', async () => {
+describe('several statements in one string', () => {
+  it('run sequentially on one connection', async () => {
     await client.exec(`
       PRAGMA foreign_keys = OFF;
       CREATE TABLE m (a);
@@ -298,7 +298,7 @@ describe('several statements in one text', () => {
     expect((await client.query('PRAGMA foreign_keys')).rows).toEqual([[1]]);
   });
 
-  it('are all refused when one of them is', async () => {
+  it('are all rejected if one of them is unsafe', async () => {
     await expect(client.exec('CREATE TABLE never (a); VACUUM')).rejects.toMatchObject({
       code: 'STATEMENT_REFUSED',
     });
@@ -310,7 +310,7 @@ describe('several statements in one text', () => {
 });
 
 describe('a closed client', () => {
-  it('lets what is running finish, and refuses the rest', async () => {
+  it('lets running calls finish and rejects new ones', async () => {
     const closing = cluster.client();
     await closing.query('SELECT 1');
     const running = closing.exec('INSERT INTO t (v) VALUES (4)');

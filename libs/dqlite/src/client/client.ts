@@ -1,4 +1,4 @@
-/** The client of one replicated database: finds the leader, queues writers, and repeats what is safe to repeat. */
+/** The client for one replicated database. It finds the leader, serializes writers, and retries when that is safe. */
 import { DqliteError } from '../errors/index.js';
 import type { Dial, NodeInfo, SqlParameter } from '../values.js';
 import type { DumpedFile } from '../wire/index.js';
@@ -30,23 +30,26 @@ export interface DqliteClientOptions extends Pick<
   'attemptTimeoutMs' | 'staggerMs' | 'maxBackoffMs' | 'connection'
 > {
   readonly dial: Dial;
-  /** The members known now; asked again whenever the leader is searched. */
+  /** Returns the known members. Called for every leader search. */
   readonly servers: () => readonly Pick<NodeInfo, 'address' | 'role'>[];
   /** 1 to 200 letters, digits, `_`, `.` or `-`. */
   readonly database: string;
-  /** Connections in use at the same time, besides one for the writer. Default 8. Lower: readers wait. Higher: memory on the leader. */
+  /**
+   * Maximum number of connections in use, plus one for the writer. Default 8. A smaller pool makes readers wait; a
+   * larger one uses more memory on the leader.
+   */
   readonly poolSize?: number;
-  /** Milliseconds that a call may take when it names no deadline of its own. Default 20,000. */
+  /** Default timeout of a call, in milliseconds. Default 20,000. */
   readonly deadlineMs?: number;
   /**
-   * Silence of the leader, milliseconds, after which the other members are asked whether it still leads; where another
-   * one does, whoever waits for an answer of the silent one is told. Default 1000. Lower: more questions during slow
-   * statements. Higher: a leader that stands still holds its clients up longer.
+   * If the leader is silent for this many milliseconds, the client checks whether another member has become leader. If
+   * so, the requests pending on the old leader fail or are retried. Default 1000. A lower value causes more checks
+   * during slow statements; a higher value lets a hung leader block its clients for longer.
    */
   readonly silenceMs?: number;
   /**
-   * Single writes that wait for each other share a transaction, and with it the time that a commit takes; each has its own
-   * result. Makes a small table, `core_commits`. Default false.
+   * Batches queued single-statement writes into one transaction, so that they share the cost of a commit. Each write
+   * still has its own result. Creates a small table, `core_commits`. Default false.
    */
   readonly groupCommit?: boolean;
   /**
@@ -54,45 +57,45 @@ export interface DqliteClientOptions extends Pick<
    * ended with `SNAPSHOT_TOO_OLD`. Default 256 MiB.
    */
   readonly maxRetainedBytes?: number;
-  /** Called when a transaction of a lease that is not `internal` has begun, and when it has ended. */
+  /** Called when a transaction begins or ends on a lease that is not `internal`. */
   readonly onTransaction?: (isOpen: boolean) => void;
 }
 
 export interface AcquireOptions extends StatementOptions {
-  /** Take the write ticket before returning, rather than at the first write. Default false. */
+  /** Acquire the write lock with the lease instead of at the first write. Default false. */
   readonly write?: boolean;
 }
 
 export interface TransactionOptions extends StatementOptions {
-  /** Default `immediate`. A `deferred` one that reads first and then writes may have to run again. */
+  /** Default `immediate`. A `deferred` transaction that reads before it writes may have to be retried. */
   readonly mode?: 'immediate' | 'deferred';
-  /** Whether the function may be called again when its transaction certainly had no effect. Default true. */
+  /** Whether the callback may be called again if its transaction is known to have had no effect. Default true. */
   readonly rerun?: boolean;
 }
 
-/** Counters since the client was made, and the state of its queues. */
+/** The current state of the client's queues, and counters since it was created. */
 export interface ClientStats {
-  /** Connections that may be in use at the same time, besides the writer's. */
+  /** Maximum number of connections in use, not counting the writer's. */
   readonly poolSize: number;
   readonly idleConnections: number;
   readonly usedConnections: number;
   readonly waitingForConnection: number;
   readonly waitingWriters: number;
-  /** Attempts that were repeated because they certainly had no effect. */
+  /** Number of retried attempts. */
   readonly retries: number;
-  /** Of these, how many found the database busy: other members were writing. */
+  /** Number of retries caused by a busy database, which means that another member was writing. */
   readonly busy: number;
-  /** Writes of which nobody can tell whether they happened. */
+  /** Number of writes whose outcome is unknown. */
   readonly unknownOutcomes: number;
 }
 
-/** Time for those in the middle of something when the client closes, milliseconds. */
+/** How long running calls may continue after `close()`. */
 const CLOSE_GRACE_MS = 2000;
 
 /** All methods reject with a `DqliteError`. */
 export class DqliteClient {
   readonly database: string;
-  /** Milliseconds that a call may take when it names no deadline of its own. */
+  /** Default timeout of a call, in milliseconds. */
   readonly deadlineMs: number;
   readonly #pool: LeaderPool;
   readonly #connector: LeaderConnector;
@@ -160,8 +163,8 @@ export class DqliteClient {
   }
 
   /**
-   * Runs one statement that yields no rows, in a transaction of its own. Writers take turns. Of several statements in
-   * one text, each is run by itself on one connection, and the result is the last one's.
+   * Runs one statement that returns no rows, in its own transaction. Writes are serialized. If `sql` contains several
+   * statements, each runs separately on one connection, and the result is that of the last statement.
    */
   async exec(
     sql: string,
@@ -170,7 +173,7 @@ export class DqliteClient {
   ): Promise<ExecResult> {
     const statements = classifyAll(sql);
     if (statements.length > 1) return this.#script(statements, parameters, options);
-    // Only an empty string has no statement, and classify() rejects that.
+    // If `sql` contains no statement, classify() throws.
     const statement = statements[0] ?? classify(sql);
     const deadline = this.#deadline(options);
     if (this.#usesGroupCommit && GroupCommit.accepts(statement)) {
@@ -187,7 +190,7 @@ export class DqliteClient {
     });
   }
 
-  /** Runs one statement, in a transaction of its own, and collects its rows. */
+  /** Runs one statement in its own transaction and returns its rows. */
   async query(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -206,8 +209,8 @@ export class DqliteClient {
   }
 
   /**
-   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect. A write
-   * that only reads follow can share a group commit.
+   * Runs a write and the statements that follow it in one transaction. If one of them fails, none has an effect. A
+   * write that is followed only by reads can take part in a group commit.
    */
   async sequence(
     write: SqlStatement,
@@ -231,7 +234,7 @@ export class DqliteClient {
     });
   }
 
-  /** Runs one statement and yields its rows as they arrive; the deadline bounds each wait for more. */
+  /** Runs one statement and yields its rows as they arrive. The timeout applies to each wait for more rows. */
   stream(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -240,7 +243,7 @@ export class DqliteClient {
     return rowsOf(this.streamParts(sql, parameters, options));
   }
 
-  /** {@link stream}, with as many rows at a time as arrive together. */
+  /** Like {@link stream}, but yields the rows in the chunks in which they arrive. */
   async *streamParts(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -255,7 +258,7 @@ export class DqliteClient {
     }
   }
 
-  /** A connection of one's own, to be released by the caller. */
+  /** Leases a dedicated connection. The caller must release it. */
   async acquire(options: AcquireOptions = {}): Promise<ClientLease> {
     const deadline = this.#deadline(options);
     const write = options.write === true;
@@ -272,12 +275,13 @@ export class DqliteClient {
   }
 
   /**
-   * Calls `work` within a transaction, commits when it resolves and rolls back when it rejects.
+   * Calls `work` in a transaction. Commits if it resolves, and rolls back if it rejects.
    *
-   * When the transaction certainly had no effect (the leader changed, another writer came first), `work` is called
-   * again, within the deadline: it should do nothing but what it does through its lease. Switch that off with `rerun`.
+   * If the transaction is known to have had no effect, for example after a leader change or a write conflict, `work` is
+   * called again until the deadline. It should therefore have no side effects outside its lease. Set `rerun: false` to
+   * disable this.
    *
-   * @throws DqliteError OUTCOME_UNKNOWN when the answer to COMMIT was lost
+   * @throws DqliteError OUTCOME_UNKNOWN if the response to COMMIT was lost
    */
   async transaction<T>(
     work: (lease: ClientLease) => Promise<T>,
@@ -306,11 +310,11 @@ export class DqliteClient {
   }
 
   /**
-   * @internal For the moment in which the leader changes: lets what runs come to its end, and holds back what comes after
-   * it until the returned function is called; what writes, on all members. Otherwise results on their way would end old
-   * servers, and transactions would fail whose commit comes in that moment.
+   * @internal Quiesces the database for a leadership transfer. Waits for running calls to finish, then blocks this
+   * client's calls, and writes from all members, until the returned function is called. Without this, a result in
+   * transit could crash an old server, and a transaction that commits during the transfer would fail.
    *
-   * @throws DqliteError when somebody takes longer than `wait` allows; nobody is held back then
+   * @throws DqliteError if a running call outlasts `wait`; nothing stays blocked in that case
    */
   async hold(wait: WaitOptions): Promise<() => Promise<void>> {
     const deadline = this.#deadline(wait);
@@ -334,7 +338,7 @@ export class DqliteClient {
     }
   }
 
-  /** The files of the database, as they are on the leader. */
+  /** Returns the leader's copy of the database files. */
   async dump(options?: StatementOptions): Promise<readonly DumpedFile[]> {
     const deadline = this.#deadline(options);
     return this.#calls.attempts(deadline, options, async () => {
@@ -349,7 +353,7 @@ export class DqliteClient {
     });
   }
 
-  /** Refuses new work, lets what is running finish for up to 2 s, and closes all connections. Idempotent. */
+  /** Rejects new calls, gives running calls up to 2 s to finish, and closes all connections. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed === undefined) {
       this.#closed = new DqliteError('CLOSED', { what: `The client of '${this.database}'` });
@@ -360,7 +364,7 @@ export class DqliteClient {
     await this.#pool.drain(CLOSE_GRACE_MS);
   }
 
-  /** A statement in a transaction of its own; a writing one takes its turn first. */
+  /** Runs a statement in its own transaction. A write acquires the write lock first. */
   #run<T>(call: Call<T>): Promise<T> {
     const { statement, deadline } = call;
     this.#checkOpen();
@@ -373,7 +377,10 @@ export class DqliteClient {
     });
   }
 
-  /** Statements one after the other on one connection; repeated only while none of them was run. */
+  /**
+   * Runs the statements sequentially on one connection. The script as a whole is never retried once a statement has
+   * run.
+   */
   async #script(
     statements: readonly Statement[],
     parameters: readonly SqlParameter[],
@@ -381,8 +388,8 @@ export class DqliteClient {
   ): Promise<ExecResult> {
     if (parameters.length > 0) {
       throw new DqliteError('STATEMENT_REFUSED', {
-        statement: `A text of ${statements.length} statements`,
-        reason: 'parameters would all go to the first; send the statements one by one',
+        statement: `A string of ${statements.length} statements`,
+        reason: 'all parameters would be bound to the first one; send the statements separately',
       });
     }
     const lease = await this.acquire({
@@ -407,12 +414,12 @@ export class DqliteClient {
   }
 }
 
-/** A transaction that spans calls needs a connection of its own. */
+/** A transaction that spans several calls needs a dedicated connection. */
 function rejectTransactionControl({ kind, sql }: Statement): void {
   if (kind === 'begin' || kind === 'commit' || kind === 'rollback' || kind === 'savepoint') {
     throw new DqliteError('STATEMENT_REFUSED', {
       statement: sql,
-      reason: 'each call may use another connection; use transaction() or acquire()',
+      reason: 'each call may use a different connection; use transaction() or acquire()',
     });
   }
 }

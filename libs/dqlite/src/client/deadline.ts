@@ -1,25 +1,25 @@
-/** The end of a wait: a point in time and, if given, a signal. Cheap enough for every request. */
+/** A point in time with an optional abort signal. Cheap enough to create for every request. */
 import { performance } from 'node:perf_hooks';
 import { DqliteError } from '../errors/index.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 
-/** What every waiting call accepts. */
+/** The options of every call that can wait. */
 export interface WaitOptions {
-  /** Cancels the call. A request that is already on its way is cancelled by closing its connection. */
+  /** Cancels the call. If its request was already sent, the connection is closed. */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds from now until the call gives up. */
+  /** Timeout in milliseconds. */
   readonly deadlineMs?: number | undefined;
 }
 
 /**
- * Used where the caller gives no deadline, milliseconds: three elections at a latency of 200 ms. Lower: elections are not
- * survived. Higher: callers hang longer when the cluster is down.
+ * The default timeout: enough for three elections at a latency of 200 ms. With a lower value, calls fail during
+ * elections. With a higher value, callers hang longer when the cluster is down.
  */
 export const DEFAULT_DEADLINE_MS = 20_000;
 
 export class Deadline {
-  /** By `performance.now()`. */
+  /** On the `performance.now()` clock. */
   readonly at: number;
   readonly ms: number;
   readonly signal: AbortSignal | undefined;
@@ -38,7 +38,7 @@ export class Deadline {
     return this.signal?.aborted === true || this.remainingMs <= 0;
   }
 
-  /** Throws TIMEOUT or ABORTED if the wait is over. `what` is the subject of the message. */
+  /** Throws TIMEOUT or ABORTED if the deadline has expired. `what` is the subject of the error message. */
   check(what: string): void {
     if (this.isOver) throw this.error(what);
   }
@@ -49,14 +49,17 @@ export class Deadline {
       : new DqliteError('TIMEOUT', { what, ms: Math.ceil(this.ms) });
   }
 
-  /** A signal that fires at the end of this wait, for calls that know nothing else; `dispose` when done with it. */
+  /**
+   * Returns a signal that aborts when the deadline expires, for APIs that accept only signals. Call `dispose`
+   * afterwards.
+   */
   toSignal(): { readonly signal: AbortSignal; dispose(): void } {
     const controller = new AbortController();
     const dispose = this.onOver(() => controller.abort(this.signal?.reason));
     return { signal: controller.signal, dispose };
   }
 
-  /** Calls `end` once, at the end of this wait. @returns what disarms it, to be called when nothing waits any more */
+  /** Calls `end` once, when the deadline expires or the signal aborts. @returns a function that cancels the callback */
   onOver(end: () => void): () => void {
     const { signal } = this;
     const expire = (): void => {
@@ -73,7 +76,7 @@ export class Deadline {
     return disarm;
   }
 
-  /** Waits `ms`, but not beyond the end, where it throws. */
+  /** Sleeps for `ms`. Throws if the deadline expires first. */
   async pause(ms: number, what: string): Promise<void> {
     this.check(what);
     const { signal } = this;

@@ -1,4 +1,4 @@
-/** The queue of writers: order, hand-over, and those who give up. */
+/** Ordering, handoff, timeouts and cancellation. */
 import { describe, expect, it } from 'vitest';
 import { DqliteError } from '../errors/index.js';
 import { Deadline } from './deadline.js';
@@ -7,7 +7,7 @@ import { FifoLock } from './fifo-lock.js';
 const soon = (): Deadline => new Deadline({ deadlineMs: 60_000 });
 
 describe('FifoLock', () => {
-  it('serves those who wait in their order, and nobody overtakes them', async () => {
+  it('serves waiters in order and does not let a new caller overtake them', async () => {
     const lock = new FifoLock('Waiting');
     const order: number[] = [];
     expect(lock.tryAcquire()).toBe(true);
@@ -18,14 +18,14 @@ describe('FifoLock', () => {
     });
 
     lock.release();
-    expect(lock.tryAcquire()).toBe(false); // Handed over already.
+    expect(lock.tryAcquire()).toBe(false); // Already handed to the first waiter.
     await Promise.all(waiters);
 
     expect(order).toEqual([1, 2, 3]);
     expect(lock.taken).toBe(0);
   });
 
-  it('hands over within the release, not after it', () => {
+  it('hands the lock over synchronously in release()', () => {
     const lock = new FifoLock('Waiting');
     const order: string[] = [];
     const rejected = (error: DqliteError): never => {
@@ -41,24 +41,24 @@ describe('FifoLock', () => {
     expect(order).toEqual(['first', 'released', 'second', 'afterwards']);
   });
 
-  it('has as many places as it was given', () => {
+  it('allows as many holders as it has slots', () => {
     const lock = new FifoLock('Waiting', 2);
 
     expect([lock.tryAcquire(), lock.tryAcquire(), lock.tryAcquire()]).toEqual([true, true, false]);
   });
 
-  it('lets a waiter go at its deadline and serves the next', async () => {
-    const lock = new FifoLock('Waiting for the pen');
+  it('rejects a waiter at its deadline and serves the next', async () => {
+    const lock = new FifoLock('Waiting for the lock');
     lock.tryAcquire();
     const impatient = lock.acquire(new Deadline({ deadlineMs: 10 }));
     const patient = lock.acquire(soon());
 
-    await expect(impatient).rejects.toMatchObject({ code: 'TIMEOUT', message: /the pen/ });
+    await expect(impatient).rejects.toMatchObject({ code: 'TIMEOUT', message: /the lock/ });
     lock.release();
     await expect(patient).resolves.toBeUndefined();
   });
 
-  it('lets a waiter go when it is cancelled', async () => {
+  it('rejects a waiter that is canceled', async () => {
     const lock = new FifoLock('Waiting');
     lock.tryAcquire();
     const controller = new AbortController();
@@ -71,7 +71,7 @@ describe('FifoLock', () => {
     expect(lock.taken).toBe(0);
   });
 
-  it('rejects everybody when it is closed', async () => {
+  it('rejects current and future waiters when it is closed', async () => {
     const lock = new FifoLock('Waiting');
     lock.tryAcquire();
     const waiter = lock.acquire(soon());

@@ -1,9 +1,9 @@
-/** A lock, or a number of equal places, whose waiters are served in the order in which they came. */
+/** A lock or counting semaphore that serves waiters in FIFO order. */
 import { DqliteError } from '../errors/index.js';
 import type { Deadline } from './deadline.js';
 import { Watchdog } from './watchdog.js';
 
-/** Somebody's place in the queue. */
+/** An entry in the queue. */
 export interface Waiter {
   readonly deadline: Deadline;
   readonly onAbort: (() => void) | undefined;
@@ -20,25 +20,25 @@ export class FifoLock {
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
 
   /**
-   * @param what subject of the message when a wait ends without the lock
-   * @param places how many may hold it at the same time
+   * @param what the subject of the error message for a timeout or an abort
+   * @param slots the maximum number of concurrent holders
    */
   constructor(what: string, slots = 1) {
     this.#what = what;
     this.#slots = slots;
   }
 
-  /** How many hold the lock. */
+  /** The number of holders. */
   get taken(): number {
     return this.#taken;
   }
 
-  /** How many wait for the lock. */
+  /** The number of waiters. */
   get waiting(): number {
     return this.#waiters.size;
   }
 
-  /** Takes the lock if it is free; nobody waits then. */
+  /** Acquires the lock if it is free. A free lock has no waiters, so this cannot overtake one. */
   tryAcquire(): boolean {
     if (this.#taken >= this.#slots || this.#closed !== undefined) return false;
     this.#taken++;
@@ -48,17 +48,17 @@ export class FifoLock {
   /**
    * Waits for the lock.
    *
-   * @throws DqliteError TIMEOUT or ABORTED at the end of `deadline`, or the error of {@link close}
+   * @throws DqliteError TIMEOUT or ABORTED when `deadline` expires, or the error passed to {@link close}
    */
   acquire(deadline: Deadline): Promise<void> {
     return new Promise((resolve, reject) => this.request(deadline, resolve, reject));
   }
 
   /**
-   * As {@link acquire}, for those who must not lose time: `granted` is called at once when the lock is free, and
-   * otherwise from within the {@link release} that hands it over.
+   * Like {@link acquire}, but without the delay of a promise. `granted` is called synchronously, either now if the lock
+   * is free, or from the {@link release} that hands it over.
    *
-   * @returns the place of one who has to wait
+   * @returns the queue entry, if the caller has to wait
    */
   request(
     deadline: Deadline,
@@ -87,7 +87,7 @@ export class FifoLock {
     return waiter;
   }
 
-  /** Gives up a place in the queue without a word to its owner. */
+  /** Removes a waiter from the queue without calling its callbacks. */
   withdraw(waiter: Waiter): void {
     if (this.#waiters.has(waiter)) this.#remove(waiter);
   }
@@ -103,7 +103,7 @@ export class FifoLock {
     this.#watchdog.stop();
   }
 
-  /** Rejects those who wait and everybody who comes later; the holder keeps the lock. */
+  /** Rejects current and future waiters. The holder keeps the lock. */
   close(error: DqliteError): void {
     this.#closed ??= error;
     this.#watchdog.stop();

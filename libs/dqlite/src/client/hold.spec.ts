@@ -1,4 +1,4 @@
-/** Clients that are held back while the leader changes, on real nodes. */
+/** Quiescing clients for a leadership transfer, on real nodes. */
 import { afterEach, expect, it } from 'vitest';
 import { dialTcp } from '../transport/index.js';
 import { LeaderConnector } from './index.js';
@@ -10,7 +10,7 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-it('holds back the users of a client, and writers everywhere, until they may go on', async () => {
+it('blocks the calls of one client, and the writes of all clients, until it is released', async () => {
   cluster = await startCluster(1);
   const [held, other] = [cluster.client(), cluster.client()];
   await held.exec('CREATE TABLE t (n)');
@@ -32,7 +32,7 @@ it('holds back the users of a client, and writers everywhere, until they may go 
   expect((await other.query('SELECT n FROM t ORDER BY n')).rows).toEqual([[1], [2]]);
 });
 
-it('waits for those who are in the middle of something, and lets all go on when that takes too long', async () => {
+it('waits for running calls, and unblocks the client if that times out', async () => {
   cluster = await startCluster(1);
   const client = cluster.client();
   await client.exec('CREATE TABLE t (n)');
@@ -52,7 +52,7 @@ it('waits for those who are in the middle of something, and lets all go on when 
   expect((await client.query('SELECT n FROM t')).rows).toEqual([[1]]);
 });
 
-it('spares transactions the loss of their leader', async () => {
+it('keeps transactions from failing during a leadership transfer', async () => {
   cluster = await startCluster(3, STEADY);
   const [held, other] = [cluster.client(), cluster.client()];
   await held.exec('CREATE TABLE t (n)');

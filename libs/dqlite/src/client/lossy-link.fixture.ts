@@ -1,16 +1,19 @@
-/** A link between a client and its nodes that loses one COMMIT, or the answer to it, or holds that answer back. */
+/** A proxy between a client and its nodes. It can drop a COMMIT, drop its response, or delay the response. */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { dialTcp } from '../transport/index.js';
 import type { Dial } from '../values.js';
 
-/** What happens to the next COMMIT that comes by: lost before the node sees it, or with its answer. */
+/** Which message of the next COMMIT to drop. */
 export type Loss = 'request' | 'response';
 
 export interface LossyLink extends AsyncDisposable {
   readonly dial: Dial;
-  /** Resolves when the next COMMIT was lost, and its connection with it. */
+  /** Drops the next COMMIT or its response, closes that connection, and then resolves. */
   lose(what: Loss): Promise<void>;
-  /** Keeps the answer to the next COMMIT until the returned function is called. Resolves when it has come. */
+  /**
+   * Holds the response to the next COMMIT until the returned function is called. Resolves when the response has
+   * arrived.
+   */
   hold(): Promise<() => void>;
   /** Closes all connections. */
   disconnect(): void;
@@ -23,7 +26,7 @@ export async function lossyLink(): Promise<LossyLink> {
   let atCommit: Interceptor | undefined;
   const server = createServer((client) => {
     client.once('data', (first) => {
-      // The address of the node comes before everything else.
+      // The first line is the address of the node.
       const end = first.indexOf('\n');
       const node = join(first.subarray(0, end).toString());
       track(client, node);

@@ -1,4 +1,4 @@
-/** Real nodes over plain TCP for the tests of the client. */
+/** Real nodes over plain TCP, for client tests. */
 import {
   DqliteNode,
   BOOTSTRAP_ID,
@@ -21,13 +21,13 @@ export interface TestCluster extends AsyncDisposable {
   readonly servers: () => readonly NodeInfo[];
   client(options?: Partial<DqliteClientOptions>): DqliteClient;
   connect(index?: number): Promise<DqliteConnection>;
-  /** Stops the node that leads now. */
+  /** Stops the current leader. */
   stopLeader(): Promise<void>;
-  /** Stops all others. */
+  /** Stops every node except the leader. */
   stopFollowers(): Promise<void>;
 }
 
-/** Whether the library of these nodes sends the rows of a write. */
+/** Whether the loaded library supports RETURNING. */
 export function supportsReturning(): boolean {
   const { name, version } = findLibrary().profile;
   const isBefore = (other: string): boolean =>
@@ -35,18 +35,18 @@ export function supportsReturning(): boolean {
   return name === 'libdqlite' && (isBefore('1.15') || !isBefore('1.18.2'));
 }
 
-/** How a write with RETURNING ends on these nodes: `ok`, or the code of its error. */
+/** The expected outcome of a write with RETURNING on this library: `ok`, or an error code. */
 export function returningOutcome(): string {
   return supportsReturning() ? 'ok' : 'STATEMENT_REFUSED';
 }
 
-/** Of nodes that a busy machine does not keep from each other long enough for an election. */
+/** Node options with an election timeout that is long enough to avoid spurious elections on a busy machine. */
 export const STEADY = { networkLatencyMs: 200 } as const;
 
 /**
- * Starts `size` voters in this process. Dispose of it to stop them and delete their files.
+ * Starts `size` voters in this process. Disposing of the cluster stops them and deletes their files.
  *
- * @param more their options; they elect quickly, unless they are {@link STEADY}
+ * @param more node options. Election timeouts are short unless you pass {@link STEADY}.
  */
 export async function startCluster(
   size: number,

@@ -1,4 +1,4 @@
-/** The rules that the client keeps (dqlite-protocol.md, "Rules"), on a real node: it must still be there afterwards. */
+/** The client's rules (dqlite-protocol.md, "Rules"), on a real node, which must survive each test. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type DqliteError, isDqliteError } from '../errors/index.js';
 import type { DqliteClient } from './index.js';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-/** Writes and reads: what a node that was damaged could not do. */
+/** Writes and runs an integrity check, which a damaged node would fail. */
 async function expectHealthy(): Promise<void> {
   await client.exec('CREATE TABLE IF NOT EXISTS alive (n)');
   await client.exec('INSERT INTO alive VALUES (1)');
@@ -58,7 +58,7 @@ describe('rule 3: every connection is warmed up', () => {
   });
 });
 
-describe('rule 4: writes that yield rows', () => {
+describe('rule 4: writes that return rows', () => {
   it.each([
     ['query', () => client.query("INSERT INTO t (v) VALUES ('a') RETURNING v")],
     ['exec', () => client.exec("INSERT INTO t (v) VALUES ('b') RETURNING v")],
@@ -79,7 +79,7 @@ describe('rule 4: writes that yield rows', () => {
         }
       },
     ],
-  ])('are replicated, or refused if the server lacks RETURNING: %s', async (_, write) => {
+  ])('are replicated, or rejected if the server lacks RETURNING: %s', async (_, write) => {
     const outcome = await write().then(
       () => 'ok',
       ({ code }: DqliteError) => code,
@@ -93,7 +93,7 @@ describe('rule 4: writes that yield rows', () => {
     await expectHealthy();
   });
 
-  it('are undone whole when they fail', async () => {
+  it('are rolled back completely when they fail', async () => {
     await client.exec("INSERT INTO t (v) VALUES ('dup')");
 
     await expect(
@@ -107,7 +107,7 @@ describe('rule 4: writes that yield rows', () => {
     await expectHealthy();
   });
 
-  it('are refused once an error has ended the transaction around them', async () => {
+  it('are rejected after an error has aborted their transaction', async () => {
     const lease = await client.acquire();
     await lease.begin();
     await expect(lease.exec("INSERT OR ROLLBACK INTO t (v) VALUES ('dup')")).rejects.toMatchObject({
@@ -125,7 +125,7 @@ describe('rule 4: writes that yield rows', () => {
   });
 });
 
-describe('rule 5: refused statements', () => {
+describe('rule 5: unsafe statements', () => {
   it.each([
     ['VACUUM'],
     ["ATTACH 'x' AS y"],
@@ -137,7 +137,7 @@ describe('rule 5: refused statements', () => {
     await expectHealthy();
   });
 
-  it('a setting does not follow the connection to its next user', async () => {
+  it('a setting does not leak to the next user of the connection', async () => {
     const lease = await client.acquire();
     await lease.exec('PRAGMA foreign_keys = OFF');
     expect((await lease.query('PRAGMA foreign_keys')).rows).toEqual([[0]]);
@@ -178,15 +178,15 @@ describe('rule 6: parameters', () => {
     expect(rows).toEqual([[(254 * 255) / 2]]);
   });
 
-  it.each([[[]], [[1, 2, 3]]])('%j are refused where two are needed', async (values) => {
+  it.each([[[]], [[1, 2, 3]]])('%j are rejected if two are expected', async (values) => {
     await expect(client.query('SELECT ?, ?', values)).rejects.toMatchObject({
       code: 'PARAMETER_COUNT',
     });
   });
 });
 
-describe('rule 9: a failure behind half a result', () => {
-  it('has its own code and text, and the connection lives on', async () => {
+describe('rule 9: a failure after a partial result', () => {
+  it('reports its code and message, and the connection stays usable', async () => {
     const lease = await client.acquire();
     await expect(
       lease.query(
@@ -213,14 +213,14 @@ describe('rule 13: results in many parts', () => {
   const MANY =
     'WITH RECURSIVE r(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM r WHERE i < 50000) SELECT i FROM r';
 
-  it('arrive whole', async () => {
+  it('arrive completely', async () => {
     const { rows } = await client.query(MANY);
 
     expect(rows).toHaveLength(50_000);
     expect(rows[49_999]).toEqual([50_000]);
   });
 
-  it('can be left in the middle, outside and inside of a transaction', async () => {
+  it('can be abandoned midway, outside and inside a transaction', async () => {
     for await (const { row } of client.stream(MANY)) if (row[0] === 100) break;
 
     await client.transaction(async (tx) => {
@@ -232,7 +232,7 @@ describe('rule 13: results in many parts', () => {
     await expectHealthy();
   });
 
-  it('do not lock up a loop that uses the same connection', async () => {
+  it('do not deadlock a loop that uses the same connection', async () => {
     const lease = await client.acquire();
     let sum = 0;
     for await (const { row } of lease.stream(MANY)) {
@@ -247,7 +247,7 @@ describe('rule 13: results in many parts', () => {
 });
 
 describe('prepared statements', () => {
-  it('see columns that were added, also through another client (D.7)', async () => {
+  it('see columns that another client has added', async () => {
     await client.exec('CREATE TABLE s (a)');
     await client.exec('INSERT INTO s VALUES (1)');
     for (let i = 0; i < 3; i++) await client.query('SELECT * FROM s');
@@ -258,7 +258,7 @@ describe('prepared statements', () => {
     expect((await client.query('SELECT a FROM s')).rows).toEqual([[1]]);
   });
 
-  it('are forgotten beyond a hundred, and the older ones still work', async () => {
+  it('are evicted beyond a hundred, and still work afterwards', async () => {
     const lease = await client.acquire();
     for (let round = 0; round < 3; round++) {
       for (let i = 0; i < 150; i++) {
@@ -269,8 +269,8 @@ describe('prepared statements', () => {
   });
 });
 
-describe('big values', () => {
-  it('arrive, and their connection is not kept', async () => {
+describe('large values', () => {
+  it('arrive, and their connection is not reused', async () => {
     const { rows } = await client.query('SELECT zeroblob(5000000)');
 
     expect(rows[0]?.[0]).toHaveLength(5_000_000);
@@ -280,7 +280,7 @@ describe('big values', () => {
   });
 });
 
-describe('the files of the database', () => {
+describe('the database files', () => {
   it('can be dumped', async () => {
     const files = await client.dump();
 

@@ -1,16 +1,16 @@
-/** A peer that misbehaves on purpose: answers what a real node cannot be made to answer. */
+/** A fake server, for responses that a real node cannot be made to send. */
 import { createServer, type Socket, type AddressInfo } from 'node:net';
 import { dialTcp } from '../transport/index.js';
 import { DqliteConnection } from './index.js';
 
 export interface ScriptedServer extends AsyncDisposable {
   readonly address: string;
-  /** How many requests arrived. */
+  /** The number of requests received. */
   readonly requests: () => number;
   connect(): Promise<DqliteConnection>;
 }
 
-/** Calls `respond` for each request with its type byte and its bytes; what it returns is sent back. */
+/** Calls `respond` for each request with its type and its frame, and sends back the returned bytes. */
 export async function scriptedServer(
   respond: (type: number, count: number, socket: Socket, frame: Buffer) => Buffer | undefined,
 ): Promise<ScriptedServer> {

@@ -55,20 +55,23 @@ afterAll(async () => {
 describe.each(Object.entries(WRITES))('%s that has been committed', (name, write) => {
   // The retry of an idempotent write fails too: it is aborted, finds the client closed, or violates the constraint.
   describe.each([false, true])('with idempotent: %s', (idempotent) => {
-    it.each(Object.entries(INTERRUPTIONS))('is unknown after %s', async (how, interrupt) => {
-      const key = `${name} ${idempotent} ${how}`;
-      const client = cluster.client({ dial: link.dial });
-      const cancel = new AbortController();
-      const committed = link.hold();
-      const writing = write(client, key, { signal: cancel.signal, idempotent });
-      const failure = writing.catch((error: unknown) => error);
-      await committed;
+    it.each(Object.entries(INTERRUPTIONS))(
+      'has an unknown outcome after %s',
+      async (how, interrupt) => {
+        const key = `${name} ${idempotent} ${how}`;
+        const client = cluster.client({ dial: link.dial });
+        const cancel = new AbortController();
+        const committed = link.hold();
+        const writing = write(client, key, { signal: cancel.signal, idempotent });
+        const failure = writing.catch((error: unknown) => error);
+        await committed;
 
-      await interrupt({ client, cancel });
+        await interrupt({ client, cancel });
 
-      expect(await failure).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' });
-      const stored = await cluster.client().query('SELECT k FROM t WHERE k = ?', [key]);
-      expect(stored.rows).toEqual([[key]]);
-    });
+        expect(await failure).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' });
+        const stored = await cluster.client().query('SELECT k FROM t WHERE k = ?', [key]);
+        expect(stored.rows).toEqual([[key]]);
+      },
+    );
   });
 });

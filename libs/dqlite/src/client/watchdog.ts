@@ -1,4 +1,7 @@
-/** One timer for many deadlines that are nearly never reached: it is armed for the earliest and re-armed only when it fires. */
+/**
+ * One timer for many deadlines that rarely expire. It is armed for the earliest deadline, and is not rearmed when a
+ * wait completes.
+ */
 import { performance } from 'node:perf_hooks';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
@@ -8,18 +11,18 @@ export class Watchdog {
   #armedFor = Number.POSITIVE_INFINITY;
   readonly #expire: (now: number) => number;
 
-  /** @param expire ends whatever is due at `now` and returns the next deadline, or Infinity */
+  /** @param expire handles the deadlines that have expired at `now`, and returns the next one, or Infinity */
   constructor(expire: (now: number) => number) {
     this.#expire = expire;
   }
 
-  /** Makes sure that `expire` is called soon after `at` (by `performance.now()`). */
+  /** Ensures that `expire` is called soon after `at`, on the `performance.now()` clock. */
   watch(at: number): void {
     if (at >= this.#armedFor) return;
     if (this.#timer !== undefined) clearTimeout(this.#timer);
     this.#armedFor = at;
     this.#timer = setTimeout(this.#fire, timerMs(Math.max(0, at - performance.now()) + 1));
-    // Whoever waits holds something that keeps the process alive, or nothing needs to.
+    // A waiting caller has a socket that keeps the process alive, so the timer need not.
     this.#timer.unref();
   }
 

@@ -1,4 +1,4 @@
-/** The replicated engine: one database of a dqlite cluster, through its client. */
+/** The replicated engine: one database in a dqlite cluster, accessed through a client. */
 import type { ClientLease, DqliteClient } from '../client/index.js';
 import { DqliteError } from '../errors/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
@@ -18,11 +18,11 @@ import { rewrite, type RewriteContext } from './rewrites/rewrites.js';
 import { hasConvertedValues, type StoredColumns, StoredValues } from './rewrites/stored-values.js';
 
 export interface DqliteEngineOptions {
-  /** The client of the database; the engine closes it. Pool size and deadline are its. */
+  /** The client for the database. It determines the pool size and the default timeout. Closing the engine closes it. */
   readonly client: DqliteClient;
 }
 
-/** Whatever of the client runs statements: the client itself, or a lease. */
+/** Runs statements: the client itself, or a lease. */
 type Runner = Pick<DqliteClient | ClientLease, 'exec' | 'query' | 'sequence' | 'streamParts'>;
 
 export class DqliteEngine implements SqlEngine {
@@ -47,7 +47,7 @@ export class DqliteEngine implements SqlEngine {
     return this.client.deadlineMs;
   }
 
-  /** @throws DqliteError `NO_LEADER` and what else keeps the client from reaching the database */
+  /** @throws DqliteError `NO_LEADER`, or any other error that keeps the client from reaching the database */
   async open(options?: SqlCallOptions): Promise<void> {
     await this.client.query('SELECT 1', [], options);
     this.opened = true;
@@ -125,7 +125,10 @@ class DqliteLease implements SqlConnection {
     return this.endTransaction(() => this.lease.release(error));
   }
 
-  /** While a transaction changes the schema, it sees another one than everybody else; both were remembered. */
+  /**
+   * A transaction that changes the schema sees a different schema than other connections, and lookups against both may
+   * have been cached.
+   */
   private async endTransaction(end: () => Promise<void>): Promise<void> {
     try {
       await end();

@@ -1,26 +1,27 @@
-/** What the data source needs from a database: one interface, implemented over dqlite and over sqlite3. */
+/** The database interface that the data source uses. It is implemented on dqlite and on sqlite3. */
 import type { ClientStats, Consistency, SqlStatement } from '../client/index.js';
 import type { SqlParameter, SqlValue } from '../values.js';
 
-/** Limits of one call. The default deadline is the engine's. */
+/** Options for one call. The engine supplies the default timeout. */
 export interface SqlCallOptions {
   /** Cancels the call; a statement that is already running is interrupted. */
   readonly signal?: AbortSignal;
-  /** Milliseconds after which the call is given up, waiting for a connection or for other writers included. */
+  /** Timeout in milliseconds, including the wait for a connection or for other writers. */
   readonly deadlineMs?: number;
   /**
-   * What a statement outside of a transaction, or a transaction that begins, may miss. Default `leader`.
-   * The embedded engine, with its single copy, is always linearizable.
+   * The consistency level of a statement outside a transaction, or of a transaction that is beginning. Default
+   * `leader`. The embedded engine has a single copy of the data, and is always linearizable.
    */
   readonly consistency?: Consistency;
   /**
-   * Values as they are stored, whatever their columns are declared as. Default false: dqlite's protocol makes booleans
-   * and dates of those in columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP. The embedded engine never does.
+   * Return values as they are stored, regardless of the declared column type. Default false: the dqlite protocol
+   * converts values in columns declared BOOLEAN, DATE, DATETIME or TIMESTAMP to booleans and dates. The embedded engine
+   * never converts.
    */
   readonly asStored?: boolean;
   /**
-   * For the daemon's own short work: it uses reserved connections, and its transaction may be ended after a few seconds
-   * of silence. Default false.
+   * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
+   * after a few idle seconds. Default false.
    */
   readonly internal?: boolean;
 }
@@ -37,11 +38,11 @@ export interface SqlRunOptions extends SqlCallOptions {
 }
 
 export interface SqlAcquireOptions extends SqlCallOptions {
-  /** Wait for the right to write as well, and hold it until the connection is released. */
+  /** Also acquire the write lock, and hold it until the connection is released. */
   readonly write?: boolean;
 }
 
-/** The outcome of one statement. */
+/** The result of one statement. */
 export interface SqlResult {
   /** Names of the result columns; empty for statements without a result, and on sqlite3 for a result without rows. */
   readonly columns: readonly string[];
@@ -58,24 +59,24 @@ export interface SqlResult {
 export type SqlRow = Record<string, SqlValue>;
 
 /**
- * How a transaction begins. `immediate` takes the right to write at once, so that it can neither meet
- * another writer nor have to be run again; `deferred` is for transactions that only read.
+ * How a transaction begins. `immediate` acquires the write lock first, so the transaction cannot conflict with another
+ * writer and be retried for that reason. Use `deferred` for read-only transactions.
  */
 export type TransactionMode = 'immediate' | 'deferred';
 
-/** Something that runs single statements. */
+/** Runs single statements. */
 export interface SqlExecutor {
   /**
    * Runs one statement.
    *
-   * @throws DqliteError: `CONSTRAINT`, `SQL`, `TIMEOUT`, `ABORTED`, `OUTCOME_UNKNOWN` and what else the engine meets
+   * @throws DqliteError `CONSTRAINT`, `SQL`, `TIMEOUT`, `ABORTED`, `OUTCOME_UNKNOWN`, or an engine-specific code
    */
   run(
     sql: string,
     parameters?: readonly SqlParameter[],
     options?: SqlRunOptions,
   ): Promise<SqlResult>;
-  /** The rows of a reading statement, one at a time and with bounded memory. Leaving the loop early ends the statement. */
+  /** Yields the rows of a query one at a time, with bounded memory. Leaving the loop early cancels the statement. */
   stream(
     sql: string,
     parameters?: readonly SqlParameter[],
@@ -88,28 +89,31 @@ export interface SqlConnection extends SqlExecutor {
   readonly inTransaction: boolean;
   begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void>;
   commit(options?: SqlCallOptions): Promise<void>;
-  /** Ends the transaction without effect; also when the database has already ended it. */
+  /** Rolls the transaction back. Also succeeds if the database has already aborted it. */
   rollback(options?: SqlCallOptions): Promise<void>;
-  /** Gives the connection back; an open transaction is rolled back. With `error` the connection is thrown away. Idempotent. */
+  /**
+   * Returns the connection to the pool and rolls back any open transaction. With `error`, the connection may be
+   * discarded. Idempotent.
+   */
   release(error?: Error): Promise<void>;
 }
 
-/** The state of an engine's pool and queues now, and what it has counted since it was made. */
+/** The current state of an engine's pool and queues, and its counters since it was created. */
 export type SqlEngineStats = ClientStats;
 
 /**
- * A database with a pool. Statements run by the engine itself are transactions of their own, on any connection.
- * Foreign keys are enforced on every connection.
+ * A database with a connection pool. A statement run on the engine itself uses any connection and has its own
+ * transaction. Foreign keys are enforced on every connection.
  */
 export interface SqlEngine extends SqlExecutor {
   readonly name: 'dqlite' | 'sqlite';
   readonly isOpen: boolean;
   readonly stats: SqlEngineStats;
-  /** Milliseconds that a call may take when it names no deadline. */
+  /** Default timeout of a call, in milliseconds. */
   readonly deadlineMs: number;
-  /** Makes the database usable. Idempotent. @param options limits of the wait for a leader */
+  /** Opens the database. Idempotent. @param options the timeout and signal for the wait for a leader */
   open(options?: SqlCallOptions): Promise<void>;
   acquire(options?: SqlAcquireOptions): Promise<SqlConnection>;
-  /** Ends everything that runs and closes every connection. Idempotent. */
+  /** Ends all running calls and closes every connection. Idempotent. */
   close(): Promise<void>;
 }

@@ -47,7 +47,7 @@ describe.each(ENGINES)('followedBy on $name', (on) => {
     ['a read', 'SELECT nothing_here FROM t', 'SQL'],
     ['a write', "INSERT INTO t VALUES ('a')", 'CONSTRAINT'],
     ['a write that ends the transaction', "INSERT OR ROLLBACK INTO t VALUES ('a')", 'CONSTRAINT'],
-    ['COMMIT, which it refuses,', 'COMMIT', 'STATEMENT_REFUSED'],
+    ['COMMIT, which is not allowed,', 'COMMIT', 'STATEMENT_REFUSED'],
   ])('has no effect if %s fails', async (_, sql, code) => {
     const followedBy = [{ sql, parameters: [] }];
     await expect(engine.run(INSERT, ['a'], { followedBy })).rejects.toMatchObject({ code });

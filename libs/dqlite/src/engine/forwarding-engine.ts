@@ -1,4 +1,4 @@
-/** An SQL engine that is another one: whoever wraps an engine extends it, and overrides what the wrapper is about. */
+/** Base classes for engine wrappers. Extend them, and override only the methods that your wrapper changes. */
 import type { SqlParameter } from '../values.js';
 import type {
   SqlAcquireOptions,

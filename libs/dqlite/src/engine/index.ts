@@ -1,4 +1,4 @@
-/** The engines: a database with a pool, replicated or in one file, behind one interface. */
+/** The engines: a replicated or a single-file database with a connection pool, behind one interface. */
 export type {
   SqlAcquireOptions,
   SqlCallOptions,

@@ -1,4 +1,4 @@
-/** What an observer of an engine is told. */
+/** What an engine reports to its observer. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { SqlEngine } from './engine.js';
 import { observeEngine, type ObservedTransaction } from './observe-engine.js';
@@ -19,7 +19,7 @@ afterEach(() => engine.close());
 
 const kinds = () => observed.map(({ kind, outcome }) => `${kind} ${outcome}`);
 
-it('is told of single statements, by whether they write', async () => {
+it('reports single statements as reads or writes', async () => {
   await engine.run('INSERT INTO t VALUES (1)');
   expect((await engine.run('SELECT id FROM t')).rows).toEqual([[1]]);
   await expect(engine.run('INSERT INTO t VALUES (1)')).rejects.toThrow('UNIQUE');
@@ -27,7 +27,7 @@ it('is told of single statements, by whether they write', async () => {
   expect(observed.every(({ durationMs }) => durationMs > 0)).toBe(true);
 });
 
-it('is told once of a transaction, whatever it consists of', async () => {
+it('reports a transaction once, regardless of its statements', async () => {
   const connection = await engine.acquire({ write: true });
   await connection.begin('immediate');
   await connection.run('INSERT INTO t VALUES (2)');
@@ -37,7 +37,7 @@ it('is told once of a transaction, whatever it consists of', async () => {
   expect(kinds()).toEqual(['transaction committed']);
 });
 
-it('counts the wait for the right to write', async () => {
+it('includes the wait for the write lock in the duration', async () => {
   const first = await engine.acquire({ write: true });
   await first.begin('immediate');
   const waiting = engine.acquire({ write: true });
@@ -57,7 +57,7 @@ it('counts the wait for the right to write', async () => {
   expect(observed[1]?.durationMs).toBeGreaterThanOrEqual(waited);
 });
 
-it('is told of transactions that end by the release of their connection', async () => {
+it('reports a transaction that is rolled back by releasing its connection', async () => {
   const connection = await engine.acquire();
   await connection.run('SELECT 1');
   await connection.begin('deferred');
@@ -65,7 +65,7 @@ it('is told of transactions that end by the release of their connection', async 
   expect(kinds()).toEqual(['read committed', 'transaction rolled-back']);
 });
 
-it('is told of a BEGIN and of a COMMIT that fail', async () => {
+it('reports a failed BEGIN and a failed COMMIT', async () => {
   const connection = await engine.acquire();
   await connection.begin('immediate');
   await expect(connection.begin('immediate')).rejects.toThrow('in a transaction already');

@@ -1,4 +1,6 @@
-/** Tells how long transactions take, for metrics: a wrapper around an engine that knows nothing of who listens. */
+/**
+ * An engine wrapper that reports the duration of transactions, for metrics. It does not depend on a metrics library.
+ */
 import { classify } from '../client/sql/statement.js';
 import { performance } from '../timers.js';
 import type { SqlParameter } from '../values.js';
@@ -14,20 +16,23 @@ import type {
 } from './engine.js';
 import { ForwardingConnection, ForwardingEngine } from './forwarding-engine.js';
 
-/** One transaction that is over. */
+/** A finished transaction. */
 export interface ObservedTransaction {
-  /** A single statement that reads or writes, or a transaction of several. */
+  /** `read` and `write` are single statements; `transaction` is an explicit transaction. */
   readonly kind: 'read' | 'write' | 'transaction';
-  /** `failed`: by an error of BEGIN, COMMIT or the single statement. */
+  /** `failed` means that BEGIN, COMMIT or the single statement failed. */
   readonly outcome: 'committed' | 'rolled-back' | 'failed';
-  /** Milliseconds, waiting for a connection, for other writers, and repetitions included. */
+  /** Includes retries and the wait for a connection or for other writers. */
   readonly durationMs: number;
 }
 
-/** Called in the middle of things: must be quick, and must not throw. */
+/** Called synchronously on the statement's path. It must be fast and must not throw. */
 export type TransactionObserver = (transaction: ObservedTransaction) => void;
 
-/** The same engine, with `observe` told of every transaction but streamed ones, whose readers set the pace. */
+/**
+ * Wraps `engine` so that `observe` is called for every transaction. Streams are not reported, because the consumer
+ * determines their duration.
+ */
 export function observeEngine(engine: SqlEngine, observe: TransactionObserver): SqlEngine {
   return new ObservedEngine(engine, observe);
 }
@@ -55,10 +60,10 @@ class ObservedEngine extends ForwardingEngine {
 }
 
 class ObservedConnection extends ForwardingConnection {
-  /** When the transaction began that is open now. */
+  /** When the open transaction began. */
   private beganAt: number | undefined;
 
-  /** @param requestedAt when it was asked for; its first transaction has waited since then */
+  /** @param requestedAt when the connection was requested; the duration of its first transaction starts then */
   constructor(
     inner: SqlConnection,
     private readonly observe: TransactionObserver,

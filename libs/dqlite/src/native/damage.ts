@@ -1,25 +1,26 @@
-/** What to do about a node whose files cannot be used. */
+/** Messages for a node whose files cannot be used. */
 
-/** Completes a sentence that has named the file or the directory. */
+/** The remedy, to be appended to a sentence that names the file or the directory. */
 export const CORRUPTION_ADVICE =
-  'remove this node from the cluster and let it join again with an empty directory, or, if it is the only one, found the cluster anew and restore a backup';
+  'remove this node from the cluster and rejoin it with an empty directory, or, if it is the only node, ' +
+  'bootstrap a new cluster and restore a backup';
 
-/** Codes of Raft that libdqlite passes on without a text. */
+/** Raft error codes that libdqlite returns without a message. */
 const RAFT_ERRORS: Readonly<Record<number, string>> = {
-  6: 'a file of Raft there is malformed',
-  12: 'a file of Raft there is corrupt',
+  6: 'a Raft file in it is malformed',
+  12: 'a Raft file in it is corrupt',
   18: 'reading or writing it failed',
   19: 'it does not exist',
-  20: 'it is no directory that may be written',
+  20: 'it is not a writable directory',
   22: 'its file system is full',
 };
 
-/** Why libdqlite cannot use `directory`, by its code and the text that it may have left. */
+/** Explains why libdqlite cannot use `directory`, from its error code and its message, if any. */
 export function unusableDirectory(directory: string, code: number, detail: string | null): string {
   const meaning = RAFT_ERRORS[code];
   const what = [meaning, detail === null || detail === '' ? undefined : detail]
     .filter((part) => part !== undefined)
     .join('; ');
   const why = what === '' ? `code ${code}` : what;
-  return `the directory ${directory} cannot be used (${why}); where files in it are damaged, ${CORRUPTION_ADVICE}`;
+  return `the directory ${directory} cannot be used (${why}); if its files are damaged, ${CORRUPTION_ADVICE}`;
 }

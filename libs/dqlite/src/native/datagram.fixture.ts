@@ -1,4 +1,4 @@
-/** A unix datagram socket that receives, as a service manager's. */
+/** A receiving unix datagram socket, like the notification socket of a service manager. */
 import { closeSync, readSync } from 'node:fs';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, pathSocketAddress } from './socket-address.js';
@@ -19,7 +19,7 @@ export class DatagramReceiver implements Disposable {
     }
   }
 
-  /** What has arrived and was not taken yet. */
+  /** Returns the datagrams received since the last call. */
   take(): string[] {
     const taken: string[] = [];
     const buffer = Buffer.alloc(4096);

@@ -28,7 +28,7 @@ describe('a datagram', () => {
     expect(receiver.take()).toEqual(['READY=1\nSTATUS=ünïcode']);
   });
 
-  it('is not sent when the receiver has no room, which is said', () => {
+  it("returns false if the receiver's buffer is full", () => {
     using receiver = new DatagramReceiver(join(directory, 'notify'));
     let sent = 0;
     while (sent < 10_000 && sendUnixDatagram(receiver.address, 'x')) sent += 1;
@@ -38,22 +38,22 @@ describe('a datagram', () => {
     expect(sendUnixDatagram(receiver.address, 'x')).toBe(true);
   });
 
-  it('is an error when nobody listens, or the path is too long', () => {
+  it('throws if there is no receiver or the path is too long', () => {
     expect(() => sendUnixDatagram(join(directory, 'nobody'), 'x')).toThrow('does not accept');
     expect(() => sendUnixDatagram(`/${'x'.repeat(108)}`, 'x')).toThrow('too long');
   });
 });
 
 describe('a listening socket', () => {
-  /** Node's own descriptor of a server. */
+  /** The file descriptor of a Node server. */
   const descriptorOf = (server: Server): number => {
     const handle: unknown = Reflect.get(server, '_handle');
     const fd: unknown = typeof handle === 'object' && handle && Reflect.get(handle, 'fd');
-    if (typeof fd !== 'number') throw new Error('Node shows no descriptor');
+    if (typeof fd !== 'number') throw new Error('the server has no file descriptor');
     return fd;
   };
 
-  it('tells what it is bound to', async () => {
+  it('reports its bound address', async () => {
     const path = join(directory, 'socket');
     const server = createServer().listen(path);
     await once(server, 'listening');
@@ -61,7 +61,7 @@ describe('a listening socket', () => {
     server.close();
   });
 
-  it('tells what it is bound to in IPv6', () => {
+  it('reports its bound IPv6 address', () => {
     const address = Buffer.alloc(28);
     address.writeUInt16LE(10, 0);
     address.writeUInt16BE(8443, 2);
@@ -70,7 +70,7 @@ describe('a listening socket', () => {
     expect(formatSocketAddress(address, 28)).toBe('[fe80:0:0:0:0:0:0:1]:8443');
   });
 
-  it('can be listened on through duplicates, one after the other', async () => {
+  it('can be listened on through successive duplicates', async () => {
     const first = createServer().listen(0, '127.0.0.1');
     await once(first, 'listening');
     const duplicate = duplicateDescriptor(descriptorOf(first));
@@ -93,7 +93,7 @@ describe('a listening socket', () => {
     closeSync(duplicate);
   });
 
-  it('is told from other descriptors', async () => {
+  it('is distinguished from other descriptors', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
     const bound = server.address();

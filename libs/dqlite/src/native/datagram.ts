@@ -1,15 +1,15 @@
-/** Sends to unix datagram sockets, which Node's dgram cannot (service managers listen on them). */
+/** Sends to unix datagram sockets, which service managers listen on and Node's dgram module does not support. */
 import { closeSync, writeSync } from 'node:fs';
 import { isSystemError } from '../errors/system-error.js';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, pathSocketAddress } from './socket-address.js';
 
 /**
- * Sends one datagram, without waiting.
+ * Sends one datagram without blocking.
  *
- * @param to an absolute path, or `@name` of an abstract socket
- * @returns false when the receiver has no room for it now; try again later
- * @throws Error when nobody listens there or the address cannot be used
+ * @param to an absolute path, or `@name` for an abstract socket
+ * @returns false if the receiver's buffer is full; retry later
+ * @throws Error if there is no receiver or the address is invalid
  */
 export function sendUnixDatagram(to: string, text: string): boolean {
   const address = to.startsWith('@') ? abstractSocketAddress(to.slice(1)) : pathSocketAddress(to);
@@ -17,7 +17,7 @@ export function sendUnixDatagram(to: string, text: string): boolean {
   const c = libc();
   const type = LINUX.SOCK_DGRAM | LINUX.SOCK_CLOEXEC | LINUX.SOCK_NONBLOCK;
   const fd = c.socket(LINUX.AF_UNIX, type, 0);
-  if (fd < 0) throw new Error(`A socket could not be made (error number ${c.errno()})`);
+  if (fd < 0) throw new Error(`Cannot create a socket (error number ${c.errno()})`);
   try {
     if (c.connect(fd, address, address.length) !== 0) {
       throw new Error(`The socket "${to}" does not accept datagrams (error number ${c.errno()})`);

@@ -1,14 +1,14 @@
-/** File descriptors that this process was started with: listening sockets of a service manager. */
+/** Helpers for inherited file descriptors, such as the listening sockets of a service manager. */
 import { LINUX, libc } from './libc.js';
 import { formatSocketAddress } from './socket-address.js';
 
-/** The largest socket address of those that are understood here. */
+/** Large enough for every address family that is supported here. */
 const ADDRESS_BYTES = 128;
 
 /**
- * What a listening stream socket is bound to: `ip:port` with IPv6 in brackets, a path, or `@name`.
+ * The address of a listening stream socket: `ip:port` with IPv6 in brackets, a path, or `@name`.
  *
- * @returns undefined when the descriptor is none
+ * @returns undefined if the descriptor is not a listening socket
  */
 export function inspectListener(fd: number): string | undefined {
   const c = libc();
@@ -22,15 +22,15 @@ export function inspectListener(fd: number): string | undefined {
   return formatSocketAddress(address, length[0] ?? 0);
 }
 
-/** Closes the descriptor in programs that this process starts from now on. */
+/** Sets close-on-exec, so that child processes do not inherit the descriptor. */
 export function setCloseOnExec(fd: number): void {
   libc().fcntl(fd, LINUX.F_SETFD, LINUX.FD_CLOEXEC);
 }
 
 /**
- * Another descriptor of the same socket, closed in programs that this process starts.
+ * Duplicates a descriptor, with close-on-exec set.
  *
- * @throws Error when there are none left
+ * @throws Error if the process is out of descriptors
  */
 export function duplicateDescriptor(fd: number): number {
   const copy = libc().fcntl(fd, LINUX.F_DUPFD_CLOEXEC, 0);

@@ -1,10 +1,10 @@
-/** Makes the file descriptors that libdqlite wants from its connect callback (rule 15). */
+/** Creates the file descriptors that libdqlite expects from its connect callback (rule 15). */
 import { DqliteError } from '../errors/index.js';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, ipv4SocketAddress, parseHostAndPort } from './socket-address.js';
 import { tuneTcp } from './tcp-options.js';
 
-/** How long libdqlite's first, blocking write may wait for the connection, seconds. */
+/** How long libdqlite's first, blocking write may wait for the connection. */
 const CONNECT_SECONDS = 5n;
 
 function systemError(what: string): Error {
@@ -12,10 +12,10 @@ function systemError(what: string): Error {
 }
 
 /**
- * A TCP socket on its way to `address`, an IPv4 literal with port. It does not wait for the
- * connection: libdqlite's first write, on a thread of its own, does, for at most 5 s.
+ * Starts connecting a TCP socket to `address`, and returns without waiting. libdqlite's first write, on a separate
+ * thread, waits for the connection for up to 5 s.
  *
- * @returns undefined when `address` is not an IPv4 literal with port
+ * @returns undefined if `address` is not an IPv4 literal with a port
  */
 export function connectingTcpSocket(address: string): number | undefined {
   const parsed = parseHostAndPort(address);
@@ -45,16 +45,17 @@ export function connectedPair(): readonly [theirs: number, ours: number] {
   const type = LINUX.SOCK_STREAM | LINUX.SOCK_CLOEXEC;
   if (libc().socketpair(LINUX.AF_UNIX, type, 0, pair) !== 0) throw systemError('socketpair');
   const [theirs, ours] = pair;
-  if (theirs === undefined || ours === undefined) throw new Error('socketpair gave no descriptors');
+  if (theirs === undefined || ours === undefined)
+    throw new Error('socketpair returned no descriptors');
   return [theirs, ours];
 }
 
 /**
- * Connects to the abstract socket that a node of this process listens on. libdqlite looks at the
- * identity of the *connecting* process, so this works only here; the descriptor may then be passed on.
+ * Connects to the abstract socket of a node in this process. libdqlite checks the identity of the connecting process,
+ * so only this process can connect. It may then pass the descriptor on.
  *
- * @param bindAddress what the node is bound to, `@name`
- * @param named gives our end a name, by which {@link acceptedSockets} tells it from others
+ * @param bindAddress the node's bind address, `@name`
+ * @param named binds our end to a name, so that `node-sockets.ts` can distinguish this connection from others
  */
 export function connectAbstract(bindAddress: string, named: boolean): number {
   const c = libc();
@@ -65,12 +66,12 @@ export function connectAbstract(bindAddress: string, named: boolean): number {
   if (named) {
     const family = Buffer.alloc(2);
     family.writeUInt16LE(LINUX.AF_UNIX, 0);
-    // A bare family makes the kernel choose a free name.
+    // Binding with only the address family makes the kernel choose a free name.
     c.bind(fd, family, family.length);
   }
   const target = abstractSocketAddress(bindAddress.slice(1));
   if (c.connect(fd, target, target.length) !== 0) {
-    const reason = `the engine refused (error number ${c.errno()})`;
+    const reason = `the engine rejected the connection (error number ${c.errno()})`;
     c.close(fd);
     throw new DqliteError('CONNECTION_LOST', { address: bindAddress, reason });
   }

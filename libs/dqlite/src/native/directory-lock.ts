@@ -7,7 +7,7 @@ import { LINUX, libc } from './libc.js';
 /** Not `dqlite-lock`: libdqlite 1.16.5 and later lock that one themselves (dqlite-protocol.md, "Server versions"). */
 const LOCK_FILE = 'node.lock';
 
-/** Holds a directory for one node; old versions of libdqlite happily run two on the same files. */
+/** Reserves a directory for one node. Old versions of libdqlite would run two nodes on the same files. */
 export class DirectoryLock {
   #fd: number | undefined;
 
@@ -34,14 +34,16 @@ export class DirectoryLock {
       const errno = libc().errno();
       closeSync(fd);
       if (errno === LINUX.EWOULDBLOCK) throw new DqliteError('DIRECTORY_LOCKED', { directory });
-      // A network file system may have no locks: then it is no other node that has to be stopped.
+      // A network file system may not support locks. That is a different problem from another node holding the lock.
       const reason = `it cannot be locked (error number ${errno}); use a local file system`;
       throw new DqliteError('STATE_FILES', { file, reason });
     }
     return new DirectoryLock(fd);
   }
 
-  /** Releases the lock; idempotent. The file stays: removing it would let two holders lock two files. */
+  /**
+   * Releases the lock. Idempotent. The file is not deleted, because two processes could then lock two different files.
+   */
   release(): void {
     if (this.#fd === undefined) return;
     closeSync(this.#fd);

@@ -1,4 +1,4 @@
-/** Tests of the node's state machine against the real library: wrong use is an error, never a crash or a deadlock. */
+/** The node's state machine against the real library. Misuse must cause an error, never a crash or a deadlock. */
 import { execFileSync } from 'node:child_process';
 import { connect, createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -39,7 +39,7 @@ describe('DqliteNode', () => {
     for (const made of directories.splice(0)) made.remove();
   });
 
-  it('starts, serves SQL over TCP, keeps its data over a restart', async () => {
+  it('starts, serves SQL over TCP and keeps its data across a restart', async () => {
     const path = directory();
     const first = keep(tcpNode(address, path));
     await first.start();
@@ -59,7 +59,7 @@ describe('DqliteNode', () => {
     reader.close();
   });
 
-  it('refuses a second start, while starting and when running', async () => {
+  it('rejects a second start while it is starting or running', async () => {
     const node = make();
     const starting = node.start();
 
@@ -69,7 +69,7 @@ describe('DqliteNode', () => {
     expect(node.state).toBe('running');
   });
 
-  it('refuses everything after it was closed', async () => {
+  it('rejects start and recover after it is closed', async () => {
     const node = make();
     node.close();
 
@@ -79,7 +79,7 @@ describe('DqliteNode', () => {
     expect(() => node.close()).not.toThrow();
   });
 
-  it('refuses to be closed or recovered while it runs', async () => {
+  it('rejects close and recover while it is running', async () => {
     const node = make();
     await node.start();
 
@@ -88,7 +88,7 @@ describe('DqliteNode', () => {
     expect((await leaderOf([address])).close()).toBeUndefined();
   });
 
-  it('stops once, however often and whenever it is asked to', async () => {
+  it('stops once, even if stop is called repeatedly or during the start', async () => {
     const node = make();
     const starting = node.start();
 
@@ -98,7 +98,7 @@ describe('DqliteNode', () => {
     expect(node.state).toBe('closed');
   });
 
-  it('refuses a second node on the same directory until the first is gone', async () => {
+  it('rejects a second node on the same directory until the first has stopped', async () => {
     const path = directory();
     const first = keep(tcpNode(address, path));
     const attempt = () => tcpNode(address, path);
@@ -115,7 +115,7 @@ describe('DqliteNode', () => {
     ['an id beyond 64 bits', { id: 1n << 64n }],
     ['an empty address', { address: '' }],
     ['a directory that is missing', { directory: '/nonexistent/dqlite' }],
-  ])('refuses %s before anything is made', (_, options) => {
+  ])('rejects %s before it creates anything', (_, options) => {
     expect(() => make(options)).toThrowError(
       expect.objectContaining({ code: expect.stringMatching(/NODE_START_FAILED|STATE_FILES/) }),
     );
@@ -125,7 +125,7 @@ describe('DqliteNode', () => {
     ['a host name to bind to', { bindAddress: 'localhost:9000' }],
     ['a latency of 0', { networkLatencyMs: 0 }],
     ['trailing below threshold', { snapshot: { threshold: 100, trailing: 50 } }],
-  ])('fails to start with %s, and is closed then', async (_, options) => {
+  ])('fails to start with %s, and closes', async (_, options) => {
     const node = make(options);
 
     await expect(node.start()).rejects.toMatchObject({ code: 'NODE_START_FAILED' });
@@ -141,7 +141,7 @@ describe('DqliteNode', () => {
     expect(first.state).toBe('running');
   });
 
-  it('cuts nobody off its keep-alive: accepted connections inherit it', async () => {
+  it('enables keep-alive on accepted connections', async () => {
     const node = make();
     await node.start();
     const client = await leaderOf([address]);
@@ -179,14 +179,14 @@ describe('DqliteNode', () => {
       await node.start();
       const client = await leaderOf([address]);
       await client.add(2n, peer);
-      // Never answered: the peer does not speak.
+      // Never completes, because the peer does not respond.
       void client.assign(2n, 0).catch(() => undefined);
       await eventually('dialling the peer', () => dialed.length > 0);
       client.close();
       return node;
     }
 
-    it('stops while it is dialling a peer that never answers', async () => {
+    it('stops while it is dialing an unresponsive peer', async () => {
       const node = await assignPeer((to) => {
         dialed.push(to);
         return connectTcp('127.0.0.2:1');
@@ -197,7 +197,7 @@ describe('DqliteNode', () => {
       expect(node.state).toBe('closed');
     });
 
-    it('survives a dial function that throws, and tries again', async () => {
+    it('retries after the dial function throws', async () => {
       const node = await assignPeer((to) => {
         dialed.push(to);
         throw new Error('no route');
@@ -209,7 +209,7 @@ describe('DqliteNode', () => {
     });
   });
 
-  it('forms a cluster of three over TCP, and all stop at once', async () => {
+  it('forms a cluster of three over TCP, and stops all nodes concurrently', async () => {
     const addresses = [address, await freeAddress(), await freeAddress()];
     const members = addresses.map((own, index) =>
       keep(tcpNode(own, directory(), { id: index === 0 ? BOOTSTRAP_ID : BigInt(index) + 100n })),
@@ -230,7 +230,7 @@ describe('DqliteNode', () => {
     expect(members.map((node) => node.state)).toEqual(['closed', 'closed', 'closed']);
   });
 
-  it('rewrites the membership of a stopped node and leads alone afterwards', async () => {
+  it('rewrites the membership of a stopped node, which then leads alone', async () => {
     const path = directory();
     const lost = await freeAddress();
     const before = keep(tcpNode(address, path));
@@ -263,7 +263,7 @@ describe('DqliteNode', () => {
     reader.close();
   });
 
-  it('answers a client that sends garbage by closing only that connection', async () => {
+  it('closes only the connection of a client that sends garbage', async () => {
     const node = make();
     await node.start();
     const port = Number(address.slice(address.indexOf(':') + 1));

@@ -1,4 +1,7 @@
-/** One native dqlite node as a state machine: whatever is called when, it never reaches libdqlite in a state that aborts it. */
+/**
+ * A state machine around one native dqlite node. It never calls libdqlite in a state in which the library would abort
+ * the process.
+ */
 import { DqliteError, toError } from '../errors/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import { unusableDirectory } from './damage.js';
@@ -15,22 +18,22 @@ export type DqliteNodeState = 'created' | 'starting' | 'running' | 'stopping' | 
 export interface DqliteNodeOptions {
   /** Unsigned 64-bit, not 0. */
   readonly id: bigint;
-  /** `ip:port` by which the other nodes know this one. */
+  /** The `ip:port` at which other nodes reach this one. */
   readonly address: string;
-  /** Existing directory of the Raft files; locked until {@link DqliteNode.close} or a stop. */
+  /** An existing directory for the Raft files. It stays locked until the node is stopped or closed. */
   readonly directory: string;
   /** IPv4 literal with port, or `@` for an abstract unix socket with a free name. */
   readonly bindAddress: string;
   /**
-   * Returns a connected or connecting stream socket to the node at `address`; libdqlite owns the
-   * descriptor afterwards. Called on the JavaScript thread while a thread of libdqlite waits, so it
-   * must not block. Throwing means that the peer cannot be reached now; libdqlite tries again.
+   * Returns a connected or connecting stream socket to the node at `address`. libdqlite takes ownership of the
+   * descriptor. The function runs on the JavaScript thread while a libdqlite thread waits, so it must not block. If it
+   * throws, libdqlite treats the peer as unreachable and retries later.
    */
   readonly connect: (address: string) => number;
   readonly failureDomain?: bigint | undefined;
   /** One-way latency, milliseconds, 1 to 3,600,000. Default 200. */
   readonly networkLatencyMs?: number | undefined;
-  /** Default: what suits the data in the directory. */
+  /** Default: derived from the size of the data in the directory. */
   readonly snapshot?: SnapshotInterval | undefined;
 }
 
@@ -40,12 +43,12 @@ const ROLE_CODES: Readonly<Record<NodeRole, bigint>> = { voter: 0n, 'stand-by': 
 const MISUSE = 2;
 
 /**
- * A native node. Wrong use rejects or throws `NODE_STATE` and leaves the node as it was.
+ * A native node. A call in the wrong state fails with `NODE_STATE` and leaves the node unchanged.
  *
  * @example
  * const node = DqliteNode.create({ id: BOOTSTRAP_ID, address, directory, bindAddress: '@', connect });
  * await node.start();
- * // ... cut clients ...
+ * // ... disconnect the clients ...
  * await node.stop();
  */
 export class DqliteNode {
@@ -71,10 +74,10 @@ export class DqliteNode {
   }
 
   /**
-   * Locks the directory and makes the native object; nothing runs yet.
+   * Locks the directory and creates the native object, without starting it.
    *
-   * @throws DqliteError `LIBRARY_MISSING`, `LIBRARY_SYMBOL_MISSING`, `DIRECTORY_LOCKED`, or
-   *   `NODE_START_FAILED` with the reason
+   * @throws DqliteError `LIBRARY_MISSING`, `LIBRARY_SYMBOL_MISSING`, `DIRECTORY_LOCKED`, or `NODE_START_FAILED` with
+   * the reason
    */
   static create(options: DqliteNodeOptions): DqliteNode {
     const { address, directory } = options;
@@ -91,7 +94,7 @@ export class DqliteNode {
       const code = library.create(options.id, address, directory, out);
       const pointer = out[0] ?? 0n;
       if (code === 0) return new DqliteNode(options, library, lock, pointer);
-      // Newer versions leave an object that knows why, and that has to be destroyed.
+      // On failure, newer versions return an object that holds the error message and must be destroyed.
       const detail = pointer === 0n ? null : library.errorMessage(pointer);
       if (pointer !== 0n) library.destroy(pointer);
       throw failed(unusableDirectory(directory, code, detail));
@@ -105,16 +108,16 @@ export class DqliteNode {
     return this.#state;
   }
 
-  /** What the node is bound to: the TCP address, or `@name`. Empty before {@link start}. */
+  /** The bound address: a TCP address or `@name`. Empty before {@link start}. */
   get bindAddress(): string {
     return this.#bindAddress;
   }
 
   /**
-   * Applies the options, binds, and starts the node; resolves when it accepts connections, which
-   * takes as long as its snapshot and log need to load.
+   * Applies the options, binds and starts the node. Resolves when the node has loaded its snapshot and log, and accepts
+   * connections.
    *
-   * @throws DqliteError `NODE_STATE` unless just created; `NODE_START_FAILED`, and then it is closed
+   * @throws DqliteError `NODE_STATE` unless the state is `created`; `NODE_START_FAILED`, after which the node is closed
    */
   async start(): Promise<void> {
     if (this.#state !== 'created') throw this.#misused('start it');
@@ -125,9 +128,8 @@ export class DqliteNode {
   }
 
   /**
-   * Stops the node and releases everything it holds. Cut its clients before (rule 13):
-   * a result that is still being sent makes libdqlite abort. Called again, or while starting, it
-   * waits for the one stop.
+   * Stops the node and releases its resources. Disconnect its clients first (rule 13), because libdqlite aborts if a
+   * result is still being sent. Safe to call repeatedly or during the start: every call waits for the same stop.
    */
   async stop(): Promise<void> {
     if (this.#state === 'starting') await this.#settled;
@@ -140,9 +142,9 @@ export class DqliteNode {
   }
 
   /**
-   * Releases a node that was never started. Closing a closed one does nothing.
+   * Releases a node that was never started. Does nothing if the node is already closed.
    *
-   * @throws DqliteError `NODE_STATE` when it is starting, running or stopping
+   * @throws DqliteError `NODE_STATE` if the node is starting, running or stopping
    */
   close(): void {
     if (this.#state === 'closed') return;
@@ -151,10 +153,10 @@ export class DqliteNode {
   }
 
   /**
-   * Rewrites the Raft configuration in the directory; the node must not have been started.
-   * Call it once, then close the node.
+   * Rewrites the Raft configuration in the directory of a node that has not been started. Call it once, then close the
+   * node.
    *
-   * @throws DqliteError `NODE_STATE` unless just created, `NODE_START_FAILED` with libdqlite's reason
+   * @throws DqliteError `NODE_STATE` unless the state is `created`; `NODE_START_FAILED` with libdqlite's reason
    */
   recover(members: readonly NodeInfo[]): void {
     if (this.#state !== 'created') throw this.#misused('recover it');
@@ -168,7 +170,7 @@ export class DqliteNode {
     ]);
     const code = this.#library.recover(this.#pointer, BigUint64Array.from(rows), members.length);
     this.#check(code, 'recovering it');
-    // The native side read the addresses through bare integers, which do not keep them alive.
+    // Keeps the buffers alive until here. The native call received only their addresses, as integers.
     addresses.length = 0;
   }
 
@@ -198,7 +200,7 @@ export class DqliteNode {
     this.#check(library.setNetworkLatencyMs(node, latency), `a latency of ${latency} ms`);
     this.#check(
       library.setSnapshotParameters(node, threshold, trailing),
-      `snapshots each ${threshold} entries keeping ${trailing}`,
+      `a snapshot every ${threshold} entries with ${trailing} trailing entries`,
     );
     if (failureDomain !== undefined) {
       this.#check(library.setFailureDomain(node, failureDomain), 'setting the failure domain');
@@ -213,7 +215,7 @@ export class DqliteNode {
     if (!this.#bindAddress.startsWith('@')) tuneListener(bindAddress);
   }
 
-  /** Must neither throw nor leave the descriptor unset when it says success (rule 15). */
+  /** Must not throw, and must set the descriptor if it reports success (rule 15). */
   readonly #onConnect = (_argument: unknown, address: string, out: unknown): number => {
     if (this.#state === 'stopping' || this.#state === 'closed') return 1;
     try {
@@ -252,7 +254,7 @@ export class DqliteNode {
   #check(code: number, what: string): void {
     if (code === 0) return;
     const detail = this.#library.errorMessage(this.#pointer);
-    const kind = code === MISUSE ? 'is not possible' : `gave code ${code}`;
+    const kind = code === MISUSE ? 'is not possible' : `failed with code ${code}`;
     const reason = `${what} ${kind}${detail ? ` (${detail})` : ''}`;
     throw new DqliteError('NODE_START_FAILED', { address: this.options.address, reason });
   }

@@ -1,4 +1,4 @@
-/** The binding of libdqlite: finding the library, one node, its lock, its identifiers. */
+/** The libdqlite binding: library discovery, the native node, its directory lock and its identifier. */
 export { DirectoryLock } from './directory-lock.js';
 export { CORRUPTION_ADVICE } from './damage.js';
 export { sendUnixDatagram } from './datagram.js';

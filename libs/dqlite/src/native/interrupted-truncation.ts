@@ -1,24 +1,24 @@
 /**
- * Undoes what a crash has left of a truncation of Raft's log (dqlite-protocol.md, "Files of a node").
+ * Undoes a truncation of the Raft log that a crash interrupted (dqlite-protocol.md, "Files of a node").
  *
- * A follower drops entries that its leader does not have. libdqlite writes what stays of their segment into a new file,
- * under its final name, and deletes the segment afterwards; killed in between, it finds two segments that begin with the
- * same entry, and does not start any more. Nothing is written to the log and acknowledged meanwhile, so that the log as
- * it was before is as good: the leader asks for the truncation again.
+ * A follower truncates the entries that its leader does not have. libdqlite writes the rest of the affected segment to
+ * a new file under its final name, and then deletes the original. If it is killed in between, it finds two segments
+ * that start at the same index and cannot start. Nothing is appended or acknowledged during a truncation, so restoring
+ * the previous log is safe. The leader then requests the truncation again.
  */
 import { closeSync, fsyncSync, openSync, readdirSync, readSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { DqliteError } from '../errors/index.js';
 import { segmentsOf } from './raft-files.js';
 
-/** Bytes of the format, which is zero until something is written into a prepared segment. */
+/** The size of the format field, which is zero until a preallocated segment is written to. */
 const FORMAT_BYTES = 8;
 
 /**
- * The segment that a truncation was writing: it begins as another one does, and ends before it.
+ * Finds the segment that a truncation was writing. It starts at the same index as another segment, and ends earlier.
  *
- * @param names files of a node's directory
- * @returns its name; `undefined` when there is none, or when later segments say that the truncation was completed
+ * @param names the files in a node's directory
+ * @returns its name; `undefined` if there is none, or if later segments show that the truncation completed
  */
 export function unfinishedTruncation(names: readonly string[]): string | undefined {
   const closed = segmentsOf(names).filter((segment) => segment.kind === 'closed');
@@ -33,10 +33,10 @@ export function unfinishedTruncation(names: readonly string[]): string | undefin
 }
 
 /**
- * Deletes the segment that a truncation was writing, if there is one; on a directory that is locked for us.
- * What cannot be explained by a crash in a truncation is left alone, for libdqlite to refuse.
+ * Deletes the segment that a truncation was writing, if there is one. The caller must hold the directory lock. Anything
+ * that an interrupted truncation does not explain is left for libdqlite to reject.
  *
- * @throws DqliteError `STATE_FILES` when the directory cannot be read or written
+ * @throws DqliteError `STATE_FILES` if the directory cannot be read or written
  */
 export function undoInterruptedTruncation(directory: string): void {
   try {

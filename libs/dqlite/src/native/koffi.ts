@@ -1,4 +1,4 @@
-/** Loads koffi on first use, so that importing this package costs nothing where no native node runs. */
+/** Loads koffi on first use, so that processes without a native node do not pay for it. */
 import { createRequire } from 'node:module';
 import type { LibraryHandle } from 'koffi';
 
@@ -19,7 +19,7 @@ export function koffi(): Koffi {
 /**
  * Loads the first of `files` that can be loaded.
  *
- * @param missing makes the error to throw, from the reason why the first file could not be loaded
+ * @param missing creates the error to throw, from the reason why the first file could not be loaded
  */
 export function loadFirst(
   files: readonly string[],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { listRaftFiles, segmentsOf, snapshotsOf } from './raft-files.js';
 import { readSegment, type SegmentContent } from './segment.js';
 
-/** The place of an entry in the Raft log. */
+/** The position of an entry in the Raft log. */
 export interface LogPosition {
   readonly term: bigint;
   readonly index: bigint;
@@ -17,10 +17,11 @@ export function comparePositions(a: LogPosition, b: LogPosition): number {
 }
 
 /**
- * The last entry in `directory`, or `undefined` for a node that never had one. libdqlite offers this itself from 1.17 on.
- * To choose a node for a recovery, use `readLogHistory`: the entry that an earlier recovery appended has term 1.
+ * The last entry in `directory`, or `undefined` if the node never had one. libdqlite provides this itself only since
+ * 1.17. To choose a node for a recovery, use `readLogHistory` instead, because the entry that an earlier recovery
+ * appended has term 1.
  *
- * @param read `skimSegment` while the node runs
+ * @param read pass `skimSegment` if the node is running
  */
 export async function describeLastEntry(
   directory: string,

@@ -72,7 +72,7 @@ export function libc(): LibC {
 
 function bind(): LibC {
   const ffi = koffi();
-  // The program's own scope: it contains the C library, whatever its file is called.
+  // The process's global scope contains the C library, regardless of its file name.
   const scope = ffi.load(null);
   return {
     socket: scope.func('socket', 'int', ['int', 'int', 'int']),

@@ -1,4 +1,4 @@
-/** Decides, from the name and version of a library, what it can do and which workarounds it gets. */
+/** Derives the features and workarounds of a library from its name and version. */
 
 /** What is known about the library that runs a node. docs/reference/engine.md has the same facts as a table. */
 export interface LibraryProfile {
@@ -18,7 +18,7 @@ export interface LibraryProfile {
   readonly dataLossRisks: readonly string[];
 }
 
-/** What a loaded library says about itself. */
+/** What a loaded library reports about itself. */
 export interface LibraryIdentity extends Pick<LibraryProfile, 'name' | 'file' | 'isPinned'> {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;

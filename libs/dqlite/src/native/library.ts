@@ -5,10 +5,10 @@ import { koffi, loadFirst } from './koffi.js';
 import { profileOf, type LibraryProfile } from './library-profile.js';
 import { pinnedEngineFiles } from './pinned-engine.js';
 
-/** Address of a native node; 0 is NULL. */
+/** The address of a native node; 0 is NULL. */
 export type NodePointer = bigint;
 
-/** A native function that may block and therefore also runs on a worker thread of koffi. */
+/** A native function that may block, and therefore runs on a koffi worker thread. */
 interface BlockingFunction {
   async(node: NodePointer, callback: (error: unknown, result: number) => void): void;
 }
@@ -17,7 +17,7 @@ interface BlockingFunction {
 export interface LoadedLibrary {
   /** The name or path that it was loaded from. */
   readonly file: string;
-  /** `dqlite_version_number()`; Debian's 1.11.1 says 11000. */
+  /** The result of `dqlite_version_number()`. Debian's 1.11.1 returns 11000. */
   readonly versionNumber: number;
   readonly profile: LibraryProfile;
   /** Type of the connect callback, for `koffi.register`. */
@@ -37,8 +37,8 @@ export interface LoadedLibrary {
   readonly start: BlockingFunction;
   readonly stop: BlockingFunction;
   /**
-   * `members` are rows of four words: size of the row, id, address, role. No struct of koffi,
-   * which confuses types without a name once the library is loaded twice.
+   * `members` has four words per member: the row size, id, address and role. It is not a koffi struct, because koffi
+   * confuses anonymous types if the library is loaded twice.
    */
   readonly recover: (node: NodePointer, members: BigUint64Array, count: number) => number;
   readonly errorMessage: (node: NodePointer) => string | null;
@@ -51,12 +51,12 @@ const PINNED_SYMBOL = 'microcluster_engine_revision';
 const found = new Map<string, LoadedLibrary>();
 
 /**
- * Loads the library named by `MICROCLUSTER_LIBDQLITE`, else the pinned engine, else the system's `libdqlite.so.0`,
- * else its `libcowsql.so.0`. Kept for the life of the process.
+ * Loads the library named by `MICROCLUSTER_LIBDQLITE`. If that is not set, it tries the pinned engine, the system's
+ * `libdqlite.so.0` and the system's `libcowsql.so.0`, in that order. The result is cached for the life of the process.
  *
- * @param environment where to look for `MICROCLUSTER_LIBDQLITE`; a path or a name that the loader knows
- * @throws DqliteError `LIBRARY_MISSING` when none can be loaded, `LIBRARY_SYMBOL_MISSING` when one
- *   was loaded that lacks a function
+ * @param environment supplies `MICROCLUSTER_LIBDQLITE`, which is a path or a name that the dynamic loader can resolve
+ * @throws DqliteError `LIBRARY_MISSING` if no library can be loaded; `LIBRARY_SYMBOL_MISSING` if the library lacks a
+ * function
  */
 export function findLibrary(environment: NodeJS.ProcessEnv = process.env): LoadedLibrary {
   const named = environment['MICROCLUSTER_LIBDQLITE'] ?? '';

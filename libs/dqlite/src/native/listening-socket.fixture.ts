@@ -1,4 +1,4 @@
-/** A listening socket on which this process accepts nothing: what a service manager passes on. */
+/** A listening socket that this process never accepts on, like the sockets that a service manager passes. */
 import { closeSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { koffi } from './koffi.js';
@@ -16,12 +16,12 @@ export class ListeningSocket implements Disposable {
     const target = isPath ? undefined : parseHostAndPort(address);
     const bytes = isPath ? pathSocketAddress(address) : target && ipv4SocketAddress(target);
     if (bytes === undefined)
-      throw new Error(`${address} is no path and no IPv4 address with a port`);
+      throw new Error(`${address} is neither a path nor an IPv4 address with a port`);
     const c = libc();
     const type = LINUX.SOCK_STREAM | LINUX.SOCK_CLOEXEC;
     this.descriptor = c.socket(isPath ? LINUX.AF_UNIX : LINUX.AF_INET, type, 0);
     const listen = koffi().load(null).func('listen', 'int', ['int', 'int']);
-    // As Node does: a port that it has found free may have connections of an earlier test in TIME_WAIT.
+    // Node sets this too. A free port may still have connections from an earlier test in TIME_WAIT.
     const on = Buffer.from(Int32Array.of(1).buffer);
     c.setsockopt(this.descriptor, LINUX.SOL_SOCKET, SO_REUSEADDR, on, on.length);
     if (c.bind(this.descriptor, bytes, bytes.length) !== 0 || listen(this.descriptor, 16) !== 0) {

@@ -5,10 +5,10 @@ import { freeAddress } from '../free-address.js';
 import { inspectListener } from '../index.js';
 import { ListeningSocket } from './listening-socket.fixture.js';
 
-it('listens on a free port of which an earlier connection is in TIME_WAIT', async () => {
+it('listens on a free port that has a connection in TIME_WAIT', async () => {
   const address = await freeAddress();
   const port = Number(address.split(':')[1]);
-  // The side that closes first is the one that waits.
+  // The side that closes first enters TIME_WAIT.
   const earlier = createServer((socket) => socket.end()).listen(port, '127.0.0.1');
   await once(earlier, 'listening');
   await once(connect(port, '127.0.0.1').resume(), 'close');
@@ -19,7 +19,7 @@ it('listens on a free port of which an earlier connection is in TIME_WAIT', asyn
   expect(inspectListener(socket.descriptor)).toBe(address);
 });
 
-it('says why it cannot listen where somebody does', async () => {
+it('reports EADDRINUSE if the port is in use', async () => {
   using first = new ListeningSocket(await freeAddress());
   expect(() => new ListeningSocket(first.address)).toThrow('EADDRINUSE');
 });

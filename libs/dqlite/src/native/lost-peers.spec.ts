@@ -1,4 +1,4 @@
-/** The watch over hosts that have vanished, in a process that is short of descriptors. */
+/** The lost peer check in a process that is out of file descriptors. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { afterEach, expect, it, vi } from 'vitest';
@@ -8,7 +8,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-it('outlives a moment in which the process has used all of its descriptors', () => {
+it('survives a check while the process is out of file descriptors', () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const end = endLostPeers();
   const taken: number[] = [];

@@ -1,27 +1,27 @@
 /**
- * Ends the TCP connections of hosts that have vanished while something was on its way to them: a power cut, an unplugged
- * cable. The kernel sends no keep-alive then, and repeats what it sent for a quarter of an hour; so long a transaction of
- * such a host would keep everybody from writing. Its user timeout would end the connections of slow readers as well.
+ * Closes TCP connections to hosts that vanished with data still unacknowledged, for example after a power cut or an
+ * unplugged cable. The kernel sends no keep-alive probes in that state, and retransmits for about 15 minutes. A
+ * transaction of such a host would block all writers for that long. TCP_USER_TIMEOUT is not an option, because it would
+ * also close the connections of slow readers.
  */
 import { readdirSync } from 'node:fs';
 import { clearInterval, setInterval } from '../timers.js';
 import { LINUX, libc } from './libc.js';
 
-/** How often to look, milliseconds. */
 const CHECK_INTERVAL_MS = 2_000;
-/** Longest silence of a host that has something to acknowledge, milliseconds. Lower: a bad network ends connections. */
+/** How long a host may leave data unacknowledged. With a lower value, a lossy network would close connections. */
 const SILENCE_MS = 8_000;
-/** The kernel has repeated itself so often: the silence is not that of a connection that was idle until now. */
+/** Requiring retransmissions rules out a connection that was merely idle until now. */
 const MIN_RETRANSMITS = 3;
 
-/** `struct tcp_info` of Linux in words of four bytes, each of which only ever gets more of them behind it. */
+/** The size of Linux's `struct tcp_info` and two offsets in it, in 4-byte words. New kernels only append fields. */
 const INFO = { words: 26, unacknowledged: 6, sinceAcknowledgement: 14 } as const;
 
 /**
- * Looks at all TCP connections of this process from now on.
+ * Starts checking all TCP connections of this process periodically.
  *
- * @param ports only those that were accepted on one of these; asked at each look
- * @returns ends it
+ * @param ports restricts the check to connections accepted on these ports; called for every check
+ * @returns a function that stops the checks
  */
 export function endLostPeers(ports?: () => ReadonlySet<number>): () => void {
   const timer = setInterval(() => {
@@ -36,7 +36,7 @@ export function endLostPeers(ports?: () => ReadonlySet<number>): () => void {
   return () => clearInterval(timer);
 }
 
-/** None where the process has no descriptor left to look with: a later look may have one. */
+/** Returns nothing if the process has no descriptor left to read the list. A later check may succeed. */
 function openDescriptors(): readonly number[] {
   try {
     return readdirSync('/proc/self/fd').map(Number);
@@ -48,7 +48,7 @@ function openDescriptors(): readonly number[] {
 function isLost(fd: number): boolean {
   const info = new Int32Array(INFO.words);
   const length = new Uint32Array([info.byteLength]);
-  // Fails for whatever is no TCP socket.
+  // Fails if the descriptor is not a TCP socket.
   if (libc().getsockopt(fd, LINUX.IPPROTO_TCP, LINUX.TCP_INFO, info, length) !== 0) return false;
   const retransmits = new Uint8Array(info.buffer)[2] ?? 0;
   const unacknowledged = info[INFO.unacknowledged] ?? 0;
@@ -56,7 +56,7 @@ function isLost(fd: number): boolean {
   return unacknowledged > 0 && retransmits >= MIN_RETRANSMITS && silenceMs >= SILENCE_MS;
 }
 
-/** Of a TCP socket; IPv4 and IPv6 have it in the same place. */
+/** The port is at the same offset in IPv4 and IPv6 addresses. */
 function localPort(fd: number): number {
   const address = Buffer.alloc(28);
   libc().getsockname(fd, address, new Uint32Array([address.length]));

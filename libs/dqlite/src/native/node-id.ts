@@ -5,10 +5,10 @@ import { createHash, randomBytes } from 'node:crypto';
 export const BOOTSTRAP_ID = 0x2dc171858c3155ben;
 
 /**
- * Makes an identifier for a node that joins: unique by chance, positive also as a signed 64-bit
- * integer, and never one of those that make libdqlite bootstrap a cluster by itself.
+ * Generates an identifier for a joining node. It is random, positive even as a signed 64-bit integer, and never one of
+ * the values that make libdqlite bootstrap a cluster.
  *
- * @param address the node's address, mixed in as the C library does
+ * @param address the node's address, which is mixed in as the C library does
  */
 export function generateNodeId(address: string): bigint {
   for (;;) {

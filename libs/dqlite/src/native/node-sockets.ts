@@ -1,6 +1,6 @@
 /**
- * Looks at the sockets that libdqlite opened in this process: its listener, to which it gives no
- * options, and the connections it accepted, which must be cut before it stops (rule 13).
+ * Finds the sockets that libdqlite has opened in this process. Its listener needs socket options that libdqlite does
+ * not set, and its accepted connections must be closed before it stops (rule 13).
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { koffi } from './koffi.js';
@@ -8,22 +8,22 @@ import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, ipv4SocketAddress, parseHostAndPort } from './socket-address.js';
 import { tuneTcp } from './tcp-options.js';
 
-/** Which of the accepted connections are meant: all, or only those whose other end has no name. */
+/** Selects all accepted connections, or only those whose peer socket is unnamed. */
 export type AcceptedScope = 'all' | 'unnamed';
 
 const UNNAMED_LENGTH = 2;
 
 /**
- * Gives the listener of a TCP-bound node the options that its connections then inherit. To be called
- * between binding and starting, when nothing is accepted yet and the socket does not listen yet.
+ * Sets the options on a TCP node's listener, which its connections inherit. Call it after binding and before starting,
+ * when the socket is not listening yet.
  */
 export function tuneListener(bindAddress: string): void {
   for (const { fd } of socketsBoundTo(bindAddress)) tuneTcp(fd);
 }
 
-/** Makes the kernel drop attempts to connect to a TCP-bound node, which has no way to stop listening. */
+/** Makes the kernel drop new connection attempts to a TCP node, because libdqlite cannot stop listening. */
 export function silenceListener(bindAddress: string): void {
-  // One instruction of the classic packet filter: return 0, keep nothing.
+  // A classic BPF program with one instruction, "return 0", which drops every packet.
   const program = Buffer.from([0x06, 0, 0, 0, 0, 0, 0, 0]);
   const descriptor = Buffer.alloc(16);
   descriptor.writeUInt16LE(1, 0);
@@ -39,7 +39,7 @@ export function countAccepted(bindAddress: string, scope: AcceptedScope): number
   return accepted(bindAddress, scope).length;
 }
 
-/** Cuts accepted connections, as if their other ends had gone; libdqlite then closes them. */
+/** Shuts the accepted connections down, as if their peers had disconnected. libdqlite then closes them. */
 export function shutdownAccepted(bindAddress: string, scope: AcceptedScope): void {
   for (const fd of accepted(bindAddress, scope)) libc().shutdown(fd, LINUX.SHUT_RDWR);
 }
@@ -94,7 +94,7 @@ function isSocket(fd: number): boolean {
   try {
     return readlinkSync(`/proc/self/fd/${fd}`).startsWith('socket:');
   } catch {
-    // The descriptor of the directory listing itself, closed by now.
+    // This was the descriptor of the directory listing itself, which is now closed.
     return false;
   }
 }

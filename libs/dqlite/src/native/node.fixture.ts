@@ -1,4 +1,4 @@
-/** Free ports, throw-away directories and nodes for tests. */
+/** Free ports, temporary directories and nodes for tests. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,13 +8,13 @@ import { BOOTSTRAP_ID } from './node-id.js';
 
 export { freeAddress } from '../free-address.js';
 
-/** A directory that disappears with the returned object. */
+/** Creates a temporary directory. Call `remove()` to delete it. */
 export function temporaryDirectory(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), 'dqlite-test-'));
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
 }
 
-/** Resolves when `check` says true; rejects, naming `what`, after `deadlineMs`. */
+/** Resolves when `check` returns true. Rejects after `deadlineMs`, with `what` in the message. */
 export async function eventually(
   what: string,
   check: () => boolean | Promise<boolean>,
@@ -34,7 +34,7 @@ export function connectTcp(address: string): number {
   return fd;
 }
 
-/** A TCP-bound node with short timings, not started. */
+/** Creates a TCP node with short timeouts, without starting it. */
 export function tcpNode(
   address: string,
   directory: string,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { raftCrc } from './raft-crc.js';
 
-/** The definition, bit by bit. */
+/** A bitwise reference implementation. */
 function remainder(bytes: Uint8Array): number {
   let crc = 0;
   for (const byte of bytes) {
@@ -11,14 +11,11 @@ function remainder(bytes: Uint8Array): number {
   return crc >>> 0;
 }
 
-it.each([0, 1, 7, 8, 9, 64, 1001])(
-  'is the remainder of %d bytes, wherever they begin',
-  (length) => {
-    const bytes = Buffer.from(Array.from({ length: length + 3 }, (_, at) => (at * 167 + 13) % 256));
-    expect(raftCrc(bytes.subarray(3))).toBe(remainder(bytes.subarray(3)));
-  },
-);
+it.each([0, 1, 7, 8, 9, 64, 1001])('matches the reference for %d unaligned bytes', (length) => {
+  const bytes = Buffer.from(Array.from({ length: length + 3 }, (_, at) => (at * 167 + 13) % 256));
+  expect(raftCrc(bytes.subarray(3))).toBe(remainder(bytes.subarray(3)));
+});
 
-it('is the one that is known for 123456789', () => {
+it('matches the standard check value for 123456789', () => {
   expect(raftCrc(Buffer.from('123456789'))).toBe(0x89a1897f);
 });

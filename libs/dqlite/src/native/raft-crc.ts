@@ -1,10 +1,13 @@
 /** The checksum of Raft's segments: CRC-32 with polynomial 0x04c11db7, most significant bit first, starting at 0. */
 
 const POLYNOMIAL = 0x04c11db7;
-/** Bytes that are taken at once. Segments have megabytes, and are read before a node starts. */
+/**
+ * Bytes processed per step (slicing-by-8). Speed matters: segments are megabytes long, and are read before a node
+ * starts.
+ */
 const STEP = 8;
 
-/** For each byte of a step, what it does to the checksum by the end of the step: the last one's table comes first. */
+/** One lookup table for each byte of a step. The table for the last byte comes first. */
 const TABLES = tables();
 
 function tables(): Int32Array {

@@ -1,4 +1,4 @@
-/** The files that Raft keeps in a node's directory, told from ours by their names (dqlite-protocol.md, "Files of a node"). */
+/** Recognizes Raft's files in a node's directory by their names (dqlite-protocol.md, "Files of a node"). */
 import { readdir } from 'node:fs/promises';
 
 const METADATA = /^metadata[12]$/;
@@ -24,7 +24,9 @@ export interface SnapshotFile {
   readonly index: bigint;
 }
 
-/** A log segment; a closed one knows its range, an open one its place in the order of writing. */
+/**
+ * A log segment. The name of a closed segment gives its index range, and the name of an open one its sequence number.
+ */
 export type SegmentFile =
   | {
       readonly kind: 'closed';
@@ -34,7 +36,7 @@ export type SegmentFile =
     }
   | { readonly kind: 'open'; readonly name: string; readonly counter: bigint };
 
-/** Whether Raft has a file of this name in a node's directory. */
+/** Whether `name` is the name of a Raft file. */
 export function isRaftFile(name: string): boolean {
   return RAFT_FILES.some((pattern) => pattern.test(name));
 }

@@ -1,20 +1,20 @@
-/** Reads how a node voted from its metadata (dqlite-protocol.md, "Files of a node"). */
+/** Reads a node's vote from its metadata files (dqlite-protocol.md, "Files of a node"). */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Where version, term and vote are, bytes; and where they end. */
+/** The byte offsets of the version, the term and the vote, and the end of the last field. */
 const VERSION_AT = 8;
 const TERM_AT = 16;
 const VOTE_AT = 24;
 const END = 32;
 
-/** The last term that a node has heard of, and for whom it voted in it: 0 where it has not. */
+/** A node's current term, and the candidate that it voted for in that term, or 0 if it has not voted. */
 export interface Vote {
   readonly term: bigint;
   readonly candidate: bigint;
 }
 
-/** What `directory` has on disk, also while its node runs; term 0 before the first election. */
+/** Reads the vote stored in `directory`. Safe while the node runs. The term is 0 before the first election. */
 export async function readVote(directory: string): Promise<Vote> {
   const files = await Promise.all(
     ['metadata1', 'metadata2'].map((name) =>
@@ -23,7 +23,7 @@ export async function readVote(directory: string): Promise<Vote> {
   );
   let newest = { version: 0n, term: 0n, candidate: 0n };
   for (const file of files) {
-    // They are written in turn: one may be missing or cut off.
+    // The two files are written alternately, so one may be missing or truncated.
     if (file.length < END) continue;
     const version = file.readBigUInt64LE(VERSION_AT);
     if (version <= newest.version) continue;

@@ -1,4 +1,4 @@
-/** A minimal speaker of the wire protocol for tests, which also sends what no client ever should. */
+/** A minimal wire protocol client for tests. It can also send requests that a real client must never send. */
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 
@@ -31,7 +31,7 @@ interface Waiting {
 
 const MORE_ROWS = 0xeeeeeeeeeeeeeeeen;
 
-/** One connection; requests are answered in order, multi-part results are joined to their last part. */
+/** One connection. Responses arrive in order. For a result in several parts, only the last part is returned. */
 export class RawClient {
   readonly stream: Duplex;
   readonly ended: Promise<void>;
@@ -150,7 +150,7 @@ export class RawClient {
   }
 }
 
-/** Dials until the node at `address` names a leader, and returns a connection to that leader. */
+/** Dials `addresses` until one node reports itself as leader, and returns a connection to it. */
 export async function leaderOf(
   addresses: readonly string[],
   deadlineMs = 60_000,

@@ -1,14 +1,14 @@
-/** Reads a segment of Raft's log as far as it is whole (dqlite-protocol.md, "Files of a node"). */
+/** Reads the intact prefix of a Raft log segment (dqlite-protocol.md, "Files of a node"). */
 import { raftCrc } from './raft-crc.js';
 
-/** The only format that there has been. */
+/** The only format version so far. */
 export const SEGMENT_FORMAT = 1n;
-/** Bytes of an entry's term, type and size. */
+/** The size of an entry's header: term, type and size. */
 const ENTRY_HEADER = 16;
 /** The type of an entry that holds a Raft configuration. */
 const CONFIGURATION = 3;
 
-/** What a segment holds. */
+/** A summary of a segment. */
 export interface SegmentContent {
   readonly entries: number;
   readonly lastTerm: bigint | undefined;
@@ -31,7 +31,7 @@ interface Batch {
   readonly end: number;
 }
 
-/** What a segment holds up to its first batch that is empty, torn or damaged. */
+/** Summarizes a segment up to its first empty, torn or corrupt batch. */
 export function readSegment(segment: Buffer): SegmentContent {
   let entries = 0;
   let lastTerm: bigint | undefined;
@@ -44,8 +44,8 @@ export function readSegment(segment: Buffer): SegmentContent {
 }
 
 /**
- * As {@link readSegment}, of a node that runs: nothing but the batch that it writes now can be torn, so that the others
- * need no checksum, which takes half a second for a full segment.
+ * Like {@link readSegment}, but for a running node. Only the last batch can be torn, so the other checksums are
+ * skipped. They take half a second for a full segment.
  */
 export function skimSegment(segment: Buffer): SegmentContent {
   let entries = 0;

@@ -16,7 +16,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** A sparse file. */
+/** Creates a sparse file. */
 function make(name: string, size: number): void {
   writeFileSync(path.join(directory, name), '');
   truncateSync(path.join(directory, name), size);
@@ -32,7 +32,7 @@ function makeSnapshot(size: number): void {
   make('snapshot-1-100-1.meta', 100);
 }
 
-describe('the entries between two snapshots', () => {
+describe('the snapshot interval', () => {
   it.each([
     ['an empty directory', 0, 0, 1365],
     ['10 MB, small rows', 10 * MB, 12 * KB, 1365],
@@ -41,13 +41,13 @@ describe('the entries between two snapshots', () => {
     ['little data, rows of 200 kB', MB, 200 * KB, 82],
     ['32 GB', 32 * 1024 * MB, 4 * KB, 65_536],
     ['rows of 100 MB', 1024 * MB, 100 * MB, 64],
-  ])('follow from bytes: %s', (_what, database, entry, entries) => {
+  ])('follows from the data size: %s', (_what, database, entry, entries) => {
     if (database > 0) makeSnapshot(database);
     if (entry > 0) makeSegment(101, 200, entry);
     expect(snapshotsFor(directory, 0n)).toEqual({ threshold: entries, trailing: entries });
   });
 
-  it('do not follow from one large transaction, nor from a snapshot that is not complete', () => {
+  it('ignores a single large transaction and an incomplete snapshot', () => {
     makeSegment(1, 1, 500 * MB);
     makeSegment(2, 900, 12 * KB);
     make('open-1', 8 * MB);
@@ -55,7 +55,7 @@ describe('the entries between two snapshots', () => {
     expect(snapshotsFor(directory, 0n).threshold).toBe(1365);
   });
 
-  it('are others for each node, so that a majority writes no snapshot at the same time', () => {
+  it('differs between nodes, so that a quorum does not write snapshots at the same time', () => {
     const ids = Array.from({ length: 9 }, (_, at) => generateNodeId(`10.0.0.${at}:8443`));
     const intervals = ids.map((id) => snapshotsFor(directory, id).threshold);
     expect(new Set(intervals).size).toBeGreaterThan(6);

@@ -1,35 +1,36 @@
-/** Decides how often a node writes a snapshot, and how much of its log it keeps, from the size of its data. */
+/** Derives a node's snapshot interval, and the length of the log that it keeps, from the size of its data. */
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { segmentsOf, snapshotsOf } from './raft-files.js';
 
-/** In entries of the log, the only measure that libdqlite has, and only when a node starts. */
+/** Measured in log entries, the only unit that libdqlite supports. It can be set only when a node starts. */
 export interface SnapshotInterval {
   /** Entries between two snapshots. */
   readonly threshold: number;
-  /** Entries kept after one; not less, says libdqlite. */
+  /** Entries kept after a snapshot. libdqlite requires at least `threshold`. */
   readonly trailing: number;
 }
 
 const MIB = 1024 * 1024;
 /**
- * A snapshot writes the whole database, and the log between two of them is in memory once or twice. With a quarter of the
- * database, a write costs four times its own bytes more, and the log takes half of the database's memory at most.
+ * A snapshot writes the whole database, and the log between two snapshots is held in memory once or twice. At a ratio
+ * of one quarter, snapshots write four extra bytes for each byte of log, and the log uses at most half as much memory
+ * as the database.
  */
 const LOG_TO_DATABASE_RATIO = 1 / 4;
 const MIN_LOG_BYTES = 16 * MIB;
 const MAX_LOG_BYTES = 512 * MIB;
-/** Of a small row with an index. */
+/** The entry size for a small row with an index. */
 const TYPICAL_ENTRY_BYTES = 12 * 1024;
 const MIN_ENTRIES = 64;
 const MAX_ENTRIES = 64 * 1024;
 /**
- * All nodes have the same log. With the same interval all would write their snapshots in the same moment, and no majority
- * would be left whose disks are free for it: so each has an interval of its own, which is this part longer at most.
+ * All nodes have the same log. With equal intervals they would all write snapshots at once, and no quorum would have a
+ * free disk. Each node therefore lengthens its interval by a different amount, up to this fraction.
  */
 const SPREAD = 1 / 2;
 
-/** @param database bytes of the last snapshot @param entry bytes of a usual entry */
+/** @param database the size of the last snapshot, in bytes @param entry the size of a typical entry, in bytes */
 function decideSnapshots(database: number, entry: number, id: bigint): SnapshotInterval {
   const log = Math.min(Math.max(database * LOG_TO_DATABASE_RATIO, MIN_LOG_BYTES), MAX_LOG_BYTES);
   const entries = Math.min(Math.max(log / entry, MIN_ENTRIES), MAX_ENTRIES);
@@ -37,12 +38,12 @@ function decideSnapshots(database: number, entry: number, id: bigint): SnapshotI
   return { threshold, trailing: threshold };
 }
 
-/** From 0 to 1, and far apart for most identifiers. */
+/** Maps a node id to a number from 0 to 1. Different ids usually give well separated numbers. */
 function jitterOf(id: bigint): number {
   return Number(BigInt.asUintN(32, id ^ (id >> 32n))) / 2 ** 32;
 }
 
-/** What suits the data in the directory of a node that does not run. @param id its own */
+/** Computes the interval for the data in the directory of a stopped node. @param id the node's id */
 export function snapshotsFor(directory: string, id: bigint): SnapshotInterval {
   const names = readdirSync(directory);
   const sizeOf = (name: string) => statSync(path.join(directory, name)).size;
@@ -55,7 +56,7 @@ export function snapshotsFor(directory: string, id: bigint): SnapshotInterval {
   return decideSnapshots(database, medianEntryBytes(segments), id);
 }
 
-/** The median: one transaction that writes everything, as a restore does, says nothing about those after it. */
+/** The median ignores a single huge transaction, such as a restore, which says nothing about later ones. */
 function medianEntryBytes(
   segments: readonly { readonly entries: number; readonly entry: number }[],
 ): number {

@@ -1,8 +1,8 @@
-/** Socket addresses as the kernel wants them, and the split of `host:port`. */
+/** Encodes and decodes kernel socket addresses, and parses `host:port`. */
 import { isIPv4 } from 'node:net';
 import { LINUX } from './libc.js';
 
-/** `host:port` taken apart; brackets of an IPv6 literal are dropped. */
+/** A parsed `host:port`. An IPv6 literal has no brackets. */
 export interface HostAndPort {
   readonly host: string;
   readonly port: number;
@@ -27,7 +27,7 @@ export function ipv4SocketAddress({ host, port }: HostAndPort): Buffer | undefin
   return address;
 }
 
-/** `sockaddr_un` of an abstract name, of exactly the length that the name has. */
+/** The `sockaddr_un` of an abstract name, without padding. */
 export function abstractSocketAddress(name: string): Buffer {
   const bytes = Buffer.from(name, 'utf8');
   const address = Buffer.alloc(3 + bytes.length);
@@ -36,10 +36,10 @@ export function abstractSocketAddress(name: string): Buffer {
   return address;
 }
 
-/** Longest path of a unix socket, bytes, without the final zero. */
+/** The maximum length of a unix socket path, without the terminating NUL. */
 const MAX_PATH_BYTES = 107;
 
-/** `sockaddr_un` of a path; undefined when it is too long for one. */
+/** The `sockaddr_un` of a path; undefined if the path is too long. */
 export function pathSocketAddress(path: string): Buffer | undefined {
   const bytes = Buffer.from(path, 'utf8');
   if (bytes.length > MAX_PATH_BYTES) return undefined;
@@ -49,7 +49,9 @@ export function pathSocketAddress(path: string): Buffer | undefined {
   return address;
 }
 
-/** What a socket is bound to: `ip:port` with IPv6 in brackets, a path, or `@name`; undefined for anything else. */
+/**
+ * Formats a socket address as `ip:port` with IPv6 in brackets, a path, or `@name`. Returns undefined for anything else.
+ */
 export function formatSocketAddress(address: Buffer, length: number): string | undefined {
   switch (address.readUInt16LE(0)) {
     case LINUX.AF_UNIX: {

@@ -13,7 +13,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true }));
 
-it('keeps what is written, and reads it as it is stored', async () => {
+it('persists committed writes and returns values as stored', async () => {
   const written = SqliteFile.open(name, 'write');
   await written.run('CREATE TABLE items (id INTEGER PRIMARY KEY, name TEXT)');
   await written.begin('immediate');
@@ -48,7 +48,7 @@ it('keeps what is written, and reads it as it is stored', async () => {
   }
 });
 
-it('takes every value as what it is', async () => {
+it('binds every value with its own storage class', async () => {
   const large = Buffer.alloc(5000, 'a');
   const file = SqliteFile.open(name, 'write');
   try {
@@ -66,7 +66,7 @@ it('takes every value as what it is', async () => {
       Buffer.alloc(0),
       large,
     ];
-    // One prepared statement for all: nothing of one run is left for the next.
+    // All values use one prepared statement, so no binding may leak into the next run.
     for (const value of values) await file.run('INSERT INTO cells VALUES (?)', [value]);
     const { rows } = await file.run(
       `SELECT typeof(value), CASE typeof(value) WHEN 'text' THEN CAST(value AS BLOB) ELSE value END FROM cells`,
@@ -89,7 +89,7 @@ it('takes every value as what it is', async () => {
   }
 });
 
-it('keeps long strings as they are, however much memory the others need', async () => {
+it('binds many long strings without corrupting them', async () => {
   const strings = Array.from({ length: 40 }, (_, at) =>
     String.fromCodePoint(0x100 + at).repeat(500_000),
   );
@@ -104,7 +104,7 @@ it('keeps long strings as they are, however much memory the others need', async 
   }
 });
 
-it('ends a statement whose signal aborts, and goes on with the next one', async () => {
+it('interrupts a statement when its signal aborts, and runs the next one', async () => {
   const file = SqliteFile.open(name, 'write');
   try {
     const endless = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c)';
@@ -112,7 +112,7 @@ it('ends a statement whose signal aborts, and goes on with the next one', async 
       signal: AbortSignal.timeout(50),
     });
     await expect(counting).rejects.toMatchObject({ name: 'TimeoutError' });
-    // Others have their turn while rows are read.
+    // The event loop keeps running while rows are read.
     const signal = AbortSignal.timeout(50);
     const reading = async () => {
       for await (const _row of file.stream(`${endless} SELECT x FROM c`, [], { signal }));
@@ -124,7 +124,7 @@ it('ends a statement whose signal aborts, and goes on with the next one', async 
   }
 });
 
-it('says what is wrong with a file', async () => {
+it('reports a missing or invalid file', async () => {
   expect(() => SqliteFile.open(name, 'read')).toThrow(/data\.db reported: unable to open/);
   await writeFile(name, 'no database, but long enough to be looked at as if it were one'.repeat(9));
   const file = SqliteFile.open(name, 'read');

@@ -1,4 +1,7 @@
-/** A SQLite file, through the libsqlite3 that libdqlite itself uses, so that it takes every schema that dqlite does. */
+/**
+ * Accesses a SQLite file through the libsqlite3 that libdqlite uses, so that it accepts every schema that dqlite
+ * accepts.
+ */
 import { DqliteError } from '../errors/index.js';
 import { performance } from '../timers.js';
 import {
@@ -12,16 +15,16 @@ import {
   type Sqlite,
 } from './sqlite-library.js';
 
-/** Reading goes on for so long before others have their turn, milliseconds. */
+/** How long to read rows synchronously before yielding to the event loop. */
 const TIME_SLICE_MS = 4;
-/** Statements with parameters are kept, since they come again. */
+/** Only statements with parameters are cached, because they are the ones that recur. */
 const MAX_CACHED_STATEMENTS = 16;
 
 export interface SqliteFileOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The outcome of one statement. */
+/** The result of one statement. */
 export interface SqliteFileResult {
   readonly columns: readonly string[];
   readonly rows: readonly (readonly FileValue[])[];
@@ -29,7 +32,7 @@ export interface SqliteFileResult {
 }
 
 /**
- * One connection, for one statement at a time. Long work is done beside the event loop.
+ * One connection, which runs one statement at a time. Long operations run on a worker thread.
  *
  * @example
  * const file = SqliteFile.open('/srv/copy.db', 'write');
@@ -37,12 +40,12 @@ export interface SqliteFileResult {
  * await file.release();
  */
 export class SqliteFile {
-  /** More at once are no faster. */
+  /** The recommended number of parameters per bulk statement. More is not faster. */
   readonly usualParameters = 4000;
   readonly #file: string;
   readonly #sqlite: Sqlite;
   #database: Pointer;
-  /** Prepared and not in use, by their text; the oldest first. */
+  /** Idle prepared statements by SQL, the least recently used first. */
   readonly #cache = new Map<string, Pointer>();
 
   private constructor(file: string, sqlite: Sqlite, database: Pointer) {
@@ -64,7 +67,7 @@ export class SqliteFile {
     throw error;
   }
 
-  /** @throws DqliteError `SQL`; the reason of the signal */
+  /** @throws DqliteError `SQL`, or the signal's reason */
   async run(
     sql: string,
     parameters: readonly FileParameter[] = [],
@@ -79,7 +82,7 @@ export class SqliteFile {
     return { columns, rows, rowsAffected: this.#sqlite.changes(this.#database) };
   }
 
-  /** The rows one at a time. */
+  /** Yields the rows one at a time. */
   async *stream(
     sql: string,
     parameters: readonly FileParameter[] = [],
@@ -106,7 +109,7 @@ export class SqliteFile {
     await this.run('ROLLBACK', [], options);
   }
 
-  /** Closes the file; what was not committed is undone. Idempotent. */
+  /** Closes the file and rolls back uncommitted changes. Idempotent. */
   release(): Promise<void> {
     const database = this.#database;
     this.#database = 0n;
@@ -132,7 +135,7 @@ export class SqliteFile {
     let statement = 0n;
     try {
       statement = await this.#prepare(sql, signal);
-      // What has nothing but a comment is no statement.
+      // SQL that consists only of a comment yields no statement.
       if (statement === 0n) return;
       let index = 0;
       for (const value of parameters) {

@@ -1,28 +1,31 @@
-/** The functions of libsqlite3 that are used, and how values go in and out of its statements. */
+/** Binds the libsqlite3 functions that we use, and converts parameter and column values. */
 import { DqliteError, toError } from '../errors/index.js';
 import { StoredReal, StoredText, type SqlParameter } from '../values.js';
 import { koffi, loadFirst } from './koffi.js';
 import { pinnedEngineFiles } from './pinned-engine.js';
 
 const LIBRARY = 'libsqlite3.so.0';
-/** SQLite copies what is bound; or it reads it where it is, so that somebody must hold it until the statement has ended. */
+/**
+ * With TRANSIENT, SQLite copies a bound value. With STATIC, it reads the value in place, so the caller must keep it
+ * alive until the statement ends.
+ */
 const TRANSIENT = -1;
 const STATIC = 0;
-/** Smaller ones may be where V8 moves them. */
+/** V8 may keep smaller buffers on its heap, where they can move. */
 const MIN_STATIC_BYTES = 1024;
 const EMPTY_PLACEHOLDER = Buffer.alloc(1);
 
 export const SQLITE = { ROW: 100, DONE: 101, READ_ONLY: 1, READ_WRITE_CREATE: 6 } as const;
-/** What `column_type` answers; 5 is NULL. */
+/** The results of `column_type`; 5 is NULL. */
 const CLASS = { integer: 1, real: 2, text: 3, blob: 4 } as const;
 
 export type Pointer = bigint;
 
-/** What is bound: dates and booleans are the caller's to decide. */
+/** A bindable value. The caller must convert dates and booleans. */
 export type FileParameter = Exclude<SqlParameter, boolean | Date>;
 export type FileValue = null | number | bigint | string | Buffer;
 
-/** Runs on a worker thread of koffi. */
+/** Runs on a koffi worker thread. */
 type Blocking<Arguments extends unknown[]> = (...given: Arguments) => Promise<number>;
 
 type BindBytes = (
@@ -39,7 +42,7 @@ export interface Sqlite {
   readonly errorMessage: (database: Pointer) => string;
   readonly interrupt: (database: Pointer) => void;
   readonly changes: (database: Pointer) => number;
-  /** The text in UTF-8 is ready: koffi takes several times as long to make it of a long string. */
+  /** Takes the SQL as UTF-8 bytes, because koffi is several times slower at converting a long string. */
   readonly prepare: Blocking<[Pointer, Buffer, number, BigUint64Array, null]>;
   readonly step: (statement: Pointer) => number;
   readonly stepAsync: Blocking<[Pointer]>;
@@ -62,10 +65,11 @@ export interface Sqlite {
 }
 
 /**
- * Binds one parameter. The bytes of a large text or blob are read when the statement runs: the caller holds `value` so long.
+ * Binds one parameter. A large text or blob is not copied, so the caller must keep `value` alive until the statement
+ * ends.
  *
- * @param index from 1
- * @returns SQLite's code
+ * @param index one-based
+ * @returns SQLite's result code
  */
 export function bindValue(
   sqlite: Sqlite,
@@ -84,7 +88,7 @@ export function bindValue(
   }
   if (typeof value === 'bigint') return sqlite.bindInteger(statement, index, value);
   if (typeof value === 'string') {
-    // Nobody holds these bytes.
+    // Nothing keeps this buffer alive, so SQLite must copy it.
     const bytes = Buffer.from(value);
     return sqlite.bindText(
       statement,
@@ -100,12 +104,12 @@ export function bindValue(
 
 function bindBytes(bind: BindBytes, statement: Pointer, index: number, bytes: Uint8Array): number {
   const length = bytes.byteLength;
-  // Nothing at all has no address, and would be NULL.
+  // An empty buffer has no address, and would be bound as NULL.
   if (length === 0) return bind(statement, index, EMPTY_PLACEHOLDER, 0, TRANSIENT);
   return bind(statement, index, bytes, length, length < MIN_STATIC_BYTES ? TRANSIENT : STATIC);
 }
 
-/** A value of the present row. */
+/** Reads a column of the current row. */
 export function columnValue(sqlite: Sqlite, statement: Pointer, column: number): FileValue {
   switch (sqlite.columnType(statement, column)) {
     case CLASS.integer:
@@ -115,7 +119,7 @@ export function columnValue(sqlite: Sqlite, statement: Pointer, column: number):
     case CLASS.text:
       return sqlite.columnText(statement, column);
     case CLASS.blob: {
-      // In this order, says SQLite.
+      // SQLite requires this call order.
       const source = sqlite.columnBlob(statement, column);
       const bytes = Buffer.allocUnsafe(sqlite.columnBytes(statement, column));
       if (bytes.length > 0) sqlite.copy(bytes, source, bytes.length);
@@ -181,7 +185,7 @@ function load(): Sqlite {
     columnReal: column('double', 'double'),
     columnBlob: column('blob', 'uintptr_t'),
     columnBytes: column('bytes', 'int'),
-    // The program's own scope has the C library.
+    // The process's global scope contains the C library.
     copy: koffi().load(null).func('memcpy', 'void', ['void *', 'void *', 'size_t']),
   };
 }

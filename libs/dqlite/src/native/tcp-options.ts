@@ -1,10 +1,10 @@
-/** Socket options of a TCP connection that carries Raft or a client (rule 14). */
+/** The socket options for TCP connections that carry Raft or client traffic (rule 14). */
 import { LINUX, libc } from './libc.js';
 
 const OPTIONS: readonly (readonly [level: number, option: number, value: number])[] = [
-  // Without it, libdqlite's small writes wait for acknowledgements: 82 instead of 530 writes a second.
+  // Without this, libdqlite's small writes wait for acknowledgments: 82 instead of 530 writes per second.
   [LINUX.IPPROTO_TCP, LINUX.TCP_NODELAY, 1],
-  // A host that vanishes is noticed after some 12 s; where it has not acknowledged what it was sent, by `lost-peers.ts`.
+  // Detects a vanished host after about 12 s. `lost-peers.ts` handles connections with unacknowledged data.
   [LINUX.SOL_SOCKET, LINUX.SO_KEEPALIVE, 1],
   [LINUX.IPPROTO_TCP, LINUX.TCP_KEEPIDLE, 3],
   [LINUX.IPPROTO_TCP, LINUX.TCP_KEEPINTVL, 3],
@@ -12,8 +12,8 @@ const OPTIONS: readonly (readonly [level: number, option: number, value: number]
 ];
 
 /**
- * Sets no-delay and keep-alive on a TCP socket, but no user timeout, which would end connections of slow readers. On Linux,
- * sockets accepted from a listening one inherit them.
+ * Sets no-delay and keep-alive on a TCP socket. It sets no user timeout, which would close the connections of slow
+ * readers. On Linux, accepted sockets inherit these options from the listener.
  */
 export function tuneTcp(fd: number): void {
   for (const [level, option, value] of OPTIONS) {

@@ -1,4 +1,4 @@
-/** Throw-away self-signed certificates for tests. */
+/** Temporary self-signed certificates for tests. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,11 +1,11 @@
-/** What the transport needs to know of a certificate: its fingerprint, its name, its dates. */
+/** The certificate properties that the transport needs: fingerprint, DNS name and validity period. */
 import { X509Certificate } from 'node:crypto';
 import { currentDate } from '../timers.js';
 
 /** Lower-case hexadecimal SHA-256 of the DER form. */
 export type Fingerprint = string;
 
-/** Fingerprint of a certificate given as DER or as parsed. */
+/** The fingerprint of a parsed certificate. */
 export function fingerprintOf(certificate: X509Certificate): Fingerprint {
   return certificate.fingerprint256.replaceAll(':', '').toLowerCase();
 }
@@ -15,7 +15,7 @@ export function fingerprintOfPem(pem: string): Fingerprint {
   return fingerprintOf(new X509Certificate(pem));
 }
 
-/** Whether `now` (milliseconds since 1970) is within the dates of the certificate. */
+/** Whether `now`, in milliseconds since the epoch, is within the certificate's validity period. */
 export function isWithinDates(
   certificate: X509Certificate,
   now: number = currentDate().getTime(),

@@ -1,4 +1,4 @@
-/** Tests of the ClientHello reader, on real hellos cut anywhere and on arbitrary bytes. */
+/** The ClientHello reader, on real messages split at any position and on arbitrary bytes. */
 import { connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import * as fc from 'fast-check';
@@ -62,7 +62,7 @@ function cut(bytes: Buffer, positions: readonly number[]): Buffer[] {
   return sorted.slice(1).map((end, index) => bytes.subarray(sorted[index], end));
 }
 
-/** Cuts the one record of a hello into records of at most `size` bytes. */
+/** Splits the single record of a ClientHello into records of at most `size` bytes. */
 function refragment(hello: Buffer, size: number): Buffer {
   const message = hello.subarray(5);
   const records: Buffer[] = [];
@@ -83,15 +83,15 @@ describe('ClientHelloReader', () => {
     plain = await realHello(undefined);
   });
 
-  it('reads the protocols in the order of the client', () => {
+  it("returns the protocols in the client's order", () => {
     expect(feed([offering])).toEqual({ alpn: PROTOCOLS, head: offering });
   });
 
-  it('finds none in a hello without the extension', () => {
+  it('returns no protocols if the ALPN extension is missing', () => {
     expect(feed([plain])).toEqual({ alpn: [], head: plain });
   });
 
-  it('does not care where segments and records are cut', () => {
+  it('handles any split into segments and records', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat({ max: offering.length }), { maxLength: 8 }),
@@ -106,13 +106,13 @@ describe('ClientHelloReader', () => {
     );
   });
 
-  it('keeps every byte it was given, also those after the hello', () => {
+  it('keeps every byte, including those after the ClientHello', () => {
     const more = Buffer.concat([offering, Buffer.from('early data')]);
 
     expect(feed([more])?.head).toEqual(more);
   });
 
-  it('waits for the rest of a hello, whatever is missing', () => {
+  it('waits for the rest of an incomplete ClientHello', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: offering.length - 1 }), (length) => {
         expect(feed([offering.subarray(0, length)])).toBeUndefined();
@@ -120,7 +120,7 @@ describe('ClientHelloReader', () => {
     );
   });
 
-  it('never throws, and never invents our protocol, whatever bytes come', () => {
+  it('never throws or reports our protocol for random bytes', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 10 }), (segments) => {
         const hello = feed(segments.map((segment) => Buffer.from(segment)));
@@ -129,7 +129,7 @@ describe('ClientHelloReader', () => {
     );
   });
 
-  it('survives a hello with any byte changed', () => {
+  it('survives a ClientHello with any byte changed', () => {
     fc.assert(
       fc.property(
         fc.nat({ max: offering.length - 1 }),
@@ -144,13 +144,13 @@ describe('ClientHelloReader', () => {
     );
   });
 
-  it('takes what is not TLS for a hello without protocols, at once', () => {
+  it('immediately reports no protocols for data that is not TLS', () => {
     const request = Buffer.from('GET / HTTP/1.1\r\n');
 
     expect(feed([request])).toEqual({ alpn: [], head: request });
   });
 
-  it('gives up beyond the limit', () => {
+  it('throws beyond the size limit', () => {
     const endless = Buffer.concat([
       Buffer.from([22, 3, 1, 0x40, 0, 1, 0, 0x80, 0]),
       Buffer.alloc(0x4000 - 4),
@@ -165,7 +165,7 @@ describe('ClientHelloReader', () => {
 });
 
 describe('readClientHello', () => {
-  it('leaves the socket paused with nothing lost', async () => {
+  it('leaves the socket paused and loses no bytes', async () => {
     const hello = await realHello(PROTOCOLS);
     await withAccepted(
       (port) => connect(port, '127.0.0.1'),
@@ -196,12 +196,12 @@ describe('readClientHello', () => {
     );
   });
 
-  it('says that a peer went away', async () => {
+  it('rejects if the peer disconnects', async () => {
     await withAccepted(
       (port) => connect(port, '127.0.0.1'),
       async (socket, dialed) => {
         dialed.end(Buffer.from([22, 3]));
-        await expect(readClientHello(socket)).rejects.toThrow('went away');
+        await expect(readClientHello(socket)).rejects.toThrow('disconnected');
       },
     );
   });

@@ -1,14 +1,14 @@
 /** Reads the protocols that a TLS client offers, without being a TLS server (RFC 8446 4.1.2, RFC 7301). */
 
-/** What the owner of a listener needs to decide who serves a connection. */
+/** What the owner of a listener needs in order to route a connection. */
 export interface ClientHello {
-  /** The protocols offered, in the client's order; empty when it offers none or does not speak TLS. */
+  /** The offered protocols, in the client's order. Empty if the client offers none or does not speak TLS. */
   readonly alpn: readonly string[];
-  /** Every byte read so far, to be given to whoever serves the connection. */
+  /** All bytes read so far. Pass them to the handler of the connection. */
   readonly head: Buffer;
 }
 
-/** Most bytes of a ClientHello that are read by default. */
+/** The default size limit of a ClientHello. */
 export const MAX_CLIENT_HELLO_BYTES = 16_384;
 
 const HANDSHAKE_RECORD = 22;
@@ -19,15 +19,15 @@ const VERSION_AND_RANDOM_BYTES = 34;
 const ALPN_EXTENSION = 16;
 
 /**
- * Collects a ClientHello that may come in any number of segments and TLS records.
- * Anything that is not one counts as a hello without protocols: the TLS server will refuse it better.
+ * Collects a ClientHello from any number of segments and TLS records. Other data counts as a ClientHello without
+ * protocols, so that the TLS server can reject it with a proper alert.
  */
 export class ClientHelloReader {
   readonly #maxBytes: number;
   readonly #chunks: Buffer[] = [];
   #length = 0;
 
-  /** @param maxBytes most bytes to collect, see {@link MAX_CLIENT_HELLO_BYTES} */
+  /** @param maxBytes the size limit; see {@link MAX_CLIENT_HELLO_BYTES} */
   constructor(maxBytes: number = MAX_CLIENT_HELLO_BYTES) {
     this.#maxBytes = maxBytes;
   }
@@ -35,8 +35,8 @@ export class ClientHelloReader {
   /**
    * Adds a segment.
    *
-   * @returns the hello once it is complete, else undefined
-   * @throws Error when it is longer than allowed
+   * @returns the ClientHello once it is complete, and otherwise undefined
+   * @throws Error if it exceeds the size limit
    */
   push(segment: Buffer): ClientHello | undefined {
     this.#chunks.push(segment);
@@ -81,7 +81,7 @@ function firstHandshakeMessage(head: Buffer): Buffer | 'incomplete' | 'other' {
   }
 }
 
-/** The ALPN names in the body of a ClientHello; none when it is malformed anywhere on the way there. */
+/** The ALPN names in the body of a ClientHello. Empty if the body is malformed up to or within that extension. */
 function offeredProtocols(body: Buffer): string[] {
   try {
     const hello = new Cursor(body);
@@ -105,7 +105,7 @@ function offeredProtocols(body: Buffer): string[] {
   return [];
 }
 
-/** Reads the vectors of TLS, with a length in front; a RangeError when one reaches beyond the end. */
+/** Reads length-prefixed TLS vectors. Throws a RangeError if a vector extends past the end. */
 class Cursor {
   readonly #bytes: Buffer;
   #offset = 0;

@@ -1,4 +1,4 @@
-/** Dialling a member in Go, which answers slowly. */
+/** Dialing a Go member that responds slowly. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
@@ -7,7 +7,7 @@ import { selfSigned } from './certificates.fixture.js';
 import { dialTunnel } from './dial.js';
 import { UPGRADE_ACCEPTED } from './upgrade.js';
 
-it('gives up at once when it is cancelled, and hangs up only after the answer', async () => {
+it('rejects immediately when canceled, but closes the socket only after the response', async () => {
   const identity = selfSigned('cluster.test');
   const { certificate: cert, privateKey: key } = identity;
   const server = createServer({ cert, key, ALPNProtocols: ['http/1.1'] });
@@ -32,7 +32,7 @@ it('gives up at once when it is cancelled, and hangs up only after the answer', 
   await expect(dialing).rejects.toMatchObject({ code: 'ABORTED' });
   let isOver = false;
   const over = once(socket, 'close').then(() => (isOver = true));
-  // A round trip through the kernel, in which a hang-up would arrive.
+  // Allows enough event loop turns for a disconnect to arrive.
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
   expect(isOver).toBe(false);
   socket.resume().write(UPGRADE_ACCEPTED);

@@ -18,7 +18,7 @@ import { DQLITE_ALPN, parseUpgradeResponse, upgradeRequest } from './upgrade.js'
 export interface TlsDialOptions {
   /** `host:port`. */
   readonly address: string;
-  /** What we present. */
+  /** The certificate and key to present. */
   readonly identity: TlsIdentity;
   /** PEM of the only certificate that the peer may present; several during a rotation. */
   readonly trusted: string | readonly string[];
@@ -26,7 +26,7 @@ export interface TlsDialOptions {
 }
 
 const KEEP_ALIVE_MS = 3_000;
-/** Longest wait for the answer to an upgrade that nobody wants any more. */
+/** How long to wait for the response to an upgrade request after the dial was canceled. */
 const CANCELED_UPGRADE_TIMEOUT_MS = 10_000;
 const contexts = new WeakMap<TlsIdentity, SecureContext>();
 
@@ -48,10 +48,10 @@ export function dialTls(options: TlsDialOptions): Promise<TLSSocket> {
 }
 
 /**
- * Dials the database process of a node, as {@link dialTls} does, to speak another protocol with it.
+ * Like {@link dialTls}, but negotiates another protocol with the node's database process.
  *
  * @param protocol - an ALPN name
- * @throws DqliteError `CONNECTION_LOST` also where the node does not know the protocol, `ABORTED`
+ * @throws DqliteError `CONNECTION_LOST`, also if the node does not support the protocol; `ABORTED`
  */
 export async function dialTlsProcess(
   options: TlsDialOptions,
@@ -80,11 +80,11 @@ async function connectSigned(
 }
 
 /**
- * Dials the dqlite engine of a member through its Core API port (protocol.md, "Database tunnel"): TLS 1.3,
- * the peer pinned to the cluster certificate. A member of ours takes the ALPN name and speaks dqlite
- * at once; any other is asked to upgrade.
+ * Dials a member's dqlite engine through its Core API port (protocol.md, "Database tunnel"). It uses TLS 1.3 and pins
+ * the peer to the cluster certificate. Our members select the ALPN name and speak dqlite immediately. Other members get
+ * an HTTP upgrade request.
  *
- * @throws DqliteError `CONNECTION_LOST` with the reason, `ABORTED`
+ * @throws DqliteError `CONNECTION_LOST` with the reason, or `ABORTED`
  */
 export async function dialTunnel(options: TlsDialOptions): Promise<TLSSocket> {
   return (await dialPinned(options)).stream;
@@ -96,7 +96,7 @@ export interface PinnedConnection {
   readonly fingerprint: Fingerprint;
 }
 
-/** As {@link dialTunnel}. */
+/** Like {@link dialTunnel}, but also returns the peer's fingerprint. */
 export async function dialPinned(options: TlsDialOptions): Promise<PinnedConnection> {
   const { address, signal } = options;
   const connection = await connectPinned(options, [DQLITE_ALPN, 'http/1.1']);
@@ -113,16 +113,16 @@ export async function dialPinned(options: TlsDialOptions): Promise<PinnedConnect
 }
 
 /**
- * Dials the database process of a member of ours, as {@link dialTunnel} does, to speak something else with it.
+ * Like {@link dialTunnel}, but negotiates another protocol with the database process of one of our members.
  *
  * @param protocol - an ALPN name
- * @throws DqliteError `CONNECTION_LOST` also where the member does not know the protocol, `ABORTED`
+ * @throws DqliteError `CONNECTION_LOST`, also if the member does not support the protocol; `ABORTED`
  */
 export async function dialProcess(
   options: TlsDialOptions,
   protocol: string,
 ): Promise<PinnedConnection> {
-  // By the name of the database, a member knows whom to hand the connection to.
+  // Offering the dqlite ALPN name makes the member pass the connection to its database process.
   const connection = await connectPinned(options, [protocol, DQLITE_ALPN]);
   return { ...connection, stream: requireProtocol(protocol, connection.stream, options.address) };
 }
@@ -145,7 +145,7 @@ async function connectPinned(
   const socket = connectTlsSocket({
     socket: openTcp(address, signal),
     secureContext: contextOf(identity),
-    // The pin below replaces chain and host name: nothing is sent before it was checked.
+    // The pin check below replaces chain and host name verification. No data is sent before it passes.
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
     ALPNProtocols: [...protocols],
@@ -160,7 +160,7 @@ async function connectPinned(
   }
 }
 
-/** The secure context of a key pair, made once for each object. */
+/** The secure context for a key pair, cached per object. */
 export function contextOf(identity: TlsIdentity): SecureContext {
   let context = contexts.get(identity);
   if (context === undefined) {
@@ -200,7 +200,7 @@ function established(
     };
     const fail = (error: Error) => {
       settle();
-      // What follows the first failure is of no interest, and must not be an unhandled 'error'.
+      // Ignore later errors, which would otherwise be unhandled 'error' events.
       socket.on('error', () => undefined).destroy();
       reject(error);
     };
@@ -240,7 +240,7 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
       socket.on('error', () => undefined);
       reject(toError(error));
     };
-    // Read by hand: a stream that was made to flow and paused would not flow for its next user.
+    // Use read(), because a stream that was flowing and then paused does not resume for the next 'data' listener.
     const onReadable = () => {
       for (let chunk: unknown = socket.read(); chunk !== null; chunk = socket.read()) {
         if (Buffer.isBuffer(chunk)) received = Buffer.concat([received, chunk]);
@@ -255,7 +255,8 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
         fail(error);
       }
     };
-    const onClose = () => fail(new Error('the peer closed it before answering the upgrade'));
+    const onClose = () =>
+      fail(new Error('the peer closed it before responding to the upgrade request'));
     const onAbort = () => fail(aborted(address, signal));
     signal.addEventListener('abort', onAbort, { once: true });
     socket.on('readable', onReadable).on('error', fail).on('close', onClose);
@@ -263,7 +264,10 @@ async function upgrade(socket: TLSSocket, address: string, signal: AbortSignal):
   });
 }
 
-/** A member in Go ends when it cannot answer an upgrade, so nobody hangs up before he has the answer, wanted or not. */
+/**
+ * A Go member exits if it cannot send its upgrade response, so wait for the response before closing, even after a
+ * cancellation.
+ */
 function closeAfterResponse(socket: TLSSocket): void {
   const close = (): void => void socket.destroy();
   const timer = setTimeout(close, CANCELED_UPGRADE_TIMEOUT_MS).unref();
@@ -289,5 +293,5 @@ function lost(address: string, cause: unknown): DqliteError {
 }
 
 function aborted(address: string, signal: AbortSignal): DqliteError {
-  return new DqliteError('ABORTED', { what: `Dialling ${address}` }, { cause: signal.reason });
+  return new DqliteError('ABORTED', { what: `Dialing ${address}` }, { cause: signal.reason });
 }

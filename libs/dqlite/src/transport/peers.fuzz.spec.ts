@@ -1,4 +1,4 @@
-/** What comes first on a connection, from a stranger who dials us or a peer whom we dial. */
+/** The first bytes of a connection, from an unauthenticated client or from a peer that we dial. */
 import { X509Certificate } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ import { DQLITE_ALPN, parseUpgradeResponse, UPGRADE_ACCEPTED } from './upgrade.j
 const MAX_HELLO = 16_384;
 const MAX_RESPONSE = 16_384;
 
-/** A ClientHello with the extensions that lead to the protocols and the protocols themselves. */
+/** A ClientHello with a server name extension followed by an ALPN extension. */
 function helloOf(protocols: readonly string[]): Buffer {
   const names = protocols.flatMap((name) => [vector(1, Buffer.from(name))]);
   const alpn = vector(2, vector(2, Buffer.concat(names)));
@@ -30,14 +30,14 @@ function helloOf(protocols: readonly string[]): Buffer {
   return Buffer.concat([Buffer.from([22, 3, 1]), vector(2, message)]);
 }
 
-/** The bytes with their length before them. */
+/** Prefixes the bytes with their length. */
 function vector(lengthBytes: number, bytes: Buffer): Buffer {
   const length = Buffer.alloc(lengthBytes);
   length.writeUIntBE(bytes.length, 0, lengthBytes);
   return Buffer.concat([length, bytes]);
 }
 
-/** Cuts the bytes at some of the places. */
+/** Splits the bytes at the given positions. */
 function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
   const at = [0, ...places.map((place) => place % (bytes.length + 1)), bytes.length];
   const sorted = at.toSorted((a, b) => a - b);
@@ -46,8 +46,8 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
 
 const hello = helloOf([DQLITE_ALPN, 'http/1.1']);
 
-describe('a damaged ClientHello', () => {
-  it('is read with every byte kept, waited for, or refused for its length', () => {
+describe('a malformed ClientHello', () => {
+  it('is returned with all its bytes, is incomplete, or is rejected as too long', () => {
     expect(new ClientHelloReader().push(hello)?.alpn).toEqual([DQLITE_ALPN, 'http/1.1']);
     fc.assert(
       fc.property(mutated([hello]), fc.array(fc.nat(), { maxLength: 5 }), (bytes, places) => {
@@ -67,15 +67,15 @@ describe('a damaged ClientHello', () => {
             return;
           }
         }
-        // Whoever waits for more has not been sent too much.
+        // A reader that is still waiting must be below the size limit.
         expect(sent.length).toBeLessThan(MAX_HELLO);
       }),
     );
   });
 });
 
-describe('a damaged answer to an upgrade', () => {
-  it('is an answer that grants it, none yet, or an error, and never read without end', () => {
+describe('a malformed upgrade response', () => {
+  it('is accepted, incomplete or rejected, and is never read without limit', () => {
     const words = ['HTTP/1.1 ', '101', '200', '426', '\r\n\r\n', 'Upgrade: dqlite\r\n'];
     fc.assert(
       fc.property(mutated([UPGRADE_ACCEPTED], words), (bytes) => {
@@ -99,8 +99,8 @@ describe('a damaged answer to an upgrade', () => {
   });
 });
 
-describe('a damaged certificate', () => {
-  it('is trusted only while it is the one in the list, and within its dates', () => {
+describe('a modified certificate', () => {
+  it('is trusted only if it is identical to a trusted certificate', () => {
     const own = selfSigned('own.test');
     const peer = selfSigned('peer.test');
     const trust = new Trust({

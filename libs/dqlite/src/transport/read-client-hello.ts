@@ -6,20 +6,20 @@ import { clearTimeout, setTimeout } from '../timers.js';
 import { ClientHelloReader, type ClientHello } from './client-hello.js';
 
 export interface ReadClientHelloOptions {
-  /** Longest wait for a complete ClientHello, milliseconds. Default 5,000. */
+  /** Timeout for a complete ClientHello, in milliseconds. Default 5,000. */
   readonly deadlineMs?: number;
-  /** Most bytes to read. Default 16,384. */
+  /** Maximum number of bytes to read. Default 16,384. */
   readonly maxBytes?: number;
 }
 
 const DEFAULT_DEADLINE_MS = 5_000;
 
 /**
- * Reads a ClientHello from a socket on which nobody else listens yet. The socket is left paused:
- * whoever serves it must be given `head`, by `socket.unshift(head)` or beside it.
+ * Reads a ClientHello from a socket that has no other listeners yet, and leaves the socket paused. Pass `head` to the
+ * handler of the connection, with `socket.unshift(head)` or separately.
  *
- * @returns the offered protocols and every byte read
- * @throws Error when it takes too long, is too long, or the peer goes away; the socket is then destroyed
+ * @returns the offered protocols and all bytes read
+ * @throws Error on a timeout, an oversized message or a disconnect; the socket is then destroyed
  */
 export function readClientHello(
   socket: Socket,
@@ -49,13 +49,13 @@ export function readClientHello(
       settle();
       resolve(hello);
     };
-    const onEnd = () => fail(new Error('The peer went away before its TLS ClientHello'));
+    const onEnd = () => fail(new Error('The peer disconnected before sending its TLS ClientHello'));
     const timer = setTimeout(
-      () => fail(new Error(`No complete TLS ClientHello came within ${deadlineMs} ms`)),
+      () => fail(new Error(`No complete TLS ClientHello arrived within ${deadlineMs} ms`)),
       timerMs(deadlineMs),
     );
     socket.on('data', onData).on('end', onEnd).on('close', onEnd).on('error', fail);
-    // Needed where the listener pauses what it accepts.
+    // Needed if the listener uses `pauseOnConnect`.
     socket.resume();
   });
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { routeTo } from './route.js';
 
 describe('a peer', () => {
-  it('is dialled at its address, or where the way to it begins', () => {
+  it('is dialed at its address unless it has a route', () => {
     const routes = { '10.0.0.1:1': '127.0.0.1:2' };
     expect(routeTo('10.0.0.1:1', { routes })).toBe('127.0.0.1:2');
     expect(routeTo('10.0.0.2:1', { routes })).toBe('10.0.0.2:1');

@@ -1,7 +1,7 @@
-/** Where a peer is dialled in `tunnel` mode. */
+/** Resolves the address at which to dial a peer in `tunnel` mode. */
 import type { TunnelTrust } from '../node-host.js';
 
-/** @throws Error when nobody is to be dialled there */
+/** @throws Error if the address is blocked */
 export function routeTo(
   address: string,
   trust: Pick<TunnelTrust, 'routes' | 'blockedAddresses' | 'strangers'>,

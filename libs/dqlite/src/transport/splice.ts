@@ -2,10 +2,10 @@
 import type { Duplex } from 'node:stream';
 
 /**
- * Passes bytes both ways with backpressure. An end of one side becomes an end of the other, which may
- * go on sending; a failure or close of one closes the other after what was sent to it was flushed.
+ * Pipes both ways with backpressure. When one side ends, the other is half-closed and may keep sending. When one side
+ * fails or closes, the other is closed after its pending data is flushed.
  *
- * @returns resolves when both are closed; never rejects
+ * @returns a promise that resolves when both are closed, and never rejects
  */
 export function splice(a: Duplex, b: Duplex): Promise<void> {
   forward(a, b);

@@ -1,4 +1,7 @@
-/** The names and texts by which two members agree to speak dqlite on a connection to the Core API port (protocol.md, "Database tunnel"). */
+/**
+ * The constants and messages with which two members negotiate dqlite on the Core API port (protocol.md, "Database
+ * tunnel").
+ */
 
 /** Offered in the ClientHello by our own members; a server that selects it speaks dqlite at once. */
 export const DQLITE_ALPN = 'x-microcluster-dqlite';
@@ -13,14 +16,14 @@ export const UPGRADE_PROTOCOL = 'dqlite';
 export const UPGRADE_VERSION_HEADER = 'X-Dqlite-Version';
 export const UPGRADE_VERSION = '1';
 
-/** Exactly what an acceptor answers to an upgrade request over TCP before it passes bytes on. */
+/** The exact response to an accepted upgrade request over TCP. The dqlite stream starts after it. */
 export const UPGRADE_ACCEPTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
-/** Longest answer to an upgrade request that is read, bytes. */
+/** The maximum size of an upgrade response. */
 const MAX_RESPONSE_BYTES = 16_384;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
-/** What a dialler sends; there is no `Connection: Upgrade`, as Go members send none. */
+/** The upgrade request. It has no `Connection: Upgrade` header, because Go members send none. */
 export function upgradeRequest(host: string): string {
   return (
     `POST ${UPGRADE_PATH} HTTP/1.1\r\nHost: ${host}\r\nUser-Agent: microcluster\r\n` +
@@ -30,20 +33,20 @@ export function upgradeRequest(host: string): string {
 }
 
 /**
- * Looks for the answer to an upgrade request in what was read so far.
+ * Parses the upgrade response in the bytes received so far.
  *
- * @returns the length of the answer's head when the upgrade was granted; undefined when more is needed
- * @throws Error when it was refused, or the answer is too long
+ * @returns the length of the response head if the upgrade was accepted; undefined if more bytes are needed
+ * @throws Error if the upgrade was rejected, or the response is too long
  */
 export function parseUpgradeResponse(received: Buffer): number | undefined {
   const end = received.indexOf(HEAD_END);
   if (end < 0) {
-    if (received.length > MAX_RESPONSE_BYTES) throw new Error('the answer has no end');
+    if (received.length > MAX_RESPONSE_BYTES) throw new Error('the upgrade response is too long');
     return undefined;
   }
   const [statusLine = '', ...headers] = received.subarray(0, end).toString('latin1').split('\r\n');
   const status = /^HTTP\/1\.[01] (\d{3})(?: |$)/.exec(statusLine)?.[1];
-  if (status === undefined) throw new Error('the answer is not HTTP');
+  if (status === undefined) throw new Error('the upgrade response is not HTTP');
   if (status === '426') throw new Error('Upgrade needed');
   if (status !== '101') {
     throw new Error(`Dialing failed: expected status code 101 got ${status}`);

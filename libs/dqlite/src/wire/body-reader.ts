@@ -2,11 +2,11 @@
 import { WORD } from './constants.js';
 import { MalformedMessage } from './malformed.js';
 
-/** A view may keep so many times its own bytes alive. */
+/** A view may keep a buffer alive that is at most this many times its own size. */
 const MAX_RETENTION_RATIO = 8;
 
 const TWO_TO_32 = 0x1_0000_0000;
-/** High halves outside of these belong to integers that no number represents exactly. */
+/** If the high 32 bits are outside this range, the integer is not a safe JavaScript integer. */
 const SAFE_HIGH_MIN = -0x20_0000;
 const SAFE_HIGH_MAX = 0x1f_ffff;
 
@@ -15,13 +15,13 @@ export function padded(bytes: number): number {
   return Math.ceil(bytes / WORD) * WORD;
 }
 
-/** A cursor over a body. Each method reads one value and moves on, or throws {@link MalformedMessage}. */
+/** A cursor over a message body. Each method reads one value and advances, or throws {@link MalformedMessage}. */
 export class BodyReader {
   offset = 0;
   readonly body: Buffer;
   readonly #end: number;
 
-  /** @param end readable bytes; values behind it do not exist for this reader */
+  /** @param end the number of readable bytes */
   constructor(body: Buffer, end: number = body.length) {
     this.body = body;
     this.#end = end;
@@ -47,7 +47,7 @@ export class BodyReader {
     return this.body.readBigUInt64LE(this.#advance(WORD));
   }
 
-  /** A count, size or code; more than 2^53 of anything is malformed. */
+  /** Reads a count, size or code. A value beyond 2^53 is malformed. */
   count(): number {
     const start = this.#advance(WORD);
     const high = this.body.readUInt32LE(start + 4);
@@ -55,7 +55,7 @@ export class BodyReader {
     return high * TWO_TO_32 + this.body.readUInt32LE(start);
   }
 
-  /** A signed integer: a number where that is exact, else a bigint. */
+  /** Reads a signed integer, as a number if that is exact and otherwise as a bigint. */
   integer(): number | bigint {
     const start = this.#advance(WORD);
     const high = this.body.readInt32LE(start + 4);
@@ -77,7 +77,7 @@ export class BodyReader {
     return (this.body.readUInt32LE(start) | this.body.readUInt32LE(start + 4)) !== 0;
   }
 
-  /** Moves over `bytes` and returns where they start. */
+  /** Skips `bytes` bytes and returns their offset. */
   skip(bytes: number): number {
     return this.#advance(bytes);
   }
@@ -86,7 +86,7 @@ export class BodyReader {
   text(): string {
     const start = this.offset;
     const nul = this.body.indexOf(0, start);
-    if (nul === -1 || nul >= this.#end) throw new MalformedMessage('a text is not terminated');
+    if (nul === -1 || nul >= this.#end) throw new MalformedMessage('a string is not terminated');
     this.#advance(padded(nul - start + 1));
     return this.body.toString('utf8', start, nul);
   }
@@ -98,7 +98,7 @@ export class BodyReader {
     return this.body.subarray(start, start + length);
   }
 
-  /** Like {@link bytes}, copied where a small value would keep much more memory alive than its own. */
+  /** Like {@link bytes}, but copies a small value that would otherwise keep a much larger buffer alive. */
   blob(): Buffer {
     const view = this.bytes();
     return view.length * MAX_RETENTION_RATIO < view.buffer.byteLength ? Buffer.from(view) : view;

@@ -4,7 +4,7 @@ import type { NodeRole } from '../values.js';
 /** Sent once, as the first word of a connection. */
 export const PROTOCOL_VERSION = 1n;
 
-/** Everything is counted in words of this many bytes. */
+/** The size of a word in bytes. All message sizes are multiples of it. */
 export const WORD = 8;
 
 /** Bytes of the header in front of each message. */
@@ -59,11 +59,11 @@ export const VALUE_TYPE = {
   boolean: 11,
 } as const;
 
-/** The last word of a part of a result: nothing follows, or more parts do. Low and high half are equal. */
+/** The last word of a result part says whether more parts follow. Its two 32-bit halves are equal. */
 export const ROWS_DONE_HALF = 0xffffffff;
 export const ROWS_MORE_HALF = 0xeeeeeeee;
 
-/** Parameters that fit the old tuple format (schema 0), whose count is one byte. */
+/** The maximum number of parameters in the old tuple format (schema 0), whose count is one byte. */
 export const MAX_NARROW_PARAMETERS = 255;
 
 /** Roles by their number on the wire. */

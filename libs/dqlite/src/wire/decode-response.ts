@@ -1,4 +1,7 @@
-/** Decodes the body of every response except rows, which keep state between parts (dqlite-protocol.md, "Responses"). */
+/**
+ * Decodes response bodies. Rows have a separate decoder, which keeps state between parts (dqlite-protocol.md,
+ * "Responses").
+ */
 import { BodyReader } from './body-reader.js';
 import { RESPONSE_TYPE, ROLES, WORD } from './constants.js';
 import { parseFailure } from './failure.js';
@@ -6,15 +9,15 @@ import { MalformedMessage } from './malformed.js';
 import type { DumpedFile, Response, ServerEntry } from './messages.js';
 import type { RowsDecoder } from './rows-decoder.js';
 
-/** A member takes at least id, one word of text, and role. */
+/** A member entry has at least an id, one word of address and a role. */
 const MIN_SERVER_BYTES = 3 * WORD;
-/** A file takes at least one word of name and its length. */
+/** A file entry has at least one word of name and a length. */
 const MIN_FILE_BYTES = 2 * WORD;
 
 /**
- * @param type type byte of the header
- * @param body the whole body; only the files of a dump are views of it
- * @throws MalformedMessage when the body is not what the type says
+ * @param type the type byte of the header
+ * @param body the whole body; the files of a dump are views of it
+ * @throws MalformedMessage if the body does not match the type
  */
 export function decodeResponse(type: number, body: Buffer, rows: RowsDecoder): Response {
   const reader = new BodyReader(body);

@@ -12,13 +12,13 @@ const TWO_TO_32 = 0x1_0000_0000;
 
 const HAS_NUL = 'it contains a NUL; send it as bytes';
 
-/** Bytes in front of the type codes: the count. */
+/** The size of the count that precedes the type codes. */
 const COUNT_BYTES = { 0: 1, 1: 4 } as const;
 
 /**
- * Bytes that {@link writeParameters} will write; no parameters, no tuple.
+ * The number of bytes that {@link writeParameters} will write. Without parameters, no tuple is written.
  *
- * @throws DqliteError INVALID_PARAMETER when a value cannot be carried unchanged
+ * @throws DqliteError INVALID_PARAMETER if a value cannot be sent unchanged
  */
 export function parametersSize(parameters: readonly SqlParameter[], schema: TupleSchema): number {
   const count = parameters.length;
@@ -101,7 +101,7 @@ function valueSize(value: SqlParameter | undefined, position: number): number {
   }
 }
 
-/** A text would silently end at its first NUL, so one with a NUL is refused. */
+/** A string with NUL is rejected, because the server would silently truncate it. */
 function textSize(text: string, position: number): number {
   if (text.includes('\0')) throw invalid(position, HAS_NUL);
   return padded(Buffer.byteLength(text) + 1);

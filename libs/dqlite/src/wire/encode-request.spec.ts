@@ -1,4 +1,4 @@
-/** Requests survive the round trip through bytes, whatever they carry. */
+/** Every request survives a round trip through its encoding. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { SqlParameter } from '../values.js';
@@ -118,13 +118,13 @@ describe('encodeRequest', () => {
 
   it.each<[string, unknown]>([
     ['undefined', undefined],
-    ['a text with NUL', 'a\0b'],
+    ['a string with NUL', 'a\0b'],
     ['2^63', 2n ** 63n],
     ['-2^63 - 1', -(2n ** 63n) - 1n],
     ['an invalid Date', new Date(Number.NaN)],
     ['an object', {}],
     ['a function', () => 1],
-  ])('refuses %s and names its position', (_, value) => {
+  ])('rejects %s and names its position', (_, value) => {
     const values: unknown[] = [1, value];
     // Callers without types can pass anything.
     const encode = (): Buffer =>

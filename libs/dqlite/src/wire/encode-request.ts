@@ -12,9 +12,9 @@ export function encodeHandshake(): Buffer {
 }
 
 /**
- * Header and body of `request`.
+ * Encodes the header and body of `request`.
  *
- * @throws DqliteError INVALID_PARAMETER when a parameter cannot be carried unchanged
+ * @throws DqliteError INVALID_PARAMETER if a parameter cannot be sent unchanged
  */
 export function encodeRequest(request: Request): Buffer {
   switch (request.type) {

@@ -1,4 +1,4 @@
-/** The parsing rule of failures with garbage in front (rule 9). */
+/** Parsing a failure that is preceded by garbage (rule 9). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedMessage, parseFailure } from './index.js';
@@ -7,7 +7,7 @@ import { response, rowsBody, wireValue } from './server-side.fixture.js';
 const bodyOf = (frame: Buffer): Buffer => frame.subarray(8);
 
 describe('parseFailure', () => {
-  it('finds code and text behind the half-written result of a query', () => {
+  it('finds the code and message after a partial query result', () => {
     const half = rowsBody(['col'], [[wireValue.integer(1n)]]);
 
     expect(parseFailure(bodyOf(response.failure(1n, 'integer overflow', half)))).toEqual({
@@ -16,7 +16,7 @@ describe('parseFailure', () => {
     });
   });
 
-  it('finds them behind any rows', () => {
+  it('finds them after arbitrary rows', () => {
     const value = fc.oneof(
       fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }).map(wireValue.integer),
       fc.double({ noNaN: true }).map(wireValue.float),
@@ -26,7 +26,7 @@ describe('parseFailure', () => {
       fc.property(
         fc.array(fc.array(value, { minLength: 3, maxLength: 3 }), { maxLength: 20 }),
         fc.constantFrom(1n, 5n, 19n, 517n, 10_250n, 10_506n),
-        // A text of at least a word: shorter ones cannot be told from small numbers in front of them.
+        // The message is at least one word long. A shorter one is indistinguishable from a small number before it.
         fc.string({ minLength: 8, maxLength: 100, unit: 'grapheme-ascii' }),
         (rows, code, message) => {
           const half = rowsBody(['a', 'b', 'c'], rows);
@@ -41,7 +41,7 @@ describe('parseFailure', () => {
     );
   });
 
-  it('finds them behind the file count of a dump', () => {
+  it('finds them after the file count of a dump', () => {
     const count = Buffer.alloc(8);
     count[0] = 2;
 
@@ -50,11 +50,11 @@ describe('parseFailure', () => {
     ).toEqual({ code: 11, message: 'database disk image is malformed' });
   });
 
-  it('reads an empty text', () => {
+  it('reads an empty message', () => {
     expect(parseFailure(bodyOf(response.failure(0n, '')))).toEqual({ code: 0, message: '' });
   });
 
-  it('refuses a body without a code', () => {
+  it('rejects a body without a code', () => {
     expect(() => parseFailure(Buffer.alloc(64, 0xff))).toThrow(MalformedMessage);
     expect(() => parseFailure(Buffer.alloc(8))).toThrow(MalformedMessage);
   });

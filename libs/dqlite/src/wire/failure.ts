@@ -1,4 +1,7 @@
-/** Finds code and text in a failure frame, which a server may have prefixed with half a result (dqlite-protocol.md, "Failures"). */
+/**
+ * Finds the code and message in a failure frame, which a server may have prefixed with a partial result
+ * (dqlite-protocol.md, "Failures").
+ */
 import { padded } from './body-reader.js';
 import { WORD } from './constants.js';
 import { MalformedMessage } from './malformed.js';
@@ -12,10 +15,11 @@ const MAX_MESSAGE_BYTES = 65_536;
 /**
  * Parses the body of a FAILURE.
  *
- * The server appends code and text to whatever its buffer held already. If they fill the body, they are read from
- * its start; otherwise the last place where a plausible code is followed by a text that ends in the last word wins.
+ * The server appends the code and message to any data that is already in its buffer. If they fill the whole body, they
+ * are read from the start. Otherwise the parser uses the last offset at which a plausible code is followed by a message
+ * that ends in the last word.
  *
- * @throws MalformedMessage when no such place exists
+ * @throws MalformedMessage if there is no such offset
  */
 export function parseFailure(body: Buffer): { code: number; message: string } {
   const atStart = failureAt(body, 0);
@@ -26,10 +30,10 @@ export function parseFailure(body: Buffer): { code: number; message: string } {
     const found = failureAt(body, offset);
     if (found !== undefined) return found;
   }
-  throw new MalformedMessage('a failure carries no code and text');
+  throw new MalformedMessage('a failure response has no code and message');
 }
 
-/** Code and text at `offset`, if the text ends exactly in the last word of the body. */
+/** The code and message at `offset`, if the message ends in the last word of the body. */
 function failureAt(body: Buffer, offset: number): { code: number; message: string } | undefined {
   if (body.length - offset < 2 * WORD) return undefined;
   const code = body.readUInt32LE(offset);

@@ -1,4 +1,4 @@
-/** Responses survive the round trip however their bytes are cut, and bad bytes are errors with bounded memory. */
+/** Responses survive a round trip with any chunking. Invalid bytes cause errors, and memory stays bounded. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameDecoder, MalformedMessage, type Response } from './index.js';
@@ -93,7 +93,7 @@ const sample: fc.Arbitrary<Sample> = fc.oneof(
   }),
 );
 
-/** Cuts `bytes` into pieces of the given sizes, used in turn. */
+/** Splits `bytes` into chunks, cycling through `sizes`. */
 function* cut(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   let at = 0;
   for (let i = 0; at < bytes.length; i++) {
@@ -103,7 +103,7 @@ function* cut(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   }
 }
 
-/** Feeds bytes as a connection would: the first error ends it. */
+/** Feeds chunks to the decoder and stops at the first error, as a connection would. */
 function feed(decoder: FrameDecoder, pieces: Iterable<Buffer>): Response[] | 'malformed' {
   const responses: Response[] = [];
   try {
@@ -116,7 +116,7 @@ function feed(decoder: FrameDecoder, pieces: Iterable<Buffer>): Response[] | 'ma
 }
 
 describe('FrameDecoder', () => {
-  it('reads every response, however the stream is cut', () => {
+  it('decodes every response with any chunking', () => {
     fc.assert(
       fc.property(
         fc.array(sample, { minLength: 1, maxLength: 5 }),
@@ -135,7 +135,7 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('survives random bytes with an error or by waiting, and keeps no more than it was sent', () => {
+  it('throws or waits on random bytes, and buffers no more than it received', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 }), (chunks) => {
         const decoder = new FrameDecoder();
@@ -173,7 +173,7 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('survives every response that lost words at its end', () => {
+  it('survives every truncated response', () => {
     fc.assert(
       fc.property(sample, fc.nat(), ({ bytes }, drop) => {
         const words = (bytes.length - 8) / 8;
@@ -188,11 +188,11 @@ describe('FrameDecoder', () => {
     );
   });
 
-  it('refuses a message without a body', () => {
+  it('rejects a message without a body', () => {
     expect(feed(new FrameDecoder(), [Buffer.from('0000000008000000', 'hex')])).toBe('malformed');
   });
 
-  it('refuses a body above the limit as soon as it sees the header', () => {
+  it('rejects a body above the limit as soon as it sees the header', () => {
     const header = Buffer.alloc(8);
     header.writeUInt32LE(1024 / 8 + 1, 0);
     header[4] = 7;
@@ -200,7 +200,7 @@ describe('FrameDecoder', () => {
     expect(feed(new FrameDecoder({ maxBodyBytes: 1024 }), [header])).toBe('malformed');
   });
 
-  it('does not allocate what a header announces', () => {
+  it('does not allocate the size that a header announces', () => {
     const header = Buffer.alloc(8);
     header.writeUInt32LE((2 ** 32 - 8) / 8, 0);
     const before = process.memoryUsage().arrayBuffers;
@@ -211,7 +211,7 @@ describe('FrameDecoder', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024);
   });
 
-  it('keeps the parts of a result apart and knows the last one', () => {
+  it('returns the parts of a result separately and marks the last one', () => {
     const decoder = new FrameDecoder();
     const first = response.rows(['a'], [[wireValue.integer(1n)]], false);
     const second = response.rows(['a'], [[wireValue.integer(2n)]], true);
@@ -230,7 +230,7 @@ describe('FrameDecoder', () => {
     ]);
   });
 
-  it('refuses rows in a result without columns', () => {
+  it('rejects rows in a result without columns', () => {
     const body = Buffer.concat([rowsBody([], []), Buffer.alloc(8, 1), Buffer.alloc(8, 0xff)]);
 
     expect(feed(new FrameDecoder(), [frame(7, body)])).toBe('malformed');

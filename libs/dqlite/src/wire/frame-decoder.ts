@@ -1,21 +1,24 @@
-/** Cuts a byte stream into frames and decodes them, with a bound on what it remembers. */
+/** Splits a byte stream into frames and decodes them, with bounded buffering. */
 import { HEADER_BYTES, WORD } from './constants.js';
 import { decodeResponse } from './decode-response.js';
 import { MalformedMessage } from './malformed.js';
 import type { Response } from './messages.js';
 import { RowsDecoder } from './rows-decoder.js';
 
-/** Default bound of one message, bytes: a result part is 4 KB plus one row, and a value is rarely above 30 MB. */
+/** The default size limit of a message. A result part is 4 KB plus one row, and a value is rarely above 30 MB. */
 export const DEFAULT_MAX_BODY_BYTES = 256 * 1024 * 1024;
 
 /**
- * Decodes what a server sends. Bytes are held only until their frame is complete, and memory grows with what has
- * arrived, never with what a header announces.
+ * Decodes server responses. Bytes are buffered only until their frame is complete. Memory grows with the bytes
+ * received, never with the size that a header announces.
  */
 export class FrameDecoder {
-  /** Largest body accepted, bytes; may be raised for the length of a dump. Lower: big rows fail. Higher: a bad peer can fill the memory. */
+  /**
+   * The maximum body size in bytes, which may be raised temporarily for a dump. With a lower limit, large rows fail.
+   * With a higher one, a faulty peer can exhaust memory.
+   */
   maxBodyBytes: number;
-  /** Largest body seen so far, bytes. */
+  /** The size of the largest body so far. */
   largestBodyBytes = 0;
   #chunks: Buffer[] = [];
   #buffered = 0;
@@ -27,20 +30,20 @@ export class FrameDecoder {
     this.maxBodyBytes = options.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES;
   }
 
-  /** Bytes that wait for the rest of their frame. */
+  /** The number of buffered bytes of an incomplete frame. */
   get bufferedBytes(): number {
     return this.#buffered;
   }
 
   /**
-   * Takes the next bytes and returns the responses that they complete.
+   * Consumes a chunk and returns the responses that it completes.
    *
-   * @throws MalformedMessage when the bytes are not the protocol; the decoder is of no use afterwards
+   * @throws MalformedMessage if the bytes violate the protocol; the decoder is unusable afterwards
    */
   push(chunk: Buffer): Response[] {
     const responses: Response[] = [];
     let rest = chunk;
-    // Only the frame that an earlier chunk has begun is put together; all others are decoded where they are.
+    // Only a frame that began in an earlier chunk is copied. All others are decoded in place.
     while (this.#buffered > 0) {
       const missing = (this.#wanted || HEADER_BYTES) - this.#buffered;
       if (rest.length < missing) {

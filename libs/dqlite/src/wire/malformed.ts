@@ -1,6 +1,6 @@
-/** The error of bytes that are not the protocol; the connection turns it into `PROTOCOL` and closes itself. */
+/** The error for bytes that violate the protocol. The connection converts it to `PROTOCOL` and closes. */
 
-/** Thrown by the decoder. `reason` describes the bytes, never their content. */
+/** Thrown by the decoder. `reason` describes the problem and never includes the data. */
 export class MalformedMessage extends Error {
   constructor(reason: string) {
     super(reason);

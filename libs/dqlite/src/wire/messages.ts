@@ -1,10 +1,12 @@
 /** Requests and responses as plain values: what the codec turns into bytes and back. */
 import type { NodeRole, SqlParameter, SqlValue } from '../values.js';
 
-/** Format of the parameter tuple: 0 counts in a byte, 1 (server 1.12 and later) in 32 bits. */
+/**
+ * The format of a parameter tuple. The count is one byte in format 0, and 32 bits in format 1 (servers 1.12 and later).
+ */
 export type TupleSchema = 0 | 1;
 
-/** A request of a client (dqlite-protocol.md, "Requests"). */
+/** A client request (dqlite-protocol.md, "Requests"). */
 export type Request =
   /** `schema: 1` makes it the probe for wide tuples (dqlite-protocol.md, "Server versions"). */
   | { readonly type: 'leader'; readonly schema?: TupleSchema }
@@ -30,12 +32,12 @@ export type Request =
   | { readonly type: 'remove'; readonly id: bigint }
   | { readonly type: 'dump'; readonly name: string }
   | { readonly type: 'cluster' }
-  /** `id` 0: any other voter. */
+  /** An `id` of 0 selects any other voter. */
   | { readonly type: 'transfer'; readonly id: bigint }
   | { readonly type: 'describe' }
   | { readonly type: 'weight'; readonly weight: bigint };
 
-/** A member in an answer to `cluster`. The role is undefined when its number is unknown to us. */
+/** A member in the response to `cluster`. The role is undefined if we do not know its number. */
 export interface ServerEntry {
   readonly id: bigint;
   readonly address: string;
@@ -48,7 +50,7 @@ export interface DumpedFile {
   readonly content: Buffer;
 }
 
-/** One part of a result. `done` is false when the server sends another part unasked. */
+/** One part of a result. If `done` is false, the server sends another part without a further request. */
 export interface RowsPart {
   readonly type: 'rows';
   readonly columns: readonly string[];
@@ -56,7 +58,7 @@ export interface RowsPart {
   readonly done: boolean;
 }
 
-/** An answer of a node (dqlite-protocol.md, "Responses"). */
+/** A node's response (dqlite-protocol.md, "Responses"). */
 export type Response =
   | { readonly type: 'failure'; readonly code: number; readonly message: string }
   | { readonly type: 'server'; readonly id: bigint; readonly address: string }
@@ -67,7 +69,7 @@ export type Response =
       readonly type: 'statement';
       readonly id: number;
       readonly parameterCount: number;
-      /** Bytes of the SQL text that were used; only servers from 1.15 on say so. */
+      /** The number of bytes of SQL that were consumed. Only servers 1.15 and later report it. */
       readonly tailOffset: number | undefined;
     }
   | {

@@ -1,4 +1,4 @@
-/** `docs/reference/dqlite-protocol.md` has the numbers that the codec uses. */
+/** `docs/reference/dqlite-protocol.md` lists the same type numbers that the codec uses. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { REQUEST_TYPE, RESPONSE_TYPE } from './constants.js';

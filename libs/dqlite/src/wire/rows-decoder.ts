@@ -10,14 +10,14 @@ import { parseTimestamp, timestampOfSeconds } from './timestamps.js';
 const COLUMNS_PER_WORD = 16;
 
 /**
- * Decoder of the parts that arrive on one connection. Every part repeats the column names, so the names of the last
- * one are kept and compared as bytes.
+ * Decodes the result parts of one connection. Every part repeats the column names, so the last header is cached and
+ * compared as bytes.
  */
 export class RowsDecoder {
   #header: Buffer = Buffer.alloc(0);
   #columns: readonly string[] = [];
 
-  /** @throws MalformedMessage for anything that is not a part of a result */
+  /** @throws MalformedMessage if the body is not a valid result part */
   decode(body: Buffer): RowsPart {
     const done = endsDone(body);
     const reader = new BodyReader(body, body.length - WORD);
@@ -53,7 +53,7 @@ export class RowsDecoder {
   }
 }
 
-/** Reads the marker at the end of a part: whether it is the last one. */
+/** Reads the marker at the end of a part, and returns whether it is the last part. */
 function endsDone(body: Buffer): boolean {
   if (body.length < 2 * WORD) throw new MalformedMessage('a result is too short');
   const low = body.readUInt32LE(body.length - 8);

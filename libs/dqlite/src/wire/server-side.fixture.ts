@@ -1,4 +1,7 @@
-/** The server's half of the codec, written from the protocol alone: reads requests and writes responses for tests. */
+/**
+ * The server's half of the codec, for tests. It is written from the protocol description alone, and reads requests and
+ * writes responses.
+ */
 import type { NodeRole, SqlParameter, SqlValue } from '../values.js';
 import { REQUEST_TYPE, RESPONSE_TYPE, ROLES, VALUE_TYPE } from './constants.js';
 import type { Request } from './messages.js';
@@ -28,11 +31,11 @@ export function frame(type: number, body: Buffer): Buffer {
   return Buffer.concat([header, body]);
 }
 
-/** A value as a row carries it: its type code and its bytes. */
+/** A value in a row: its type code and its bytes. */
 export interface WireValue {
   readonly type: number;
   readonly bytes: Buffer;
-  /** What a reader is to make of it. */
+  /** The value that the decoder should return. */
   readonly expected: SqlValue;
 }
 
@@ -133,7 +136,7 @@ export const response = {
     ),
 };
 
-/** Column header and rows without the end marker: also what an old server puts in front of a failure. */
+/** A column header and rows without the end marker. An old server also sends this before a failure. */
 export function rowsBody(
   columns: readonly string[],
   rows: readonly (readonly WireValue[])[],
@@ -141,7 +144,7 @@ export function rowsBody(
   return Buffer.concat([word(BigInt(columns.length)), ...columns.map(text), ...rows.map(row)]);
 }
 
-/** Reads a request back; parameters come as they are bound: times as text, booleans as 0 or 1. */
+/** Decodes a request. Parameters are returned as the server binds them: dates as text, and booleans as 0 or 1. */
 export function readRequest(bytes: Buffer): Request & { readonly frameBytes: number } {
   const bodyBytes = bytes.readUInt32LE(0) * 8;
   const schema = bytes[5] === 1 ? 1 : 0;

@@ -1,4 +1,4 @@
-/** Times as Go writes and reads them (dqlite-protocol.md, "Values"). */
+/** Timestamps as Go writes and reads them (dqlite-protocol.md, "Values"). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatTimestamp, parseTimestamp, timestampOfSeconds } from './timestamps.js';
@@ -19,11 +19,11 @@ describe('parseTimestamp', () => {
     expect(parseTimestamp(text)).toEqual(new Date(expected));
   });
 
-  it('reads the empty text as null, which is how NULL arrives', () => {
+  it('reads the empty string as null, which is how NULL arrives', () => {
     expect(parseTimestamp('')).toBeNull();
   });
 
-  it('leaves a text that is no time alone', () => {
+  it('returns a string that is not a timestamp unchanged', () => {
     expect(parseTimestamp('tomorrow')).toBe('tomorrow');
   });
 
@@ -39,7 +39,7 @@ describe('parseTimestamp', () => {
 });
 
 describe('timestampOfSeconds', () => {
-  it('keeps a number that no Date can hold', () => {
+  it('returns a number outside the range of Date unchanged', () => {
     expect(timestampOfSeconds(2n ** 60n)).toBe(2n ** 60n);
     expect(timestampOfSeconds(86_400)).toEqual(new Date('1970-01-02T00:00:00Z'));
   });

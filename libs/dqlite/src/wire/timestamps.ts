@@ -1,4 +1,4 @@
-/** Times as text and seconds, the way Go's client writes and reads them (dqlite-protocol.md, "Values"). */
+/** Converts timestamps to and from strings and seconds, as the Go client does (dqlite-protocol.md, "Values"). */
 
 const TEXT =
   /^(\d{4})-(\d\d)-(\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?\s*(Z|[+-]\d\d:?\d\d)?$/;
@@ -9,8 +9,8 @@ export function formatTimestamp(date: Date): string {
 }
 
 /**
- * The time that a text in a DATE, DATETIME or TIMESTAMP column means; a text without a zone is UTC.
- * A text that is no time is returned as it is; `''` is how the wire spells NULL there.
+ * Parses a string from a DATE, DATETIME or TIMESTAMP column. A string without a zone is UTC. A string that is not a
+ * timestamp is returned unchanged. The protocol sends NULL in such a column as `''`.
  */
 export function parseTimestamp(text: string): Date | string | null {
   if (text === '') return null;
@@ -28,7 +28,7 @@ export function parseTimestamp(text: string): Date | string | null {
   return date;
 }
 
-/** A stored number of seconds since 1970 as a time; out of a Date's range it stays a number. */
+/** Converts seconds since the epoch to a Date. A value outside the range of Date is returned unchanged. */
 export function timestampOfSeconds(seconds: number | bigint): Date | number | bigint {
   const date = new Date(Number(seconds) * 1000);
   return Number.isNaN(date.getTime()) ? seconds : date;

@@ -8,7 +8,7 @@ import { TestCluster, type TestMember } from '../app.fixture.js';
 import { NodeDirectory } from './index.js';
 
 const WAY_OUT =
-  'remove this node from the cluster and let it join again with an empty directory, or, if it is the only one, found the cluster anew and restore a backup';
+  'remove this node from the cluster and rejoin it with an empty directory, or, if it is the only node, bootstrap a new cluster and restore a backup';
 
 let cluster: TestCluster;
 let node: TestMember;

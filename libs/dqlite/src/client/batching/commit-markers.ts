@@ -1,4 +1,7 @@
-/** Finds out whether a transaction was committed when the answer to its COMMIT was lost, by a number that it has written. */
+/**
+ * Resolves a batch whose COMMIT response was lost. Each batch writes a sequence number as a marker, which the client
+ * can read back.
+ */
 import { randomInt } from 'node:crypto';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
@@ -10,7 +13,9 @@ import { classify, type Statement } from '../sql/statement.js';
 /** Rows older than this by the leader's clock are deleted. A row that is deleted too early only makes an outcome unknown. */
 const RETENTION_SECONDS = 30 * 24 * 3600;
 
-/** Made where it is needed, and missing at any time: no other release or program has to know it. */
+/**
+ * The table is created on demand and may be missing at any time, so other releases and programs need not know about it.
+ */
 const CREATE = classify(
   `CREATE TABLE IF NOT EXISTS core_commits (
   client INTEGER PRIMARY KEY NOT NULL,
@@ -31,7 +36,7 @@ const DELETE_EXPIRED = classify(
 const CHECK = classify('UPDATE core_commits SET checks = checks + 1 WHERE client = ?');
 const READ = classify('SELECT number FROM core_commits WHERE client = ?');
 
-/** For one client, whose transactions come one after the other. */
+/** The markers of one client, which commits one batch at a time. */
 export class CommitMarkers {
   #client = 0;
   #isRegistered = false;
@@ -43,9 +48,10 @@ export class CommitMarkers {
   }
 
   /**
-   * Commits the client's row. Without it, a first group that did not commit would look like one whose row was deleted.
+   * Commits the client's row. Without it, a first batch that did not commit would look like a batch whose row was
+   * deleted.
    *
-   * @throws DqliteError; it is safe to call it again
+   * @throws DqliteError; the call is safe to retry
    */
   async register(session: SqlSession, deadline: Deadline): Promise<void> {
     // A new id for each attempt, so that a delayed attempt can never reset the row that is in use.
@@ -55,19 +61,19 @@ export class CommitMarkers {
     this.#isRegistered = true;
   }
 
-  /** A new number, and what its transaction has to run before anything else. */
+  /** Returns the next sequence number, and the writes that must run first in its batch. */
   next(): { readonly number: number; readonly writes: readonly PreparedWrite[] } {
     const number = ++this.#last;
     return { number, writes: [write(CREATE), write(WRITE, [this.#client, number])] };
   }
 
   /**
-   * Whether the transaction with `number`, the last one, was committed. If not, it never will be: a write to the same
-   * database has to wait until the transaction has ended on its node, and once it is committed, nothing that an earlier
-   * leader has not passed on can come after it.
+   * Returns whether the latest batch, identified by `number`, was committed. If it was not, it never will be. This
+   * method first commits a write to the same database. On the same leader, that write waits until the batch's
+   * transaction has ended. On a new leader, committing it discards every entry that the old leader had not replicated.
    *
-   * @returns undefined if the client's row is missing: it may have been deleted after the transaction committed
-   * @throws DqliteError when that write may not have been committed; call it again, with a session on the leader
+   * @returns undefined if the client's row is missing, because it may have been deleted after the batch committed
+   * @throws DqliteError if that write may not have been committed; retry with a session on the leader
    */
   async isCommitted(
     number: number,

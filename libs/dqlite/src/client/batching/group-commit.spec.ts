@@ -1,4 +1,4 @@
-/** Writes that wait for each other and share a transaction, on real nodes. */
+/** Group commit on real nodes. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
@@ -17,7 +17,7 @@ async function begin(size: number, options?: Partial<DqliteClientOptions>): Prom
   link = await lossyLink();
   client = cluster.client({ groupCommit: true, dial: link.dial, ...options });
   await client.exec('CREATE TABLE t (k UNIQUE, v)');
-  // A text is prepared when it comes for the second time, and shared from then on.
+  // A statement is prepared on its second use, and can be batched from then on.
   for (const k of ['first', 'second']) await client.exec(INSERT, [k, null]);
 }
 
@@ -31,22 +31,22 @@ const insertAll = (keys: readonly SqlParameter[]): Promise<PromiseSettledResult<
   Promise.allSettled(keys.map((key) => client.exec(INSERT, [key, 'v'])));
 const keysOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
-/** What became of each: `ok`, or the code of its error. */
+/** The outcome of each write: `ok`, or its error code. */
 const outcomesOf = (results: readonly PromiseSettledResult<unknown>[]): string[] =>
   results.map((one) => (one.status === 'fulfilled' ? 'ok' : (one.reason as DqliteError).code));
 const count = async (where: string): Promise<unknown> =>
   (await client.query(`SELECT count(*) FROM t WHERE ${where}`)).rows[0]?.[0];
-/** How many groups there were. */
+/** The number of batches so far. */
 const groups = async (): Promise<unknown> =>
   (await client.query('SELECT sum(number) FROM core_commits')).rows[0]?.[0];
-/** Sends a first group, so that the next COMMIT is not that of the client's registration. */
+/** Sends a first batch, so that the next COMMIT is not the client's registration. */
 async function register(): Promise<void> {
   await Promise.all(keysOf('registered', 3).map((key) => client.exec(INSERT, [key, null])));
-  // The client waits a moment for these writers to return; a statement that cannot share a commit ends that.
+  // The client lingers for these writers to return. A statement that cannot be batched ends that wait.
   await client.transaction(async () => undefined);
 }
 
-describe('writes that wait for each other', () => {
+describe('concurrent writes', () => {
   it('share transactions, and each has its own result', async () => {
     const results = await insertAll(keysOf('a', 200));
 
@@ -57,14 +57,14 @@ describe('writes that wait for each other', () => {
     expect(await groups()).toBeLessThanOrEqual(5);
   });
 
-  it('leave a single writer as it was', async () => {
+  it('are not batched if there is a single writer', async () => {
     for (const key of keysOf('a', 10)) await client.exec(INSERT, [key, 'v']);
 
     const { rows } = await client.query("SELECT 1 FROM sqlite_master WHERE name = 'core_commits'");
     expect(rows).toEqual([]);
   });
 
-  it('wait a moment for those who were answered with them, and travel together again', async () => {
+  it('linger for the writers of the previous batch, and are batched with them again', async () => {
     await insertAll(keysOf('a', 8));
     await client.exec(`CREATE TRIGGER noted AFTER INSERT ON t BEGIN
       UPDATE t SET v = (SELECT sum(number) FROM core_commits) WHERE k = new.k; END`);
@@ -78,7 +78,7 @@ describe('writes that wait for each other', () => {
       );
       return rows[0]?.[0] === 1;
     };
-    // On a busy machine the moment may be over before the others are there.
+    // On a busy machine, the linger time may expire before the others arrive.
     const outcomes: boolean[] = [];
     while (!outcomes.includes(true) && outcomes.length < 50) {
       outcomes.push(await areTogether(outcomes.length));
@@ -86,7 +86,7 @@ describe('writes that wait for each other', () => {
     expect(outcomes).toContain(true);
   });
 
-  it('fail alone where they break a constraint', async () => {
+  it('fail individually if they violate a constraint', async () => {
     const results = await insertAll(['a', 'b', 'first', 'a', 'c']);
 
     expect(outcomesOf(results)).toEqual(['ok', 'ok', 'CONSTRAINT', 'CONSTRAINT', 'ok']);
@@ -94,7 +94,7 @@ describe('writes that wait for each other', () => {
     expect(await groups()).toBe(1);
   });
 
-  it('do not suffer from one whose error ends the transaction', async () => {
+  it('are not affected by a write whose error aborts the transaction', async () => {
     await client.exec('CREATE TABLE u (k UNIQUE ON CONFLICT ROLLBACK)');
     const other = 'INSERT INTO u VALUES (?)';
     for (const k of [1, 2]) await client.exec(other, [k]);
@@ -115,7 +115,7 @@ describe('writes that wait for each other', () => {
     expect((await client.query('SELECT k FROM u ORDER BY k')).rows.flat()).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('do not suffer from one that only COMMIT refuses', async () => {
+  it('are not affected by a write that violates a deferred constraint', async () => {
     await client.exec('CREATE TABLE p (id INTEGER PRIMARY KEY)');
     await client.exec('CREATE TABLE c (p REFERENCES p DEFERRABLE INITIALLY DEFERRED)');
     const child = 'INSERT INTO c VALUES (?)';
@@ -130,7 +130,7 @@ describe('writes that wait for each other', () => {
     expect(await count("v = 'v'")).toBe(5);
   });
 
-  it('take values of all kinds, and refuse what cannot be sent', async () => {
+  it('accept every type of value, and reject invalid parameters', async () => {
     const values = [null, 42, 2n ** 62n, 1.5, 'grüß dich 👋', Buffer.from([0, 255]), 'a\0b'];
     const results = await Promise.allSettled(
       values.map((value, i) => client.exec(INSERT, [`a${i}`, value])),
@@ -141,7 +141,7 @@ describe('writes that wait for each other', () => {
     expect(rows.flat()).toEqual(values.slice(0, 6));
   });
 
-  it('go on beside all other statements', async () => {
+  it('run alongside statements that cannot be batched', async () => {
     const results = await Promise.allSettled([
       ...keysOf('a', 5).map((key) => client.exec(INSERT, [key, 'v'])),
       client.exec('CREATE TABLE later (n)'),
@@ -161,7 +161,7 @@ describe('writes that wait for each other', () => {
     expect(await count("v = 'v'")).toBe(11);
   });
 
-  it('do not wait again for one that takes long', async () => {
+  it('are not batched again with a statement that was slow', async () => {
     const slow = `INSERT INTO t (k) WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < ?)
       SELECT 'slow' || count(*) FROM c`;
     for (const n of [1, 2]) await client.exec(slow, [n]);
@@ -177,7 +177,7 @@ describe('writes that wait for each other', () => {
   });
 });
 
-describe('writes that a read follows', () => {
+describe('writes followed by a read', () => {
   const insertAndRead = async (
     key: string,
     sql: string,
@@ -198,7 +198,7 @@ describe('writes that a read follows', () => {
     expect(await groups()).toBe(2);
   });
 
-  it('fail alone and have no effect if the write or the read fails', async () => {
+  it('fail individually and have no effect if the write or the read fails', async () => {
     const read = 'SELECT json(?)';
     for (const key of ['x', 'y']) await insertAndRead(key, read, '1');
 
@@ -217,7 +217,7 @@ describe('writes that a read follows', () => {
 });
 
 describe('while the database is busy', () => {
-  it('all wait, and those whose time is over have done nothing', async () => {
+  it('all writes wait, and those that time out have no effect', async () => {
     const other = await cluster.client().acquire();
     await other.begin();
     const cancel = new AbortController();
@@ -237,10 +237,10 @@ describe('while the database is busy', () => {
   });
 });
 
-describe('when an answer is late', () => {
+describe('when a response is delayed', () => {
   beforeEach(register);
 
-  it('those who wait no longer are told that nobody knows, and the others travel on', async () => {
+  it('canceled writes get an unknown outcome, and the others complete', async () => {
     const held = link.hold();
     const cancel = new AbortController();
     const first = client.exec(INSERT, ['alone', 'v']);
@@ -264,7 +264,7 @@ describe('when an answer is late', () => {
     expect(await count("v = 'v'")).toBe(8);
   });
 
-  it('a client that closes lets them land', async () => {
+  it('closing the client lets the batch complete', async () => {
     const held = link.hold();
     const all = insertAll(keysOf('a', 5));
     const release = await held;
@@ -276,9 +276,9 @@ describe('when an answer is late', () => {
   });
 });
 
-describe('when the answer to the registration is lost', () => {
+describe('when the registration is interrupted', () => {
   it.each(['request', 'response'] as const)(
-    'with the %s, each write is applied once',
+    'and the %s is lost, each write is applied once',
     async (loss) => {
       const lost = link.lose(loss);
       const results = await insertAll(keysOf('a', 10));
@@ -291,9 +291,9 @@ describe('when the answer to the registration is lost', () => {
   );
 });
 
-describe('when the answer to the COMMIT of the first group is lost', () => {
+describe('when the COMMIT of the first batch is interrupted', () => {
   it.each(['request', 'response'] as const)(
-    'with the %s, each write is applied once',
+    'and the %s is lost, each write is applied once',
     async (loss) => {
       const registration = link.hold();
       const results = insertAll(keysOf('a', 10));
@@ -309,14 +309,14 @@ describe('when the answer to the COMMIT of the first group is lost', () => {
 });
 
 describe('when core_commits cannot be written', () => {
-  it('each write commits by itself', async () => {
+  it('each write commits separately', async () => {
     await cluster.client().exec('CREATE TABLE core_commits (other)');
 
     expect(outcomesOf(await insertAll(keysOf('a', 5)))).toEqual(Array(5).fill('ok'));
   });
 });
 
-describe('when the answer to COMMIT is lost', () => {
+describe('when a COMMIT is interrupted', () => {
   beforeEach(register);
 
   it.each(['DELETE FROM core_commits', 'DROP TABLE core_commits'])(
@@ -328,7 +328,7 @@ describe('when the answer to COMMIT is lost', () => {
       await cluster.client().exec(removal);
       link.disconnect();
 
-      // The first write starts before the others are queued, and commits by itself.
+      // The first write starts before the others are queued, and commits separately.
       expect(outcomesOf(await results)).toEqual(['ok', ...Array(5).fill('OUTCOME_UNKNOWN')]);
       expect(await count("v = 'v'")).toBe(6);
       expect(outcomesOf(await insertAll(keysOf('b', 6)))).toEqual(Array(6).fill('ok'));
@@ -349,7 +349,7 @@ describe('when the answer to COMMIT is lost', () => {
   });
 
   it.each(['request', 'response'] as const)(
-    'with the %s, each write is done once and says so',
+    'and the %s is lost, each write is applied once and gets its result',
     async (loss) => {
       const lost = link.lose(loss);
       const results = await insertAll([...keysOf('a', 10), 'first', ...keysOf('b', 10)]);
@@ -362,7 +362,7 @@ describe('when the answer to COMMIT is lost', () => {
     },
   );
 
-  it('happens again and again, each write is still done once', async () => {
+  it('repeatedly, each write is still applied once', async () => {
     await client.exec('CREATE TABLE counter (n)');
     await client.exec('INSERT INTO counter VALUES (0)');
     const writers = Promise.all(
@@ -382,7 +382,7 @@ describe('when the answer to COMMIT is lost', () => {
 });
 
 describe('when the leader stops', () => {
-  it('no write is lost or done twice, and those that travelled together know what became of them', async () => {
+  it('no write is lost or duplicated, and batched writes learn their outcome', async () => {
     await cluster[Symbol.asyncDispose]();
     await link[Symbol.asyncDispose]();
     await begin(3);
@@ -402,7 +402,7 @@ describe('when the leader stops', () => {
     const stored = new Set((await client.query("SELECT k FROM t WHERE v = 'v'")).rows.flat());
     const wrong = [...outcomeByKey].filter(([key, code]) => (code === 'ok') !== stored.has(key));
     expect(wrong.filter(([, code]) => code !== 'OUTCOME_UNKNOWN')).toEqual([]);
-    // A write that happened to be alone may still not know.
+    // An unbatched write may still have an unknown outcome.
     expect(wrong.length).toBeLessThanOrEqual(1);
     expect(client.stats.unknownOutcomes).toBeLessThanOrEqual(1);
   });

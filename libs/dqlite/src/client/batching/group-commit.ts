@@ -1,4 +1,7 @@
-/** Group commit: whoever may write takes along the writes that wait behind it, in one transaction and one round of Raft. */
+/**
+ * Group commit: the holder of the write lock batches the queued writes with its own, into one transaction and one Raft
+ * round trip.
+ */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { clearTimeout, setImmediate, setTimeout } from '../../timers.js';
 import type { SqlParameter } from '../../values.js';
@@ -15,20 +18,22 @@ import type { Statement } from '../sql/statement.js';
 import { CommitMarkers } from './commit-markers.js';
 import { SlowStatements } from './slow-statements.js';
 
-/** More share a round of Raft, and wait for each other: the answers come together. */
+/** A larger batch saves more Raft round trips, but every write in it waits for all the others. */
 const MAX_WRITES = 64;
-/** Bytes of their requests, for the same reason, and since a log keeps its latest entries in memory. */
+/**
+ * Limits the encoded size of a batch, for the same reason, and because the Raft log keeps its latest entries in memory.
+ */
 const MAX_BYTES = 256 * 1024;
-/** Of those that wait; the others cannot be shared, or not yet, and looking at them takes time. */
+/** Limits the scan of the queue, which takes time and may find only writes that cannot be batched yet. */
 const MAX_SCANNED = 4 * MAX_WRITES;
 
-/** Those who were just answered together get so long to write again, milliseconds; a round of Raft takes longer. */
+/** How long to wait for the writers of the previous batch to write again. Shorter than a Raft round trip. */
 const LINGER_MS = 1;
 
-/** Subject of the message when a wait is over. */
+/** The subject of timeout and abort messages. */
 const OPERATION = 'A request to the database';
 
-/** A statement that stands alone. */
+/** A write outside any transaction. */
 export interface Write {
   readonly statement: Statement;
   readonly parameters: readonly SqlParameter[];
@@ -39,44 +44,47 @@ export interface Write {
 }
 
 export interface GroupCommitHost {
-  /** The database's queue of writers. */
+  /** The client's write lock for this database. */
   readonly writers: FifoLock;
-  /** Sends `write` by `send` on a connection, again where that is safe, and calls `onSettled` before it tells `caller`. */
+  /** Calls `send` with a connection, and retries when that is safe. Calls `onSettled` before it notifies `caller`. */
   run(
     write: Write,
     send: (session: SqlSession, receiver: Receiver<WriteResult>) => void,
     caller: Receiver<WriteResult>,
     onSettled: () => void,
   ): void;
-  /** Calls `work`, which may be repeated, with a connection to the leader until it succeeds; for the holder of the ticket. */
+  /** Retries `work` on a connection to the leader until it succeeds. The caller must hold the write lock. */
   onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T>;
-  /** Counts somebody who was told that nobody knows. */
+  /** Counts a write whose outcome is unknown. */
   countUnknownOutcome(): void;
 }
 
-/** Somebody who waits for a write. */
+/** A write whose caller is waiting for the result. */
 interface PendingWrite {
   readonly write: Write;
   readonly caller: Receiver<WriteResult>;
-  /** In the queue of writers, which ends the wait at the deadline. Kept until the write has landed for good. */
+  /**
+   * Its entry in the write lock's queue, which enforces the deadline. Kept until the result is final, so that a retry
+   * keeps its position.
+   */
   waiter: Waiter | undefined;
-  /** Since its write was sent, and while somebody waits for it. */
+  /** Set while the write is in a batch that was sent, unless the caller has canceled it. */
   batch: Batch | undefined;
-  /** Whether it must share nothing any more. */
+  /** Whether the write must run in its own transaction from now on. */
   isUnbatchable: boolean;
-  /** Why it cannot be run again: the queue is closed. */
+  /** Set if the write cannot be retried because the client has closed. */
   closedError: DqliteError | undefined;
   /** The error of an earlier attempt whose outcome is unknown. */
   unknownOutcome: unknown;
 }
 
-/** Writes on their way, in one transaction. */
+/** The writes of one transaction. */
 class Batch {
   readonly address: string;
   readonly writes: PreparedWrite[] = [];
   readonly entries: PendingWrite[] = [];
   readonly #abort = new AbortController();
-  /** Of all together: when the last one has left. */
+  /** Expires when every write in the batch has timed out or been aborted. */
   readonly deadline = new Deadline({ signal: this.#abort.signal, deadlineMs: Infinity });
   #bytes = 0;
 
@@ -84,7 +92,7 @@ class Batch {
     this.address = address;
   }
 
-  /** @returns whether there was room for it */
+  /** @returns false if the batch is full */
   add(pending: PendingWrite, write: PreparedWrite): boolean {
     this.#bytes += write.frame.length;
     if (this.writes.length > 0 && this.#bytes > MAX_BYTES) return false;
@@ -94,7 +102,7 @@ class Batch {
     return true;
   }
 
-  /** The time of one of them is over; the others go on. @returns what to tell: nobody knows */
+  /** Detaches a write that timed out or was aborted. The others continue. @returns its `OUTCOME_UNKNOWN` error */
   cancel(pending: PendingWrite): DqliteError {
     pending.batch = undefined;
     if (this.entries.every(({ batch }) => batch !== this)) this.#abort.abort();
@@ -102,12 +110,13 @@ class Batch {
   }
 }
 
-/** How a flight ended. */
+/** The outcome of a batch. */
 type BatchOutcome =
   | { readonly outcomes: readonly WriteOutcome[] }
   /**
-   * None of the writes had an effect (`repeat`, or `alone` where one of them is to blame), or nobody knows whether they
-   * had (`unknownOutcome`).
+   * - `retry`: no write had an effect.
+   * - `unbatch`: no write had an effect, and one of them caused the error, so each must run separately.
+   * - `unknown`: the writes may have been committed.
    */
   | { readonly error: unknown; readonly next: 'retry' | 'unbatch' | 'unknown' };
 
@@ -115,21 +124,21 @@ export class GroupCommit {
   readonly #host: GroupCommitHost;
   readonly #markers = new CommitMarkers();
   readonly #slow = new SlowStatements();
-  /** In the order of the queue of writers, in which each has its place. */
+  /** In the same order as their entries in the write lock's queue. */
   readonly #waiting = new Set<PendingWrite>();
-  /** Lets the next flight go, while it waits for those of the last one. */
+  /** Set while the next batch waits for the writers of the previous one. */
   #linger: { readonly expected: number; readonly proceed: () => void } | undefined;
 
   constructor(host: GroupCommitHost) {
     this.#host = host;
   }
 
-  /** Whether a statement can share a transaction with others without either of them noticing. */
+  /** Whether a statement can share a transaction with others without any visible difference. */
   static accepts({ kind, preparable, useQuery }: Statement): boolean {
     return kind === 'write' && preparable && !useQuery;
   }
 
-  /** Runs `write` as soon as it may write, or together with somebody who may. */
+  /** Runs `write` when it gets the write lock, or earlier in the batch of another write. */
   exec(write: Write): Promise<WriteResult> {
     return new Promise((done, failed) => {
       const pending: PendingWrite = {
@@ -152,7 +161,7 @@ export class GroupCommit {
     });
   }
 
-  /** It is the turn of `pending`. */
+  /** Sends the write that has acquired the write lock, in a batch if possible. */
   #onLockAcquired(pending: PendingWrite): void {
     this.#waiting.delete(pending);
     let batch: Batch | undefined;
@@ -168,7 +177,8 @@ export class GroupCommit {
     };
     this.#host.run(pending.write, send, pending.caller, () => {
       const batchSize = batch?.entries.length ?? 0;
-      // Those who were answered may write again within this turn of the event loop, and then all travel together.
+      // The callers that just got their results may write again in this turn of the event loop, and can then be
+      // batched.
       if (batchSize > 0 || this.#waiting.size > 0)
         setImmediate(() => this.#waitForWriters(batchSize));
       else this.#host.writers.release();
@@ -176,9 +186,9 @@ export class GroupCommit {
   }
 
   /**
-   * Registers the client before its first group. If the database rejects that, `pending` commits by itself.
+   * Registers the client before its first batch. If the database rejects that, `pending` commits separately.
    *
-   * @throws DqliteError that says that the write of `pending` was not executed
+   * @throws DqliteError that reports the write as not executed
    */
   async #register(pending: PendingWrite, session: SqlSession): Promise<void> {
     const { deadline } = pending.write;
@@ -196,12 +206,12 @@ export class GroupCommit {
   }
 
   /**
-   * Hands the right to write on when as many wait as were just answered, or soon after. Else the first one to come back
-   * would travel alone, and the others wait for its round of Raft.
+   * Releases the write lock when `expected` writes are queued, or after {@link LINGER_MS}. Otherwise the first writer
+   * to return would commit alone, and the others would wait for its Raft round trip.
    */
   #waitForWriters(expected: number): void {
     const { writers } = this.#host;
-    // Transactions may wait there as well.
+    // Do not linger if a transaction is waiting for the lock.
     if (this.#waiting.size >= expected || writers.waiting > this.#waiting.size) {
       writers.release();
       return;
@@ -215,7 +225,7 @@ export class GroupCommit {
     this.#linger = { expected, proceed };
   }
 
-  /** What `pending` sends, if it can share a transaction and somebody waits who can as well. */
+  /** Returns the encoded write if it can be batched, and at least one queued write can be too. */
   #batchableWrite(pending: PendingWrite, session: SqlSession): PreparedWrite | undefined {
     if (this.#waiting.size === 0 || this.#isUnbatchable(pending) || !session.isFree)
       return undefined;
@@ -229,7 +239,7 @@ export class GroupCommit {
       : ownWrite;
   }
 
-  /** Those who wait and can share a transaction. Who cannot be sent at all is told so. */
+  /** Yields the queued writes that can be batched. Rejects those that cannot be encoded. */
   *#batchable(session: SqlSession): Generator<readonly [PendingWrite, PreparedWrite]> {
     let scanned = 0;
     for (const pending of this.#waiting) {
@@ -264,7 +274,7 @@ export class GroupCommit {
     }
   }
 
-  /** @param receiver is told what became of `owner`, after the others */
+  /** @param receiver gets the result of `owner`, the write that holds the lock, after the other writes have theirs */
   async #runBatch(
     batch: Batch,
     owner: PendingWrite,
@@ -273,7 +283,7 @@ export class GroupCommit {
     receiver: Receiver<WriteResult>,
   ): Promise<void> {
     const timeout = owner.write.deadline.toSignal();
-    // The queue of writers sees to the deadlines of the others.
+    // The write lock's queue enforces the deadlines of the other writes.
     const cancel = (): void => void (owner.batch && this.#cancel(owner, owner.batch));
     timeout.signal.addEventListener('abort', cancel, { once: true });
     const fillBatch = (): void => {
@@ -297,7 +307,10 @@ export class GroupCommit {
     return this.#sendUnbatched(owner.write, session, receiver);
   }
 
-  /** @param board called when the writes are about to leave; until then, those who wait may give up as ever */
+  /**
+   * @param fillBatch called just before the writes are sent. Until then, a queued write can be canceled without an
+   * unknown outcome.
+   */
   async #commitBatch(
     { address, writes, deadline }: Batch,
     fillBatch: () => void,
@@ -327,7 +340,7 @@ export class GroupCommit {
     }
   }
 
-  /** Tells one of the others, or leaves it in its place, from which it travels again. */
+  /** Delivers the result of a write other than the owner, or leaves the write in the queue for a retry. */
   #deliverResult(pending: PendingWrite, outcome: BatchOutcome, at: number): void {
     if (pending.batch === undefined) return;
     pending.batch = undefined;
@@ -350,12 +363,12 @@ export class GroupCommit {
     if (pending.waiter !== undefined) this.#host.writers.withdraw(pending.waiter);
   }
 
-  /** The queue of writers does not let `pending` wait any longer. */
+  /** Called when the write lock's queue rejects a write: it timed out, was aborted, or the client closed. */
   #onRejected(pending: PendingWrite, error: DqliteError): void {
     this.#waiting.delete(pending);
     if (pending.batch === undefined) return pending.caller.failed(error);
     if (isDqliteError(error, 'CLOSED')) {
-      // What is on its way when the client closes may come to its end.
+      // A batch that was sent before the client closed is allowed to finish.
       pending.closedError = error;
       return;
     }

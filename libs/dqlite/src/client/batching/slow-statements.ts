@@ -1,9 +1,12 @@
-/** Remembers which statements take long, so that nobody else has to wait for them in the same transaction. */
+/** Tracks slow statements, so that they are not batched and do not delay other writes. */
 import { performance } from 'node:perf_hooks';
 import type { Receiver } from '../connection/exchanges.js';
 import type { Statement } from '../sql/statement.js';
 
-/** Lower: a pause of our own event loop is taken for it. Higher: more time for which one statement holds up others. */
+/**
+ * With a lower value, a pause of the event loop looks like a slow statement. With a higher value, one statement can
+ * delay a batch for longer.
+ */
 const SLOW_MS = 250;
 const MAX_ENTRIES = 100;
 
@@ -14,14 +17,14 @@ export class SlowStatements {
     return this.#slowSql.size > 0 && this.#slowSql.has(sql);
   }
 
-  /** It took so long while others waited for it. */
+  /** Records how long a run of the statement took. */
   record({ sql }: Statement, ms: number): void {
     if (ms < SLOW_MS) return void this.#slowSql.delete(sql);
     if (this.#slowSql.size >= MAX_ENTRIES) this.#slowSql.clear();
     this.#slowSql.add(sql);
   }
 
-  /** For a run by itself: one that is quick is forgiven. */
+  /** Wraps `receiver` to time an unbatched run. After a fast run, the statement can be batched again. */
   timed<T>(statement: Statement, { done, failed }: Receiver<T>): Receiver<T> {
     const start = performance.now();
     return {

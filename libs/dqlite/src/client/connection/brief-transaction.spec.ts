@@ -1,4 +1,4 @@
-/** Transactions that the client opens by itself, on a real node that disconnects it. */
+/** Transactions that the client opens implicitly, on a real node and with injected disconnects. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/index.js';
 import type { Dial } from '../../values.js';
@@ -12,7 +12,7 @@ const READ = { sql: 'SELECT k FROM t WHERE rowid = last_insert_rowid()', paramet
 let cluster: TestCluster;
 let databases = 0;
 let client: DqliteClient;
-/** The requests since the test began. */
+/** The requests sent since the test began. */
 let sent: Buffer[];
 /** Called before each request is sent. */
 let onRequest: () => 'send' | 'disconnect';
@@ -61,7 +61,7 @@ function disconnectAt(index: number): void {
 describe('a brief transaction on a lease', () => {
   const write = { sql: INSERT, parameters: [1] };
 
-  it('is not mistaken for a transaction of the caller by a concurrent statement', async () => {
+  it("does not appear as the caller's transaction to a concurrent statement", async () => {
     const lease = await client.acquire();
     try {
       let concurrent: Promise<unknown> | undefined;
@@ -111,7 +111,7 @@ describe('a brief transaction on a lease', () => {
 });
 
 describe('a brief transaction', () => {
-  it('begins with the text that the leader recognizes', async () => {
+  it('begins with the exact SQL that the leader recognizes', async () => {
     await Promise.all([1, 2, 3].map(insert));
     await client.query('PRAGMA optimize');
 
@@ -146,10 +146,10 @@ describe('a brief transaction', () => {
     ['BEGIN', 4],
     ['the writes', 5],
     ['COMMIT', 6],
-  ])('of a group is retried after a disconnect at %s', async (_, index) => {
+  ])('of a batch is retried after a disconnect at %s', async (_, index) => {
     disconnectAt(index);
 
-    // The first write commits by itself, with four requests.
+    // The first write is not batched, and takes four requests.
     expect(await Promise.all([1, 2, 3, 4].map(insert))).toEqual([1, 2, 3, 4]);
     expect(await keys()).toEqual([1, 2, 3, 4]);
     expect(client.stats.retries).toBeGreaterThan(0);

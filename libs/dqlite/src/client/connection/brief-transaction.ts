@@ -1,4 +1,4 @@
-/** Transactions that the client opens by itself and that never wait for application code. */
+/** Brief transactions: the client opens them implicitly, and they never wait for application code. */
 import { performance } from 'node:perf_hooks';
 import { toError } from '../../errors/index.js';
 import { Deadline } from '../deadline.js';
@@ -13,7 +13,10 @@ import type { TransactionState } from './transaction-state.js';
  */
 export const BEGIN_BRIEF = 'BEGIN IMMEDIATE TRANSACTION brief';
 
-/** After this many milliseconds in a transaction, the connection is checked before COMMIT. Below the leader's limit. */
+/**
+ * If a transaction has been open this long, the client pings the server before COMMIT. Shorter than the leader's idle
+ * timeout.
+ */
 const CHECK_AFTER_MS = 1000;
 
 const BEGIN = classify(BEGIN_BRIEF);
@@ -21,7 +24,7 @@ const COMMIT = classify('COMMIT');
 const ROLLBACK = classify('ROLLBACK');
 const PING = classify('SELECT 1');
 
-/** For the holder of the connection's turn. */
+/** The caller must hold the session lock. */
 export class BriefTransactions {
   readonly #channel: Channel;
   readonly #runner: StatementRunner;

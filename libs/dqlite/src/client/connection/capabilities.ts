@@ -1,4 +1,6 @@
-/** Finds out what the server at the other end can do, since peers may run different versions (dqlite-protocol.md, "Server versions"). */
+/**
+ * Probes the features of a server, because members may run different versions (dqlite-protocol.md, "Server versions").
+ */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS } from '../../wire/index.js';
 import type { Deadline } from '../deadline.js';
@@ -7,7 +9,7 @@ import { requestOne, requestRows } from './exchanges.js';
 import { hasRows } from './server-failure.js';
 
 export interface Capabilities {
-  /** Largest number of parameters of a statement. */
+  /** The maximum number of parameters in a statement. */
   readonly maxParameters: number;
 }
 
@@ -15,7 +17,10 @@ export interface Capabilities {
 const SQLITE_MAX_PARAMETERS = 32_766;
 const PARSE_FAILURE = 1005;
 
-/** An old server ignores the schema byte of this request, a new one (1.12 and later) refuses it. Harmless on both. */
+/**
+ * An old server ignores the schema byte of this request, and a new one (1.12 and later) rejects it. The request is
+ * harmless on both.
+ */
 export async function probeCapabilities(
   channel: Channel,
   deadline: Deadline,
@@ -30,7 +35,7 @@ export async function probeCapabilities(
   }
 }
 
-/** Counts as a write and yields rows, like a statement with RETURNING, but has no effect. */
+/** Counts as a write and returns rows, like a statement with RETURNING, but has no effect. */
 const WRITE_WITH_ROWS = encodeRequest({
   type: 'query-sql',
   sql: 'EXPLAIN BEGIN IMMEDIATE',

@@ -1,4 +1,7 @@
-/** One byte stream to a node: requests in FIFO order, one outstanding, cancelled by destroying the stream. */
+/**
+ * One byte stream to a node. Requests are sent in FIFO order, one at a time. Canceling a sent request destroys the
+ * stream.
+ */
 import { performance } from 'node:perf_hooks';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -13,12 +16,15 @@ import type { Deadline } from '../deadline.js';
 import { Watchdog } from '../watchdog.js';
 import { endedError, lostError, type Effect } from './server-failure.js';
 
-/** A request on its way. The channel calls `receive` until it returns true and then `finished`, or `fail` once. */
+/**
+ * A request and its response handler. The channel calls `receive` until it returns true and then calls `finished`, or
+ * calls `fail` once.
+ */
 export interface Exchange {
   readonly frame: Buffer;
   readonly effect: Effect;
   readonly deadline: Deadline;
-  /** Takes one response; returns whether it was the last. Throws DqliteError to condemn the connection. */
+  /** Handles one response and returns whether it was the last. Throwing a DqliteError closes the connection. */
   receive(response: Response): boolean;
   /** Called when the last response was received and the channel is free for the next request. */
   finished(): void;
@@ -44,7 +50,7 @@ export class Channel {
   readonly #watchdog = new Watchdog((now) => this.#expire(now));
   readonly #closeListeners = new Set<(cause: Error) => void>();
 
-  /** Takes over `stream` and sends the handshake. */
+  /** Takes ownership of `stream` and sends the handshake. */
   constructor(stream: Duplex, address: string, maxBodyBytes?: number) {
     this.address = address;
     this.decoder = new FrameDecoder(maxBodyBytes === undefined ? {} : { maxBodyBytes });
@@ -58,17 +64,17 @@ export class Channel {
     else stream.write(encodeHandshake());
   }
 
-  /** Why the channel ended; undefined while it lives. */
+  /** Why the channel closed; undefined while it is open. */
   get ended(): Error | undefined {
     return this.#ended;
   }
 
-  /** Grows with everything that is sent or arrives; what stays the same for a while is silence. */
+  /** Increases whenever data is sent or received. If it stays the same, the connection is silent. */
   get progress(): number {
     return this.#progress;
   }
 
-  /** Whether we, and not the other side, keep the connection silent. */
+  /** Whether the client has paused reading, in which case the server is not the cause of any silence. */
   get isPaused(): boolean {
     return this.#paused;
   }
@@ -108,7 +114,7 @@ export class Channel {
     }
   }
 
-  /** Stops reading, unless another request waits behind the outstanding one. */
+  /** Stops reading, unless another request is queued behind the outstanding one. */
   pause(): void {
     if (this.#queue.length > 0 || this.#ended !== undefined) return;
     this.#paused = true;
@@ -121,7 +127,7 @@ export class Channel {
     this.#stream.resume();
   }
 
-  /** Gives the outstanding exchange `ms` from now, for results that come in many parts. */
+  /** Resets the timeout of the outstanding exchange to `ms` from now. Used for results that arrive in many parts. */
   extend(exchange: Exchange, ms: number): void {
     if (this.#current?.exchange !== exchange) return;
     const at = performance.now() + ms;
@@ -129,7 +135,7 @@ export class Channel {
     this.#watchdog.watch(at);
   }
 
-  /** Ends the channel; everything outstanding fails with an error made from `cause`. Idempotent. */
+  /** Closes the channel. Every pending request fails with an error derived from `cause`. Idempotent. */
   destroy(cause: Error): void {
     if (this.#ended !== undefined) return;
     this.#ended = cause;
@@ -176,10 +182,10 @@ export class Channel {
     const entry = this.#current;
     if (entry === undefined) {
       if (this.#ended !== undefined) return;
-      throw new MalformedMessage('a response came without a request');
+      throw new MalformedMessage('received a response without a request');
     }
     if (!entry.exchange.receive(response)) return;
-    if (this.#current !== entry) return; // Destroyed by the receiver.
+    if (this.#current !== entry) return; // The receiver destroyed the channel.
     this.#current = undefined;
     this.#detach(entry);
     const next = this.#queue.shift();
@@ -207,7 +213,7 @@ export class Channel {
     entry.exchange.fail(lostError(cause, this.address, entry.exchange.effect, false));
   }
 
-  /** Fails a queued entry alone; one that was sent can only be cancelled together with the connection. */
+  /** Fails a queued request without affecting the others. Canceling a request that was sent closes the connection. */
   #cancel(entry: Entry): void {
     const cause = entry.exchange.deadline.error('A request to the database');
     const at = this.#queue.indexOf(entry);

@@ -1,11 +1,11 @@
-/** The connection against peers that break the protocol, die or say nothing. */
+/** The connection against servers that violate the protocol, disconnect or never respond. */
 import { describe, expect, it } from 'vitest';
 import { response, wireValue } from '../../wire/server-side.fixture.js';
 import { scriptedServer } from '../scripted-server.fixture.js';
 
 const [OPEN, EXEC_SQL, QUERY_SQL] = [3, 8, 9];
 
-/** Answers what a connection asks when it opens a database; `rest` answers what comes afterwards. */
+/** Responds to the requests that open a database, and passes later requests to `rest`. */
 const openThen =
   (rest: (type: number) => Buffer | undefined) =>
   (type: number, count: number): Buffer | undefined => {
@@ -32,7 +32,7 @@ describe('a connection', () => {
   it.each([
     ['old', 100n, 'another row available'],
     ['new', 1n, 'rows yielded when none expected for EXEC request'],
-  ])('asks again for the rows of a setting, as %s servers want it', async (_, code, text) => {
+  ])('resends a pragma as a query if it returns rows on %s servers', async (_, code, text) => {
     const types: number[] = [];
     await using server = await scriptedServer(
       openThen((type) => {
@@ -50,7 +50,7 @@ describe('a connection', () => {
     connection.close();
   });
 
-  it('ends an endless result at its first empty part (rule 12)', async () => {
+  it('aborts an endless result at its first empty part (rule 12)', async () => {
     const endless = response.rows(['x'.repeat(5000)], [], false);
     await using server = await scriptedServer(
       openThen(() => Buffer.concat([endless, endless, endless])),
@@ -67,9 +67,9 @@ describe('a connection', () => {
   it.each([
     ['a message without a body', Buffer.alloc(8)],
     ['an unknown type', Buffer.from('01000000630000000000000000000000', 'hex')],
-    ['another answer than the one to the question', response.welcome()],
+    ['a response of the wrong type', response.welcome()],
     ['random bytes', Buffer.from('f00dfacef00dfacef00dfacef00dface', 'hex')],
-  ])('is over after %s', async (_, bytes) => {
+  ])('closes after %s', async (_, bytes) => {
     await using server = await scriptedServer(() => bytes);
     const connection = await server.connect();
 
@@ -79,7 +79,7 @@ describe('a connection', () => {
     expect(connection.closed).toBe(true);
   });
 
-  it('is over when an answer comes that nobody asked for', async () => {
+  it('closes after an unsolicited response', async () => {
     const extra = Buffer.concat([response.server(1n, 'a:1'), response.empty()]);
     await using server = await scriptedServer(() => extra);
     const connection = await server.connect();
@@ -88,7 +88,7 @@ describe('a connection', () => {
     await expect(connection.leader()).rejects.toMatchObject({ code: 'CONNECTION_LOST' });
   });
 
-  it('reports an unknown outcome when it is lost during a write, and only then (rule 8)', async () => {
+  it('reports an unknown outcome only if it is lost after a write was sent (rule 8)', async () => {
     await using server = await scriptedServer((type, count, socket) => {
       if (count > 3) socket.destroy();
       return openThen(() => undefined)(type, count);
@@ -106,7 +106,7 @@ describe('a connection', () => {
     });
   });
 
-  it('reports a lost read as safe to repeat', async () => {
+  it('reports a lost read as retryable', async () => {
     await using server = await scriptedServer((_type, _count, socket) => {
       socket.destroy();
       return undefined;
@@ -120,7 +120,7 @@ describe('a connection', () => {
     });
   });
 
-  it('gives up a request at its deadline and closes, while one behind it was never sent', async () => {
+  it('closes when a request times out, and does not send the request queued behind it', async () => {
     await using server = await scriptedServer(() => undefined);
     const connection = await server.connect();
     const first = connection.leader({ deadlineMs: 30 });
@@ -131,7 +131,7 @@ describe('a connection', () => {
     expect(server.requests()).toBe(1);
   });
 
-  it('forgets a queued request that is cancelled, and goes on with the others', async () => {
+  it('drops a canceled request from the queue and sends the others', async () => {
     let reply: (() => void) | undefined;
     await using server = await scriptedServer((_type, count, socket) => {
       if (count > 1) return response.server(2n, 'b:2');
@@ -154,7 +154,7 @@ describe('a connection', () => {
     connection.close();
   });
 
-  it('cancels a write that is on its way by closing, and says that it may have happened', async () => {
+  it('closes to cancel a write that was sent, and reports an unknown outcome', async () => {
     const cancel = new AbortController();
     await using server = await scriptedServer(
       openThen(() => {
@@ -176,16 +176,21 @@ describe('a connection', () => {
     [12, 'no database opened', 'NOT_LEADER'],
     [7, 'no more rows available', 'NOT_LEADER'],
     [0, 'empty statement', 'LEADERSHIP_LOST'],
-  ])('is over after %i %j, which means another leader (rule 10)', async (code, text, expected) => {
-    await using server = await scriptedServer(openThen(() => response.failure(BigInt(code), text)));
-    const connection = await server.connect();
-    await connection.open('test');
+  ])(
+    'closes after %i %j, which indicates a leader change (rule 10)',
+    async (code, text, expected) => {
+      await using server = await scriptedServer(
+        openThen(() => response.failure(BigInt(code), text)),
+      );
+      const connection = await server.connect();
+      await connection.open('test');
 
-    await expect(connection.query('SELECT 1')).rejects.toMatchObject({ code: expected });
-    expect(connection.closed).toBe(true);
-  });
+      await expect(connection.query('SELECT 1')).rejects.toMatchObject({ code: expected });
+      expect(connection.closed).toBe(true);
+    },
+  );
 
-  it('probes before it sends more than 255 parameters, and uses what a new server can (rule 6)', async () => {
+  it('probes the server before it sends more than 255 parameters (rule 6)', async () => {
     const schemas: number[] = [];
     await using server = await scriptedServer(
       openThen((type) => {
@@ -205,7 +210,7 @@ describe('a connection', () => {
     connection.close();
   });
 
-  it('answers NOT_OPEN before a database is open, and CLOSED afterwards', async () => {
+  it('rejects with NOT_OPEN before a database is open, and with CLOSED after close()', async () => {
     await using server = await scriptedServer(() => undefined);
     const connection = await server.connect();
 

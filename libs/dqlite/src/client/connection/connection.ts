@@ -1,4 +1,4 @@
-/** A connection to one node: requests about the cluster, and SQL once a database is open on it. */
+/** A connection to one node. It serves cluster requests, and SQL once a database is open. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import { inRootContext } from '../../root-context.js';
 import type { Dial, NodeInfo, NodeRole, SqlParameter } from '../../values.js';
@@ -16,7 +16,7 @@ import type { SchemaGeneration } from './statement-cache.js';
 import type { ExecResult } from './statement-runner.js';
 import type { TransactionStatus } from './transaction-state.js';
 
-/** Prepared statements kept per connection. */
+/** Default number of prepared statements cached per connection. */
 const PREPARED_STATEMENTS = 100;
 
 /** A server keeps its write buffer at the size of the largest row for the life of a connection (dqlite-protocol.md, "Results"). */
@@ -24,19 +24,19 @@ const RECYCLE_BODY_BYTES = 1024 * 1024;
 
 export interface ConnectOptions extends WaitOptions {
   readonly dial: Dial;
-  /** Address of the node, as the Raft configuration spells it. */
+  /** The node's address, exactly as it appears in the Raft configuration. */
   readonly address: string;
-  /** Largest answer accepted, bytes. Default 256 MiB. */
+  /** Maximum response size in bytes. Default 256 MiB. */
   readonly maxBodyBytes?: number;
-  /** Shared by connections that use one schema, so that prepared statements are dropped on all when it changes. */
+  /** Shared by all connections to one database, so that a schema change invalidates the prepared statements of each. */
   readonly schema?: SchemaGeneration;
-  /** Statements kept prepared. Default 100; 0 switches preparing off. */
+  /** Number of prepared statements to cache. Default 100; 0 disables preparing. */
   readonly preparedStatements?: number;
 }
 
 /**
- * A connection to the dqlite server of one node. Requests are answered in the order in which they were made, one at
- * a time; cancelling one that is on its way closes the connection, which on the server rolls its transaction back.
+ * A connection to the dqlite server of one node. Requests are processed in order, one at a time. Canceling a request
+ * that was already sent closes the connection, and the server then rolls back its transaction.
  *
  * All methods reject with a `DqliteError`.
  */
@@ -56,7 +56,7 @@ export class DqliteConnection {
     this.#preparedStatements = options.preparedStatements ?? PREPARED_STATEMENTS;
   }
 
-  /** Dials the node and starts the protocol. The node need not be the leader. */
+  /** Dials the node and sends the protocol handshake. The node need not be the leader. */
   static async connect(options: ConnectOptions): Promise<DqliteConnection> {
     const { dial, address, maxBodyBytes } = options;
     const deadline = new Deadline(options);
@@ -80,17 +80,17 @@ export class DqliteConnection {
     return this.#channel.address;
   }
 
-  /** Whether the connection has ended, by {@link close} or by a failure. */
+  /** Whether the connection was closed, by {@link close} or by a failure. */
   get closed(): boolean {
     return this.#channel.ended !== undefined;
   }
 
-  /** `ended`: an error took the transaction away, and only ROLLBACK is accepted. */
+  /** `ended` means that an error aborted the transaction, and only ROLLBACK is accepted. */
   get transactionStatus(): TransactionStatus {
     return this.#session?.transactionStatus ?? 'none';
   }
 
-  /** @internal Tells the transaction on this connection from all others; undefined when there is none. */
+  /** @internal A unique identifier of the open transaction; undefined if there is none. */
   get transaction(): symbol | undefined {
     return this.#session?.transaction;
   }
@@ -100,7 +100,7 @@ export class DqliteConnection {
     return this.#session?.isTainted === true;
   }
 
-  /** Whether the connection may serve somebody else now: alive, idle, without leftovers. */
+  /** Whether another caller may use the connection: it is open, idle and has no leftover state. */
   get isReusable(): boolean {
     return (
       !this.closed &&
@@ -112,36 +112,36 @@ export class DqliteConnection {
     );
   }
 
-  /** Calls `listener` once, when the connection ends. */
+  /** Calls `listener` once, when the connection closes. */
   onClose(listener: (cause: Error) => void): void {
     this.#channel.onClose(listener);
   }
 
-  /** Closes the connection. Requests on their way fail with CLOSED, or OUTCOME_UNKNOWN where they may have committed. */
+  /** Closes the connection. Pending requests fail with CLOSED, or with OUTCOME_UNKNOWN if they may have committed. */
   close(): void {
     this.#channel.destroy(new DqliteError('CLOSED', { what: 'The connection' }));
   }
 
-  /** @internal For the watch: grows with everything that is sent or arrives. */
+  /** @internal Increases whenever data is sent or received. */
   get progress(): number {
     return this.#channel.progress;
   }
 
-  /** @internal For the watch: whether the reader of a stream is the one that takes its time. */
+  /** @internal Whether reading is paused because the consumer of a stream is slow. */
   get isPaused(): boolean {
     return this.#channel.isPaused;
   }
 
   /**
-   * @internal Gives up on a node that does not answer any more. What was on its way fails with OUTCOME_UNKNOWN where it
-   * may have committed, and otherwise with CONNECTION_LOST, which may be repeated elsewhere.
+   * @internal Closes the connection to an unresponsive node. A pending request fails with OUTCOME_UNKNOWN if it may
+   * have committed, and otherwise with CONNECTION_LOST, which can be retried on another node.
    */
   abandon(cause: Error): void {
     this.#isAbandoned = true;
     this.#channel.destroy(cause);
   }
 
-  /** @internal Whether the client ended it by {@link abandon}. */
+  /** @internal Whether the client closed the connection with {@link abandon}. */
   get isAbandoned(): boolean {
     return this.#isAbandoned;
   }
@@ -162,22 +162,25 @@ export class DqliteConnection {
     return this.closed ? undefined : this.#session?.snapshot;
   }
 
-  /** @internal Whether the server, rather than the caller, is the one that takes its time. */
+  /** @internal Whether the connection is waiting for the server rather than for the caller. */
   get isAwaitingResponse(): boolean {
     return !this.#channel.isIdle && !this.#channel.isPaused;
   }
 
-  /** Who leads, in the eyes of this node; undefined when it knows of nobody. Ask that node itself before believing it. */
+  /**
+   * The leader according to this node; undefined if it knows none. The information may be stale, so confirm it with the
+   * named node.
+   */
   leader(options?: WaitOptions): Promise<LeaderAnswer | undefined> {
     return this.#node.leader(options);
   }
 
-  /** Introduces this connection as a client's; of no consequence to the server. */
+  /** Registers this connection as a client. The server ignores it. */
   register(options?: WaitOptions): Promise<void> {
     return this.#node.register(options);
   }
 
-  /** The members as this node knows them; empty on a node that was not added yet. */
+  /** The members according to this node. Empty if the node has not been added to a cluster yet. */
   cluster(options?: WaitOptions): Promise<NodeInfo[]> {
     return this.#node.cluster(options);
   }
@@ -192,37 +195,39 @@ export class DqliteConnection {
     return this.#node.weight(weight, options);
   }
 
-  /** Adds a spare node. Leader only; a refusal is MEMBERSHIP with the text in `serverMessage`. */
+  /** Adds a spare node. Leader only. A rejection has the code MEMBERSHIP, with the reason in `serverMessage`. */
   add(id: bigint, address: string, options?: WaitOptions): Promise<void> {
     return this.#node.add(id, address, options);
   }
 
-  /** Changes a role; waits until a new voter has caught up (default 60 s). Refuses to demote the only voter. */
+  /**
+   * Changes a role, and waits until a new voter has caught up (default timeout 60 s). Rejects demoting the only voter.
+   */
   assign(id: bigint, role: NodeRole, options?: WaitOptions): Promise<void> {
     return this.#node.assign(id, role, options);
   }
 
-  /** Removes a node, which is not told. Refuses to remove the only voter. */
+  /** Removes a node without notifying it. Rejects removing the only voter. */
   remove(id: bigint, options?: WaitOptions): Promise<void> {
     return this.#node.remove(id, options);
   }
 
-  /** Hands the leadership to voter `id`, or with 0 to any other. */
+  /** Transfers leadership to the voter `id`, or to any other voter if `id` is 0. */
   transfer(id: bigint, options?: WaitOptions): Promise<void> {
     return this.#node.transfer(id, options);
   }
 
-  /** The files of a database as it is on this node: pages and write-ahead log. */
+  /** Returns this node's copy of the database file and its write-ahead log. */
   dump(name: string, options?: WaitOptions): Promise<readonly DumpedFile[]> {
     return this.#node.dump(checkDatabaseName(name), options);
   }
 
-  /** Opens a database, once, and makes the connection safe for use (rule 3). Creates it when it is new. */
+  /** Opens a database, creating it if necessary, and warms the connection up (rule 3). Can be called only once. */
   async open(database: string, options?: WaitOptions): Promise<void> {
     if (this.#session !== undefined) {
       throw new DqliteError('MISUSE', {
         what: 'The connection',
-        reason: 'a database is open on it already; use another connection',
+        reason: 'it already has an open database; use another connection',
       });
     }
     const frame = encodeRequest({ type: 'open', name: checkDatabaseName(database) });
@@ -233,7 +238,7 @@ export class DqliteConnection {
     this.#session = session;
   }
 
-  /** Runs one statement that yields no rows (any rows are dropped). */
+  /** Runs one statement and discards any rows. */
   async exec(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -251,7 +256,7 @@ export class DqliteConnection {
     return this.session.query(classify(sql), parameters, new Deadline(options));
   }
 
-  /** Runs one statement and yields its rows as they arrive; `deadlineMs` bounds each wait for more. */
+  /** Runs one statement and yields its rows as they arrive. `deadlineMs` applies to each wait for more rows. */
   async *stream(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -260,7 +265,7 @@ export class DqliteConnection {
     yield* rowsOf(this.session.stream(classify(sql), parameters, new Deadline(options)));
   }
 
-  /** @internal For the pool, which has classified the statement already. */
+  /** @internal For callers that have already classified their statement. */
   get session(): SqlSession {
     if (this.#session === undefined) {
       throw new DqliteError('NOT_OPEN', { what: 'A database on this connection' });

@@ -1,4 +1,4 @@
-/** Which database names are safe to send: some others crash a server (dqlite-protocol.md, "Requests"). */
+/** Validates database names, because some names crash a server (dqlite-protocol.md, "Requests"). */
 import { DqliteError } from '../../errors/index.js';
 
 const SAFE = /^[A-Za-z0-9_.-]{1,200}$/;

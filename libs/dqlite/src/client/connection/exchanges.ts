@@ -1,4 +1,4 @@
-/** The three ways to receive an answer: one response, a whole result, or a result part by part. */
+/** The three ways to receive a response: a single message, a complete result, or a result part by part. */
 import { DqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
 import { MalformedMessage, type Response, type RowsPart } from '../../wire/index.js';
@@ -6,7 +6,7 @@ import type { Deadline } from '../deadline.js';
 import type { Channel, Exchange } from './channel.js';
 import { failureError, type Effect } from './server-failure.js';
 
-/** A result as a whole. */
+/** A complete query result. */
 export interface QueryResult {
   readonly columns: readonly string[];
   readonly rows: SqlValue[][];
@@ -14,13 +14,13 @@ export interface QueryResult {
 
 const EMPTY_RESULT: QueryResult = { columns: [], rows: [] };
 
-/** Who waits for an answer: one of the two is called once, as soon as the channel is free for the next request. */
+/** Callbacks for a response. Exactly one is called, once, as soon as the channel is free for the next request. */
 export interface Receiver<T> {
   readonly done: (result: T) => void;
   readonly failed: (error: unknown) => void;
 }
 
-/** Sends `frame` and resolves with its one response. Failures reject. */
+/** Sends `frame` and resolves with its response. Rejects if the server reports a failure. */
 export function requestOne<T extends Response['type']>(
   channel: Channel,
   expected: T,
@@ -45,7 +45,7 @@ export function requestRows(
   });
 }
 
-/** {@link requestOne} without a pause between the answer and its use. */
+/** Like {@link requestOne}, but calls `receiver` synchronously when the response arrives. */
 export function sendForOne<T extends Response['type']>(
   channel: Channel,
   expected: T,
@@ -78,7 +78,7 @@ export function sendForOne<T extends Response['type']>(
   });
 }
 
-/** {@link requestRows} without a pause between the answer and its use. */
+/** Like {@link requestRows}, but calls `receiver` synchronously when the last part arrives. */
 export function sendForRows(
   channel: Channel,
   frame: Buffer,
@@ -143,7 +143,7 @@ export function requestParts(
   return exchange;
 }
 
-/** Column names that fill a page make the server send empty parts for ever (rule 12). */
+/** If the column names fill a page, the server sends empty parts forever (rule 12). */
 export function checkPart(part: RowsPart): void {
   if (!part.done && part.rows.length === 0) throw new DqliteError('COLUMN_HEADER_TOO_LARGE', {});
 }
@@ -156,7 +156,7 @@ function rejectWith(
 ): void {
   const { error, broken } = failureError(failure, channel.address, effect);
   reject(error);
-  if (broken) channel.destroy(new Error(`the node answered '${failure.message}'`));
+  if (broken) channel.destroy(new Error(`the node responded with '${failure.message}'`));
 }
 
 function isType<T extends Response['type']>(
@@ -167,5 +167,5 @@ function isType<T extends Response['type']>(
 }
 
 function unexpected(response: Response, expected: string): MalformedMessage {
-  return new MalformedMessage(`a '${response.type}' response came instead of '${expected}'`);
+  return new MalformedMessage(`expected a '${expected}' response but received '${response.type}'`);
 }

@@ -1,4 +1,4 @@
-/** Requests to a node that need no database: who leads, who belongs to the cluster, and changes of the membership. */
+/** Requests that need no database: the leader, the member list and membership changes. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { NodeInfo, NodeRole } from '../../values.js';
 import { encodeRequest, type DumpedFile, type Request, type Response } from '../../wire/index.js';
@@ -12,13 +12,13 @@ const MEMBERSHIP_DEADLINE_MS = 60_000;
 /** A dump is one message, whatever the size of the database. */
 const MAX_DUMP_BYTES = 2 ** 32;
 
-/** The node that another one takes for the leader. */
+/** The leader, as reported by a node. */
 export interface LeaderAnswer {
   readonly id: bigint;
   readonly address: string;
 }
 
-/** What a node says of itself. */
+/** The metadata that a node reports about itself. */
 export interface NodeMetadata {
   readonly failureDomain: bigint;
   readonly weight: bigint;
@@ -46,7 +46,7 @@ export class NodeRequests {
 
   async cluster(options?: WaitOptions): Promise<NodeInfo[]> {
     const response = await this.#request('servers', { type: 'cluster' }, new Deadline(options));
-    // A role that is newer than we are neither votes nor follows as far as we know.
+    // Treat an unknown role, from a newer server, as one that neither votes nor replicates.
     return response.servers.map(({ id, address, role }) => ({
       id,
       address,
@@ -113,7 +113,9 @@ export class NodeRequests {
     }
   }
 
-  /** Raft accepts this and the cluster never has a leader again (dqlite-protocol.md, "Membership"). */
+  /**
+   * Raft would accept this change, and the cluster could never elect a leader again (dqlite-protocol.md, "Membership").
+   */
   async #rejectLastVoter(id: bigint, options: WaitOptions | undefined): Promise<void> {
     const voters = (await this.cluster(options)).filter(({ role }) => role === 'voter');
     if (voters.length === 1 && voters[0]?.id === id) throw new DqliteError('LAST_VOTER', { id });

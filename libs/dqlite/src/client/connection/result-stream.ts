@@ -1,24 +1,30 @@
-/** Yields a result while it arrives, in parts: each step of an asynchronous loop costs as much as a small row. */
+/**
+ * Streams a result in parts rather than rows, because each step of an async iterator costs as much as decoding a small
+ * row.
+ */
 import type { Deadline } from '../deadline.js';
 import type { Channel } from './channel.js';
 import { requestParts, type QueryResult } from './exchanges.js';
 import { RowBuffer, type StreamedRow } from './row-buffer.js';
 import type { Effect } from './server-failure.js';
 
-/** Rows of usual size that may wait for a slow reader, 32 MiB at most. More costs memory; fewer make the server wait, which rule 13 warns of. */
+/**
+ * How many typical rows are buffered for a slow consumer, at most 32 MiB. More costs memory; fewer makes the server
+ * wait, which rule 13 warns against.
+ */
 const BUFFERED_ROWS = 16_384;
 
 export interface ResultStreamOptions {
   readonly channel: Channel;
   readonly frame: Buffer;
   readonly effect: Effect;
-  /** Bounds each wait for rows, not the whole. */
+  /** Applies to each wait for rows, not to the whole stream. */
   readonly deadline: Deadline;
-  /** Whether another statement waits for the connection: the server is then not asked to pause. */
+  /** Whether another statement is waiting for the connection, in which case no backpressure is applied. */
   readonly hasWaiters: () => boolean;
-  /** Called when the last row has arrived, even if it was not read yet. */
+  /** Called when the last row has arrived, even if it has not been consumed yet. */
   readonly onArrived: () => void;
-  /** Whether leaving early must keep the connection, because a transaction is open on it. */
+  /** Whether the connection must stay open if the consumer stops early, because it has an open transaction. */
   readonly keepConnection: () => boolean;
 }
 
@@ -55,11 +61,13 @@ export async function* streamResult(
   }
 }
 
-/** Cancelling a result means closing its connection; within a transaction the rest is read and thrown away instead. */
+/**
+ * Cancels a result by closing its connection. Inside a transaction, it reads and discards the remaining rows instead.
+ */
 async function cancel(buffer: RowBuffer, options: ResultStreamOptions): Promise<void> {
   if (buffer.isComplete) return;
   if (!options.keepConnection()) {
-    options.channel.destroy(new Error('the reader of a result left it early'));
+    options.channel.destroy(new Error('the result stream was closed early'));
     return;
   }
   options.channel.resume();
@@ -67,6 +75,6 @@ async function cancel(buffer: RowBuffer, options: ResultStreamOptions): Promise<
     do buffer.discard();
     while ((await buffer.take()) !== undefined);
   } catch {
-    // Whatever ended the result is met again by the next statement of the transaction.
+    // The next statement of the transaction runs into the same problem, and reports it.
   }
 }

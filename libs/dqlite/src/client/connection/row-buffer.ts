@@ -1,4 +1,4 @@
-/** Stands between a result that arrives and the loop that reads it, with a bound on what waits in between. */
+/** A bounded buffer between an arriving result and its consumer. */
 import { DqliteError } from '../../errors/index.js';
 import { StoredText, type SqlValue } from '../../values.js';
 import type { RowsPart } from '../../wire/index.js';
@@ -9,16 +9,16 @@ export interface StreamedRow {
   readonly row: SqlValue[];
 }
 
-/** A row counts once for each of these bytes that it has, and at least once. */
+/** A row counts toward the limit once for each multiple of this size, and at least once. */
 const TYPICAL_ROW_BYTES = 2048;
 
 /**
- * The server must not be kept waiting in the middle of a result (rule 13), so rows are taken off its hands eagerly
- * and the sender is asked to pause only when many wait here.
+ * The server must not be kept waiting in the middle of a result (rule 13). The buffer therefore accepts rows eagerly,
+ * and applies backpressure only at a high-water mark.
  */
 export class RowBuffer {
   #inbox: RowsPart[] = [];
-  /** The next one last: taking the first of a long array would move all others. */
+  /** In reverse order, because `pop()` is cheap and `shift()` on a long array is not. */
   #outbox: RowsPart[] = [];
   #waitingRows = 0;
   #done = false;
@@ -41,7 +41,7 @@ export class RowBuffer {
     this.#onArrived = options.onArrived;
   }
 
-  /** Whether the whole result has arrived, or never will. */
+  /** Whether the whole result has arrived, or has failed. */
   get isComplete(): boolean {
     return this.#done || this.#error !== undefined;
   }
@@ -60,7 +60,7 @@ export class RowBuffer {
     this.#wake?.();
   }
 
-  /** Throws away what waits and what still comes. */
+  /** Discards the buffered rows. */
   discard(): void {
     this.#inbox = [];
     this.#outbox = [];
@@ -90,7 +90,7 @@ export class RowBuffer {
   }
 }
 
-/** As many rows as the part has, or more when they are long: all of one part are about as long as its first. */
+/** The number of rows in a part, scaled up if they are large. The first row is taken as representative. */
 function weightOf({ rows }: RowsPart): number {
   let bytes = 0;
   for (const value of rows[0] ?? []) bytes += lengthOf(value);

@@ -17,7 +17,7 @@ export interface Step {
   readonly parameters: readonly SqlParameter[];
 }
 
-/** The result of one statement. `lastInsertId` is 0 if the statement yields rows. */
+/** The result of one statement. `lastInsertId` is 0 if the statement returns rows. */
 export interface StepResult extends ExecResult, QueryResult {}
 
 /** The result of the first statement, with those of the others in order. */
@@ -65,11 +65,11 @@ const SAVEPOINT = 'SAVEPOINT microcluster_sequence';
 const RELEASE = 'RELEASE microcluster_sequence';
 const UNDO = 'ROLLBACK TO microcluster_sequence';
 
-/** How {@link inSavepoint} reaches the connection. */
+/** The operations that {@link inSavepoint} needs from the connection. */
 export interface SavepointHost {
-  /** Runs a statement within the caller's limits. */
+  /** Runs a statement under the caller's deadline and signal. */
   run(sql: string): Promise<unknown>;
-  /** Runs a statement after an error, when the caller's time may be over. */
+  /** Runs a statement after an error, when the caller's deadline may have expired. */
   cleanUp(sql: string): Promise<unknown>;
   /** Called if the writes could not be undone. The transaction must not commit afterwards. */
   abandon(error: unknown): void | Promise<void>;

@@ -1,4 +1,4 @@
-/** What a server's answer means for a retry (rules 8 and 10). */
+/** How server failures map to retry decisions (rules 8 and 10). */
 import { describe, expect, it } from 'vitest';
 import { DqliteError } from '../../errors/index.js';
 import { endedError, failureError, lostError } from './server-failure.js';
@@ -55,7 +55,7 @@ describe('failureError', () => {
     [1, 'near "x": syntax error', 'durable', 'SQL', 'none', 'rejected', false],
     [1005, 'parse', 'none', 'SQL', 'none', 'rejected', false],
   ] as const)(
-    '%i %j of a %s request is %s',
+    'maps %i %j for effect %s to %s',
     (code, message, effect, name, retry, outcome, broken) => {
       const result = failureError({ code, message }, at, effect);
 
@@ -83,11 +83,11 @@ describe('lostError', () => {
     ['durable', false, 'CONNECTION_LOST', 'other-node'],
     ['transaction', true, 'CONNECTION_LOST', 'transaction'],
     ['none', true, 'CONNECTION_LOST', 'other-node'],
-  ] as const)('of a %s request, sent: %s, is %s', (effect, sent, code, retry) => {
+  ] as const)('maps effect %s with sent: %s to %s', (effect, sent, code, retry) => {
     expect(lostError(cause, at, effect, sent)).toMatchObject({ code, retry, cause });
   });
 
-  it('does not put the blame for another request on one that never left', () => {
+  it('does not pass the error of another request to one that was never sent', () => {
     const timeout = new DqliteError('OUTCOME_UNKNOWN', { address: at, reason: 'x' });
 
     expect(lostError(timeout, at, 'durable', false)).toMatchObject({
@@ -101,7 +101,7 @@ describe('endedError', () => {
   const timeout = new DqliteError('TIMEOUT', { what: 'x', ms: 5 });
   const aborted = new DqliteError('ABORTED', { what: 'x' });
 
-  it('says that a write which was cut off may have happened', () => {
+  it('reports an unknown outcome for an interrupted write', () => {
     expect(endedError(timeout, at, 'durable')).toMatchObject({
       code: 'OUTCOME_UNKNOWN',
       cause: timeout,
@@ -112,7 +112,7 @@ describe('endedError', () => {
     });
   });
 
-  it('leaves the rest as it is', () => {
+  it('keeps the error code of other requests', () => {
     expect(endedError(timeout, at, 'none')).toBe(timeout);
     expect(endedError(aborted, at, 'none')).toMatchObject({
       code: 'ABORTED',

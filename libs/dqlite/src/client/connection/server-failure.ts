@@ -1,12 +1,15 @@
-/** Turns what a server answers, or the loss of a connection, into an error that says what may be repeated (dqlite-protocol.md, "Error codes"). */
+/**
+ * Converts a server failure or a lost connection into an error that says whether a retry is safe (dqlite-protocol.md,
+ * "Error codes").
+ */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 
 /**
- * What a request could have changed when its answer does not arrive.
+ * What a request may have changed if its response is lost.
  *
- * - `none`: nothing outlives the connection (a read, BEGIN, a preparation).
- * - `transaction`: it belongs to an open transaction, which ends with the connection.
- * - `durable`: it commits something.
+ * - `none`: nothing that outlives the connection (a read, BEGIN, a PREPARE).
+ * - `transaction`: an open transaction, which is rolled back when the connection closes.
+ * - `durable`: committed data.
  */
 export type Effect = 'none' | 'transaction' | 'durable';
 
@@ -24,15 +27,15 @@ const NO_DISK_SPACE = 778;
 const NOT_LEADER = new Set([10250, 8202]);
 const LEADERSHIP_LOST = new Set([10506, 8458]);
 
-/** A cached statement is gone, while the connection is good. */
+/** The server no longer has a prepared statement, but the connection is still usable. */
 export const NO_STATEMENT = 'no statement with the given id';
 
 const SQLITE_ERROR = 1;
-/** How servers say that a statement sent without a wish for rows has some: 1.11 by the code, 1.18 by the text. */
+/** How servers report that a statement sent with EXEC returned rows: 1.11 by this code, 1.18 by the message below. */
 const SQLITE_ROW = 100;
 const ROWS_YIELDED = 'rows yielded when none expected for EXEC request';
 
-/** Whether the server failed a statement because it yielded a row. */
+/** Whether the server failed a statement because it returned a row. */
 export function hasRows(error: unknown): boolean {
   if (!isDqliteError(error, 'SQL')) return false;
   const { sqliteCode, serverMessage } = error;
@@ -47,7 +50,7 @@ export interface ServerFailure {
   readonly message: string;
 }
 
-/** An error for `failure`, and whether the connection is of no further use. */
+/** Converts `failure` into an error. `broken` says whether the connection must be closed. */
 export function failureError(
   failure: ServerFailure,
   address: string,
@@ -93,7 +96,7 @@ export function failureError(
   return { error, broken: code === NOT_FOUND && message !== NO_STATEMENT };
 }
 
-/** Besides the proper code: the database was closed by a leadership change, or Raft's own code 7 leaked. */
+/** Also recognizes two indirect signs: a leader change closed the database, or Raft's own code 7 leaked through. */
 function isNotLeader({ code, message }: ServerFailure): boolean {
   return (
     NOT_LEADER.has(code) ||
@@ -103,9 +106,9 @@ function isNotLeader({ code, message }: ServerFailure): boolean {
 }
 
 /**
- * Whether an input or output error stayed on the node that answers, with nothing of the request on any other. A leader
- * sends a commit to its followers while it writes it to its own disk: where that is full, they may have it, and the
- * next leader may commit it.
+ * Whether an I/O error is known to have left no trace of the request on other nodes. A leader replicates a commit while
+ * it writes it to its own disk. If that disk is full, the followers may still have the entry, and the next leader may
+ * commit it.
  */
 function isLocal(code: number, effect: Effect): boolean {
   return code === SPILL_FAILED || (code === NO_DISK_SPACE && effect !== 'durable');
@@ -118,10 +121,10 @@ function leadershipLost(
 ): DqliteError {
   const details = { sqliteCode: code, serverMessage: message };
   if (effect === 'durable') {
-    // SQLite's text for these codes is "disk I/O error", which would send the operator to the wrong place.
+    // SQLite's message for these codes is "disk I/O error", which would mislead the operator.
     const reason = LEADERSHIP_LOST.has(code)
       ? `the node lost its leadership, code ${code}`
-      : `the node answered '${message}', code ${code}`;
+      : `the node responded with '${message}', code ${code}`;
     return new DqliteError('OUTCOME_UNKNOWN', { address, reason }, details);
   }
   const retry = effect === 'transaction' ? 'transaction' : 'other-node';
@@ -129,10 +132,10 @@ function leadershipLost(
 }
 
 /**
- * The error of a request whose connection ended before its answer.
+ * The error for a request whose connection closed before the response arrived.
  *
- * @param sent whether the server may have seen the request
- * @param cause why the connection ended
+ * @param sent whether the server may have received the request
+ * @param cause why the connection closed
  */
 export function lostError(
   cause: Error,
@@ -148,8 +151,8 @@ export function lostError(
 }
 
 /**
- * The error of the very request for whose sake the connection was ended: it was cancelled, took too long, or got an
- * answer that is not the protocol.
+ * The error for the request that caused its connection to be closed: it was canceled, timed out, or got a malformed
+ * response.
  */
 export function endedError(cause: DqliteError, address: string, effect: Effect): DqliteError {
   if (effect === 'durable') return outcomeUnknown(cause, address);
@@ -157,7 +160,7 @@ export function endedError(cause: DqliteError, address: string, effect: Effect):
   return new DqliteError('ABORTED', { what: 'A request to the database' }, { cause: cause.cause });
 }
 
-/** The error of a write that may have been committed, whatever `cause` kept its answer from arriving. */
+/** The error for a write that may have been committed, but whose response was lost because of `cause`. */
 export function outcomeUnknown(cause: Error, address: string): DqliteError {
   return new DqliteError('OUTCOME_UNKNOWN', { address, reason: cause.message }, { cause });
 }

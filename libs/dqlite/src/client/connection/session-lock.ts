@@ -1,4 +1,4 @@
-/** Whose turn it is on a connection: one statement, or one group that belongs together, at a time. */
+/** Serializes the use of a connection: one statement, sequence or batch at a time. */
 import { DqliteError } from '../../errors/index.js';
 import type { Deadline } from '../deadline.js';
 import { FifoLock } from '../fifo-lock.js';
@@ -9,7 +9,7 @@ export class SessionLock {
   readonly #channel: Channel;
   readonly #transaction: TransactionState;
   readonly #lock = new FifoLock('A statement waiting for the connection');
-  /** How many users of the connection have left it. */
+  /** Increases each time a caller releases the connection. */
   #generation = 0;
 
   constructor(channel: Channel, transaction: TransactionState) {
@@ -17,26 +17,25 @@ export class SessionLock {
     this.#transaction = transaction;
   }
 
-  /** Whether no statement has the turn or waits for it. */
+  /** Whether no statement holds the lock or waits for it. */
   get isFree(): boolean {
     return this.#lock.taken === 0;
   }
 
-  /** Whether a statement waits. */
   get hasWaiters(): boolean {
     return this.#lock.waiting > 0;
   }
 
-  /** Takes the turn if it is free. */
+  /** Acquires the lock if it is free. */
   tryAcquire(): boolean {
     return this.#lock.tryAcquire();
   }
 
   /**
-   * Waits for the turn. Behind the COMMIT or ROLLBACK of the transaction to which it was given, a statement would
-   * commit by itself, so it is refused; so is one whose user has left the connection.
+   * Waits for the lock. Rejects if the statement's transaction ended during the wait, because the statement would then
+   * autocommit. Also rejects if its caller released the connection during the wait.
    *
-   * @throws DqliteError `TRANSACTION_ENDED`; TIMEOUT or ABORTED at the end of `deadline`
+   * @throws DqliteError `TRANSACTION_ENDED`; TIMEOUT or ABORTED when `deadline` expires
    */
   async acquire(deadline: Deadline): Promise<void> {
     if (this.tryAcquire()) return;
@@ -50,12 +49,11 @@ export class SessionLock {
     throw new DqliteError('TRANSACTION_ENDED', { address: this.#channel.address });
   }
 
-  /** Hands the turn to the next. */
   release(): void {
     this.#lock.release();
   }
 
-  /** Runs `work` in the turn. @throws as {@link acquire}, and whatever `work` rejects with */
+  /** Runs `work` while holding the lock. @throws the errors of {@link acquire} and of `work` */
   async run<T>(deadline: Deadline, work: () => Promise<T>): Promise<T> {
     await this.acquire(deadline);
     try {
@@ -65,7 +63,7 @@ export class SessionLock {
     }
   }
 
-  /** The user of the connection leaves it: what waits now will be refused. */
+  /** Makes every current waiter fail. Called when a caller releases the connection. */
   invalidateWaiters(): void {
     this.#generation++;
   }

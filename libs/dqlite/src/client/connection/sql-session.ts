@@ -1,4 +1,7 @@
-/** Runs statements on one connection with an open database, and keeps the sixteen rules while doing so. */
+/**
+ * Runs statements on one connection with an open database, and follows the client's rules (dqlite-protocol.md,
+ * "Rules").
+ */
 import { DqliteError, isDqliteError, toError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { Deadline } from '../deadline.js';
@@ -30,21 +33,21 @@ import {
 import { TransactionState, type TransactionStatus } from './transaction-state.js';
 import { sendBatch, type WriteOutcome, type PreparedWrite } from './write-batch.js';
 
-/** Writes that share a transaction. */
+/** The writes of one batch. */
 export interface BatchRequest {
-  /** What has to succeed, or the transaction is rolled back. */
+  /** Writes that run first and must succeed, or the transaction is rolled back. */
   readonly first: readonly PreparedWrite[];
-  /** From {@link SqlSession.shareable}, just now. */
+  /** Encoded by {@link SqlSession.batchable} immediately before, because they refer to prepared statements by id. */
   readonly writes: readonly PreparedWrite[];
-  /** Of all of them, and of COMMIT. */
+  /** Applies to all the writes and to COMMIT. */
   readonly deadline: Deadline;
 }
 
-/** What became of them. */
+/** The result of a batch. */
 export interface BatchResult {
-  /** One for each, in their order. */
+  /** One for each write, in order. */
   readonly outcomes: readonly WriteOutcome[];
-  /** Why the answer to COMMIT did not come; undefined when it did. */
+  /** Set if the response to COMMIT was lost, so that the batch may or may not have been committed. */
   readonly commitError?: DqliteError;
 }
 
@@ -74,12 +77,12 @@ export class SqlSession {
     return this.#transaction.callerStatus;
   }
 
-  /** Tells the transaction on the connection from all others; undefined when there is none. */
+  /** A unique identifier of the open transaction; undefined if there is none. */
   get transaction(): symbol | undefined {
     return this.#transaction.current;
   }
 
-  /** Whether no statement has its turn or waits for it. */
+  /** Whether no statement is running or waiting. */
   get isIdle(): boolean {
     return this.#lock.isFree;
   }
@@ -99,7 +102,7 @@ export class SqlSession {
 
   /** Makes a fresh connection safe to use (rule 3). */
   async warmUp(deadline: Deadline): Promise<void> {
-    // The write buffer of the server grows once, here, and no longer overflows under wide rows.
+    // Grows the server's write buffer once, so that wide rows cannot overflow it later.
     await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
     // Large transactions fail when pages spill into the log.
     await this.#runner.command(classify('PRAGMA cache_spill=0'), [], deadline);
@@ -176,9 +179,10 @@ export class SqlSession {
   }
 
   /**
-   * {@link exec} of a plain write outside of a transaction, sent at once and answered without a pause.
+   * The fast path of {@link exec} for a plain write outside a transaction. It sends synchronously, and calls `receiver`
+   * synchronously when the response arrives.
    *
-   * @returns false when that cannot be done now; nothing was sent then
+   * @returns false if the fast path does not apply, in which case nothing was sent
    * @throws DqliteError INVALID_PARAMETER
    */
   tryExec(
@@ -199,14 +203,14 @@ export class SqlSession {
     return true;
   }
 
-  /** Whether nobody uses the connection, and no transaction is open on it. */
+  /** Whether the connection is idle and has no open transaction. */
   get isFree(): boolean {
     return this.#lock.isFree && this.#transaction.status === 'none';
   }
 
   /**
-   * The request of a plain write that may share a transaction with others; undefined when it has to be run by itself,
-   * as is every statement that the connection has not prepared yet.
+   * Encodes a plain write for a batch. Returns undefined if it must run separately, as must every statement that this
+   * connection has not prepared yet.
    *
    * @throws DqliteError INVALID_PARAMETER
    */
@@ -226,11 +230,11 @@ export class SqlSession {
   }
 
   /**
-   * Runs writes in one transaction, each with its own answer.
+   * Runs a batch of writes in one transaction, and returns an outcome for each.
    *
-   * @param deadline of BEGIN
-   * @param board called when the transaction is open: says what is sent, at once
-   * @throws DqliteError when none of the writes has had an effect; OUTCOME_UNKNOWN when one may have had it by itself
+   * @param deadline applies to BEGIN
+   * @param buildBatch called when the transaction is open; the writes that it returns are sent immediately
+   * @throws DqliteError if no write had an effect; OUTCOME_UNKNOWN if one may have autocommitted
    */
   async runBatch(deadline: Deadline, buildBatch: () => BatchRequest): Promise<BatchResult> {
     const outcomes: WriteOutcome[] = [];
@@ -264,7 +268,7 @@ export class SqlSession {
     return outcomes.slice(first.length);
   }
 
-  /** {@link query} of a plain read outside of a transaction; as {@link tryExec}. */
+  /** The fast path of {@link query} for a plain read outside a transaction. See {@link tryExec}. */
   tryQuery(
     statement: Statement,
     parameters: readonly SqlParameter[],
@@ -281,10 +285,10 @@ export class SqlSession {
   }
 
   /**
-   * Yields the result as it arrives. Leaving the loop early closes the connection, unless a transaction is open on it:
-   * then the rest is read and thrown away.
+   * Yields the result as it arrives. Stopping early closes the connection. If a transaction is open, the remaining rows
+   * are read and discarded instead.
    *
-   * @param deadline bounds each wait for rows, not the whole
+   * @param deadline applies to each wait for rows, not to the whole stream
    */
   async *stream(
     statement: Statement,
@@ -311,7 +315,7 @@ export class SqlSession {
         effect,
         deadline,
         hasWaiters: () => this.#lock.hasWaiters,
-        // The loop that reads may want to use the connection itself.
+        // The consumer's loop may need the connection for other statements.
         onArrived: release,
         keepConnection: () => this.#transaction.status === 'open',
       });
@@ -323,7 +327,10 @@ export class SqlSession {
     }
   }
 
-  /** Takes the connection if it is free, in no transaction, and `statement` can be sent as it is; returns its frame. */
+  /**
+   * Acquires the lock and returns the encoded statement, if the connection is free and no other request has to be sent
+   * first.
+   */
   #tryLock(
     type: 'exec' | 'query',
     statement: Statement,
@@ -334,7 +341,7 @@ export class SqlSession {
     return frame !== undefined && this.#lock.tryAcquire() ? frame : undefined;
   }
 
-  /** Leaves the connection to the next statement before it tells `receiver`. */
+  /** Wraps `receiver` so that the lock is released before it is called. */
   #unlocking<T>(statement: Statement, receiver: Receiver<T>, retry: () => Promise<T>): Receiver<T> {
     return {
       done: (result) => {
@@ -351,7 +358,7 @@ export class SqlSession {
     };
   }
 
-  /** Refuses what must not be sent now. */
+  /** Throws if the statement must not be sent now. */
   async #check(
     statement: Statement,
     parameters: readonly SqlParameter[],
@@ -363,7 +370,7 @@ export class SqlSession {
     await this.#frames.check(statement, parameters, deadline);
   }
 
-  /** A query, within a transaction of its own where it writes. */
+  /** Runs a query, in a brief transaction if it also writes. */
   #querySafely(
     statement: Statement,
     parameters: readonly SqlParameter[],
@@ -375,7 +382,7 @@ export class SqlSession {
     );
   }
 
-  /** Outside of a transaction, a write that yields rows would not be replicated and would stop the server (rule 4). */
+  /** Outside a transaction, a write that returns rows would not be replicated, and would crash the server (rule 4). */
   async #inTransactionIfNeeded<T>(
     statement: Statement,
     deadline: Deadline,
@@ -386,8 +393,8 @@ export class SqlSession {
   }
 
   /**
-   * Ends the use of the connection: what still waits for its turn is refused, and an open transaction is rolled back
-   * behind the statement that has the turn. A connection on which that fails is closed. Never throws.
+   * Ends the caller's use of the connection. Waiting statements are rejected, and an open transaction is rolled back
+   * after the running statement. If that fails, the connection is closed. Never throws.
    */
   async release(): Promise<void> {
     this.#lock.invalidateWaiters();

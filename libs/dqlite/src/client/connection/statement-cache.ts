@@ -1,18 +1,21 @@
-/** Remembers the statements prepared on one connection, least recently used first out. */
+/** An LRU cache of the statements that are prepared on one connection. */
 
-/** Shared by the connections of one client: raised by each change of the schema, which makes prepared statements stale. */
+/**
+ * A counter shared by the connections of one client. Each schema change increments it, which invalidates prepared
+ * statements.
+ */
 export interface SchemaGeneration {
   value: number;
 }
 
-/** What to do with a statement that is about to be run. */
+/** How to send a statement. */
 export type Preparation =
   | { readonly action: 'use'; readonly id: number }
-  /** It comes for the second time: worth preparing. */
+  /** This is the second use, so the statement is worth preparing. */
   | { readonly action: 'prepare' }
   | { readonly action: 'send-text' };
 
-/** Marks a text that was seen once and is not prepared yet. */
+/** Marks a statement that was seen once and is not prepared yet. */
 const SEEN = -1;
 
 const SEND_TEXT: Preparation = { action: 'send-text' };
@@ -25,7 +28,7 @@ export class StatementCache {
   readonly #ids = new Map<string, number>();
   #stale: number[] = [];
 
-  /** @param capacity statements kept, 0 to prepare none. More costs memory on the server. */
+  /** @param capacity the number of statements to cache; 0 disables preparing. Each one uses memory on the server. */
   constructor(capacity: number, schema: SchemaGeneration) {
     this.#capacity = capacity;
     this.#schema = schema;
@@ -47,7 +50,7 @@ export class StatementCache {
     return { action: 'use', id };
   }
 
-  /** Whether `sql` can be run as it was prepared. */
+  /** Whether `sql` has a valid prepared statement. */
   has(sql: string): boolean {
     return this.#generation === this.#schema.value && (this.#ids.get(sql) ?? SEEN) !== SEEN;
   }
@@ -56,18 +59,18 @@ export class StatementCache {
     this.#put(sql, id);
   }
 
-  /** Whether there are ids to be finalised. */
+  /** Whether any statement ids need to be finalized. */
   get hasStale(): boolean {
     return this.#stale.length > 0;
   }
 
-  /** Ids to be finalised on the server; each is returned once. */
+  /** Returns the statement ids to finalize on the server. Each is returned once. */
   takeStale(): number[] {
     if (this.#stale.length === 0) return this.#stale;
     return this.#stale.splice(0);
   }
 
-  /** Forgets everything; the ids become stale. */
+  /** Empties the cache and marks all statement ids as stale. */
   clear(): void {
     for (const id of this.#ids.values()) if (id !== SEEN) this.#stale.push(id);
     this.#ids.clear();

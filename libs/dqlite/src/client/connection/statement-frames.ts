@@ -1,4 +1,4 @@
-/** Makes the request for a statement: by its text, or by the id under which the connection has prepared it. */
+/** Encodes the request for a statement, with its SQL or with the id of its prepared statement. */
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest, MAX_NARROW_PARAMETERS, type TupleSchema } from '../../wire/index.js';
@@ -25,7 +25,7 @@ export class StatementFrames {
     this.#cache.clear();
   }
 
-  /** Refuses parameters that the server would quietly replace by NULL (rule 6). */
+  /** Rejects a wrong or unsupported number of parameters, for which the server would silently bind NULL (rule 6). */
   async check(
     { parameterCount }: Statement,
     { length }: readonly SqlParameter[],
@@ -44,8 +44,8 @@ export class StatementFrames {
   }
 
   /**
-   * The frame of a statement for which nothing has to be asked of the server before, or prepared; otherwise undefined,
-   * and {@link check} and {@link build} see to it.
+   * Encodes a statement that needs no preliminary request. Otherwise returns undefined, and the caller must use {@link
+   * check} and {@link build}.
    */
   ready(
     type: 'exec' | 'query',
@@ -66,7 +66,7 @@ export class StatementFrames {
     );
   }
 
-  /** The frame of a statement that is prepared on this connection; undefined for all others. */
+  /** Encodes a statement if it is prepared on this connection, and otherwise returns undefined. */
   prepared(
     type: 'exec' | 'query',
     statement: Statement,
@@ -76,9 +76,9 @@ export class StatementFrames {
   }
 
   /**
-   * The frame to send now. May ask the server for a preparation, or make it look at the schema, first.
+   * Encodes a statement. May first prepare it, or make the server refresh its schema.
    *
-   * @param effect of the statement
+   * @param effect the effect of the statement
    */
   async build(
     type: 'exec' | 'query',
@@ -114,8 +114,8 @@ export class StatementFrames {
   }
 
   /**
-   * A server names the columns of a result before it notices that another connection has changed the schema, and then
-   * sends as many values as it named. Any read of a table makes it notice.
+   * A server sends the column names of a result before it notices that another connection has changed the schema, and
+   * then sends only that many values. Reading any table makes it reload the schema first.
    */
   async #refreshSchema(effect: Effect, deadline: Deadline): Promise<void> {
     const frame = encodeRequest({

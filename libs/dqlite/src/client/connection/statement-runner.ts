@@ -1,4 +1,4 @@
-/** Runs one statement on a connection, and knows afterwards what it has changed there. */
+/** Runs one statement on a connection, and tracks how it changed the connection's state. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlParameter } from '../../values.js';
 import { encodeRequest } from '../../wire/index.js';
@@ -12,7 +12,7 @@ import type { SchemaGeneration } from './statement-cache.js';
 import type { StatementFrames } from './statement-frames.js';
 import type { TransactionState } from './transaction-state.js';
 
-/** What a statement that yields no rows reports. Both are 0 for anything but INSERT, REPLACE, UPDATE and DELETE. */
+/** The result of a statement that returns no rows. Both fields are 0 except for INSERT, REPLACE, UPDATE and DELETE. */
 export interface ExecResult {
   readonly lastInsertId: number | bigint;
   readonly rowsAffected: number;
@@ -20,7 +20,7 @@ export interface ExecResult {
 
 export const NO_RESULT: ExecResult = { lastInsertId: 0, rowsAffected: 0 };
 
-/** Time for a ROLLBACK or a check after an error, when the caller's own time may be over. */
+/** The timeout of a ROLLBACK or a check after an error, when the caller's own deadline may have expired. */
 export const CLEAN_UP_MS = 2000;
 
 /** Old servers execute nothing when a statement without columns is sent as a query. */
@@ -30,7 +30,7 @@ const SQLITE_ERROR = 1;
 const BEGIN = classify('BEGIN');
 const ROLLBACK = classify('ROLLBACK');
 
-/** Whoever calls it has the connection to itself. */
+/** The caller must hold the session lock. */
 export class StatementRunner {
   readonly #channel: Channel;
   readonly #frames: StatementFrames;
@@ -57,12 +57,12 @@ export class StatementRunner {
     return this.#isTainted;
   }
 
-  /** Takes the settings that the connection has now for those that it should have. */
+  /** Accepts the connection's current settings as its clean state. */
   clearTaint(): void {
     this.#isTainted = false;
   }
 
-  /** Runs a statement whose rows, if it has any, nobody wants. */
+  /** Runs a statement and discards any rows. */
   async command(
     statement: Statement,
     parameters: readonly SqlParameter[],
@@ -78,7 +78,7 @@ export class StatementRunner {
       const frame = await this.#frames.build('exec', statement, parameters, effect, deadline);
       const result = await requestOne(this.#channel, 'result', frame, effect, deadline);
       this.succeeded(statement);
-      // After anything else these are numbers of an earlier statement.
+      // After any other kind of statement, these numbers belong to an earlier write.
       if (statement.kind !== 'write') return NO_RESULT;
       return { lastInsertId: result.lastInsertId, rowsAffected: result.rowsAffected };
     } catch (error) {
@@ -132,7 +132,7 @@ export class StatementRunner {
     if (!this.#supportsReturning) throw returningUnsupported(this.#channel.address);
   }
 
-  /** Notes what a statement that has succeeded changed. */
+  /** Records the effects of a successful statement. */
   succeeded(statement: Statement): void {
     this.#transaction.succeeded(statement);
     if (statement.taints) this.#isTainted = true;
@@ -140,15 +140,15 @@ export class StatementRunner {
       this.#schema.value++;
       this.#changedSchema = true;
     } else if (this.#changedSchema && this.#transaction.status === 'none') {
-      // Committed or taken back: either way what was prepared in between is stale.
+      // After both commit and rollback, statements prepared during the transaction are stale.
       this.#schema.value++;
       this.#changedSchema = false;
     }
   }
 
   /**
-   * Some errors end the transaction (ON CONFLICT ROLLBACK, a full disk), and a statement sent after that would commit
-   * by itself. BEGIN tells: within a transaction it fails and changes nothing.
+   * Some errors abort the transaction (ON CONFLICT ROLLBACK, a full disk), and later statements would then autocommit.
+   * This method detects that by sending BEGIN, which fails without any effect if the transaction is still open.
    */
   async failed(statement: Statement, error: unknown): Promise<void> {
     if (this.#channel.ended !== undefined || this.#transaction.status !== 'open') return;
@@ -159,7 +159,7 @@ export class StatementRunner {
     try {
       await requestOne(this.#channel, 'result', frame, 'none', deadline);
     } catch {
-      return; // Still open, or the connection is gone; both are known.
+      return; // The transaction is still open, or the connection has closed. Both states are already tracked.
     }
     this.#transaction.endedByError();
     const undo = encodeRequest({ type: 'exec-sql', sql: ROLLBACK.sql, parameters: [], schema: 0 });
@@ -171,7 +171,7 @@ function isSql(error: unknown, code: number): error is DqliteError {
   return isDqliteError(error, 'SQL') && error.sqliteCode === code;
 }
 
-/** Whether the server has forgotten what was prepared. */
+/** Whether the server no longer has the prepared statement. */
 export function isStatementMissing(error: unknown): boolean {
   return isDqliteError(error) && error.serverMessage === NO_STATEMENT;
 }

@@ -1,4 +1,4 @@
-/** Whether the client's idea of a transaction follows SQLite's. */
+/** The client's view of a transaction must match SQLite's. */
 import { describe, expect, it } from 'vitest';
 import { classify } from '../sql/statement.js';
 import { TransactionState } from './transaction-state.js';
@@ -44,7 +44,7 @@ describe('TransactionState', () => {
     [['BEGIN', 'DELETE FROM t'], 'ROLLBACK', 'transaction'],
     [['SAVEPOINT a', 'DELETE FROM t'], 'RELEASE a', 'durable'],
     [['SAVEPOINT a', 'SAVEPOINT b', 'DELETE FROM t'], 'RELEASE b', 'transaction'],
-  ])('after %j, losing the answer to %s loses: %s', (statements, next, effect) => {
+  ])('after %j, the effect of %s is %s', (statements, next, effect) => {
     expect(after(...statements).effectOf(classify(next))).toBe(effect);
   });
 });

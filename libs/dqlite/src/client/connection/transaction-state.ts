@@ -1,14 +1,14 @@
-/** What the client knows about the transaction on a connection; no I/O. */
+/** Tracks the transaction on a connection. Does no I/O. */
 import type { Statement } from '../sql/statement.js';
 import type { Effect } from './server-failure.js';
 
-/** `ended`: an error took the transaction away, and only a ROLLBACK makes the connection usable again. */
+/** `ended` means that an error aborted the transaction, and only a ROLLBACK makes the connection usable again. */
 export type TransactionStatus = 'none' | 'open' | 'ended';
 
 export class TransactionState {
   #status: TransactionStatus = 'none';
   #current: symbol | undefined;
-  /** Whether BEGIN opened it; otherwise the outermost savepoint did and its release commits. */
+  /** Whether BEGIN opened the transaction. Otherwise the outermost savepoint did, and releasing it commits. */
   #begun = false;
   #wrote = false;
   #savepoints: string[] = [];
@@ -18,7 +18,10 @@ export class TransactionState {
     return this.#status;
   }
 
-  /** Tells the transaction from all others, of any connection, until it is committed or rolled back; undefined when there is none, or a brief one. */
+  /**
+   * Identifies the transaction uniquely, across all connections, until it is committed or rolled back. Undefined if
+   * there is no transaction, or a brief one.
+   */
   get current(): symbol | undefined {
     return this.#isBrief ? undefined : this.#current;
   }
@@ -28,23 +31,23 @@ export class TransactionState {
     return this.#isBrief || (this.#status === 'open' && this.#wrote);
   }
 
-  /** The status for the user of the connection, to whom a brief transaction is a single statement. */
+  /** The status that the caller sees. To the caller, a brief transaction is a single statement. */
   get callerStatus(): TransactionStatus {
     return this.#isBrief ? 'none' : this.#status;
   }
 
-  /** Records that the client is about to open a transaction by itself. */
+  /** Records that the client is about to open a brief transaction. */
   enterBrief(): void {
     this.#isBrief = true;
   }
 
-  /** Records that it is over: committed, rolled back, or lost with the connection. */
+  /** Records that the brief transaction was committed, rolled back, or lost with the connection. */
   leaveBrief(): void {
     this.#isBrief = false;
     this.#reset('none');
   }
 
-  /** What would be lost with the answer to `statement`. */
+  /** What `statement` may have changed if its response is lost. */
   effectOf(statement: Statement): Effect {
     if (this.#status !== 'open') {
       return statement.writes && statement.kind !== 'begin' && statement.kind !== 'commit'
@@ -54,7 +57,7 @@ export class TransactionState {
     return this.#wrote && this.#commits(statement) ? 'durable' : 'transaction';
   }
 
-  /** Records that `statement` is sent: a write may have happened even if no answer comes. */
+  /** Records that `statement` is being sent. A write may take effect even if no response arrives. */
   sending(statement: Statement): void {
     if (statement.writes && statement.kind !== 'commit') this.#wrote = true;
   }
@@ -77,7 +80,7 @@ export class TransactionState {
     }
   }
 
-  /** Records that an error ended the transaction. */
+  /** Records that an error aborted the transaction. */
   endedByError(): void {
     this.#reset('ended');
   }

@@ -1,4 +1,4 @@
-/** The writes of several users, sent at once within one transaction and answered in order. */
+/** Pipelines the writes of several callers in one transaction, and matches the responses to them. */
 import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { SqlValue } from '../../values.js';
@@ -11,22 +11,22 @@ import type { SequenceResult, StepResult } from './sequence.js';
 import { failureError, type Effect, type ServerFailure } from './server-failure.js';
 import type { ExecResult } from './statement-runner.js';
 
-/** A statement with the request that runs it. */
+/** A statement and its encoded request. */
 export interface PreparedWrite {
   readonly statement: Statement;
   readonly frame: Buffer;
-  /** The requests of the queries that run directly after it. */
+  /** The encoded requests of the queries that run directly after it. */
   readonly reads: readonly Buffer[];
 }
 
 /** The result of a write. It has `following` only if reads were sent with it. */
 export type WriteResult = ExecResult & Partial<SequenceResult>;
 
-/** What became of one write. Holds for good with COMMIT, and not before. */
+/** The outcome of one write. It is final only after COMMIT. */
 export interface WriteOutcome {
-  /** What it did, or why it did nothing. */
+  /** The result, or the error that prevented the write. */
   readonly result: WriteResult | DqliteError;
-  /** Milliseconds for which those behind it had to wait. */
+  /** How long the write delayed those after it, in milliseconds. */
   readonly ms: number;
 }
 
@@ -39,22 +39,22 @@ interface Reply {
 
 type Request = Pick<PreparedWrite, 'frame' | 'reads'>;
 
-/** Within a transaction it fails and changes nothing. */
+/** Inside a transaction, BEGIN fails and changes nothing. */
 const BEGIN: Request = {
   frame: encodeRequest({ type: 'exec-sql', sql: 'BEGIN', parameters: [], schema: 0 }),
   reads: [],
 };
-/** SQLite's code for that, among others. Whatever keeps a server from looking has a code of its own. */
+/** The generic code with which that BEGIN fails. Errors that keep the server from running it have other codes. */
 const SQLITE_ERROR = 1;
-const TRANSACTION_STATE_UNKNOWN =
-  'its transaction may have ended before it, and the node did not say';
+const TRANSACTION_STATE_UNKNOWN = 'the node did not confirm that its transaction was still open';
 
 /**
- * Sends `writes` on a connection with an open transaction. Between them goes a BEGIN: an error can end a transaction
- * (`ON CONFLICT ROLLBACK`, a trigger, a full disk), and what comes behind it would commit by itself.
+ * Sends `writes` on a connection with an open transaction, with a BEGIN between each pair. An error can abort the
+ * transaction (`ON CONFLICT ROLLBACK`, a trigger, a full disk), and without that BEGIN the following writes would
+ * autocommit.
  *
- * @throws DqliteError when the transaction has to be rolled back: it was ended, or an answer says nothing about the write.
- * With `OUTCOME_UNKNOWN`, one of them may have committed by itself all the same.
+ * @throws DqliteError if the transaction must be rolled back, because it was aborted or a response is inconclusive.
+ * With `OUTCOME_UNKNOWN`, one of the writes may have autocommitted.
  */
 export async function sendBatch(
   channel: Channel,
@@ -87,7 +87,7 @@ function requestAll(
 class ReplyCollector {
   readonly all: Reply[] = [];
   readonly #requests: readonly Request[];
-  /** Results that the last answer still lacks. */
+  /** The number of read results still expected for the last reply. */
   #missingReads = 0;
   /** The rows so far of a result that arrives in several parts. */
   #rows: SqlValue[][] = [];
@@ -110,7 +110,7 @@ class ReplyCollector {
       this.#missingReads = this.#requests[this.all.length]?.reads.length ?? 0;
       this.all.push({ response, reads: [], ms });
     } else {
-      throw new MalformedMessage(`a '${response.type}' response came instead of 'result'`);
+      throw new MalformedMessage(`expected a 'result' response but received '${response.type}'`);
     }
     return this.#missingReads === 0 && this.all.length === this.#requests.length;
   }
@@ -124,19 +124,19 @@ class ReplyCollector {
     } else if (response.type === 'failure') {
       reads.push(response);
     } else {
-      throw new MalformedMessage(`a '${response.type}' response came instead of 'rows'`);
+      throw new MalformedMessage(`expected a 'rows' response but received '${response.type}'`);
     }
     this.#rows = [];
     this.#missingReads -= 1;
   }
 }
 
-/** @param answers to the writes, with a BEGIN between each two */
+/** @param replies the replies to the writes, alternating with those to the BEGINs between them */
 function toOutcomes(replies: readonly Reply[], channel: Channel): readonly WriteOutcome[] {
   const { address } = channel;
   const outcomes: WriteOutcome[] = [];
   let failure: DqliteError | undefined;
-  /** Whether the last BEGIN has told of an open transaction. Without one, a write commits by itself. */
+  /** Whether the last BEGIN showed that a transaction is open. If not, the next write may have autocommitted. */
   let isOpen = true;
   for (const [at, { response, reads, ms }] of replies.entries()) {
     const isBegin = at % 2 === 1;
@@ -150,7 +150,7 @@ function toOutcomes(replies: readonly Reply[], channel: Channel): readonly Write
       const { lastInsertId, rowsAffected } = response;
       const following: StepResult[] = [];
       for (const read of reads) {
-        // The write must not commit without its reads, and only a rollback of the whole group can undo it.
+        // The write must not commit without its reads, and only a rollback of the whole batch can undo it.
         if ('code' in read) failure ??= errorOf(read, channel, 'transaction');
         else following.push(read);
       }
@@ -169,6 +169,6 @@ function toOutcomes(replies: readonly Reply[], channel: Channel): readonly Write
 
 function errorOf(failure: ServerFailure, channel: Channel, effect: Effect): DqliteError {
   const { error, broken } = failureError(failure, channel.address, effect);
-  if (broken) channel.destroy(new Error(`the node answered '${failure.message}'`));
+  if (broken) channel.destroy(new Error(`the node responded with '${failure.message}'`));
   return error;
 }

@@ -1,4 +1,4 @@
-/** Runs a client's statements on connections to the leader, and repeats what is safe to repeat. */
+/** Runs a client's statements on connections to the leader, and retries them when that is safe. */
 import { isDqliteError, type DqliteError } from '../../errors/index.js';
 import { performance } from '../../timers.js';
 import type { Receiver } from '../connection/exchanges.js';
@@ -12,12 +12,12 @@ import type { ReadBarrier } from './read-barrier.js';
 import { isRetryable, retrying } from './retry.js';
 import type { StatementOptions } from './statement-options.js';
 
-/** A statement to be run, and how. */
+/** A statement to run, and the function that sends it. */
 export interface Call<T> {
   readonly statement: Statement;
   readonly deadline: Deadline;
   readonly options: StatementOptions | undefined;
-  /** Throws when it cannot be sent; otherwise tells the receiver. */
+  /** Throws if the statement cannot be sent. Otherwise reports the result to `receiver`. */
   readonly send: (session: SqlSession, receiver: Receiver<T>) => void;
 }
 
@@ -40,17 +40,17 @@ export class CallRunner {
     this.#what = `A request to the database '${deps.database}'`;
   }
 
-  /** Since the client was made; `ClientStats` says what each of them is. */
+  /** Counted since the client was created. `ClientStats` describes each counter. */
   get counts(): Readonly<Record<'retries' | 'busy' | 'unknownOutcomes', number>> {
     const [retries, busy, unknownOutcomes] = [this.#retries, this.#busy, this.#unknownOutcomes];
     return { retries, busy, unknownOutcomes };
   }
 
-  /** Attempts it until it succeeds or fails for good; calls `onSettled` before `caller` hears of that. */
+  /** Runs the call until it succeeds or fails permanently. Calls `onSettled` before it notifies `caller`. */
   perform<T>(call: Call<T>, caller: Receiver<T>, onSettled: () => void): void {
     this.#attempt(call, {
       done: (result) => {
-        // The next writer's request leaves before this one's user hears of the answer.
+        // This sends the next writer's request before the caller sees its result.
         onSettled();
         caller.done(result);
       },
@@ -60,7 +60,7 @@ export class CallRunner {
     });
   }
 
-  /** Goes on after the first attempt: repeats what is safe to repeat. */
+  /** Continues after a failed first attempt, and retries if that is safe. */
   #retry<T>(call: Call<T>, firstError: unknown): Promise<T> {
     let isFirst = true;
     return this.attempts(call.deadline, call.options, () => {
@@ -72,7 +72,7 @@ export class CallRunner {
     });
   }
 
-  /** One attempt, on a connection that is given back before `receiver` is told. */
+  /** Makes one attempt. The connection returns to the pool before the receiver is notified. */
   #attempt<T>(call: Call<T>, { done, failed }: Receiver<T>): void {
     const { statement, deadline, options, send } = call;
     const use = (pooled: PooledConnection): void => {
@@ -103,7 +103,7 @@ export class CallRunner {
     this.#deps.pool.request(deadline, laneOf(statement.writes, options?.internal), use, failed);
   }
 
-  /** Calls `work` until it succeeds; whoever calls holds the ticket. */
+  /** Retries `work` on the leader until it succeeds. The caller must hold the write lock. */
   onLeader<T>(deadline: Deadline, work: (session: SqlSession) => Promise<T>): Promise<T> {
     const onRetry = (error: DqliteError): void => this.countRetry(error);
     return retrying({ deadline, what: this.#what, idempotent: true, onRetry }, async () => {

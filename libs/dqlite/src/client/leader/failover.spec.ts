@@ -1,4 +1,4 @@
-/** The client on three nodes, while they change their leader or disappear. */
+/** The client on three nodes, during leader changes and node failures. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
 import { dialTcp } from '../../transport/index.js';
@@ -12,7 +12,7 @@ afterEach(async () => {
 });
 
 describe('the leader connector', () => {
-  it('finds the leader from any member, and after a transfer the new one', async () => {
+  it('finds the leader, and finds the new one after a transfer', async () => {
     cluster = await startCluster(3);
     const connector = new LeaderConnector({ dial: dialTcp, servers: cluster.servers });
     const first = await connector.connect();
@@ -30,7 +30,7 @@ describe('the leader connector', () => {
     first.close();
   });
 
-  it('says which servers it asked when there is no leader', async () => {
+  it('lists the servers that it tried if there is no leader', async () => {
     const connector = new LeaderConnector({
       dial: dialTcp,
       servers: () => [{ address: '127.0.0.1:1', role: 'voter' }],
@@ -42,7 +42,7 @@ describe('the leader connector', () => {
     });
   });
 
-  it('gives up at once when it is cancelled', async () => {
+  it('stops immediately when it is canceled', async () => {
     const connector = new LeaderConnector({ dial: dialTcp, servers: () => [] });
     const cancel = new AbortController();
     const search = connector.connect(cancel.signal);
@@ -53,7 +53,7 @@ describe('the leader connector', () => {
 });
 
 describe('the client', () => {
-  it('writes once, and knows it, although its connection has died while nobody used it', async () => {
+  it('applies a write exactly once if its idle connection has died', async () => {
     cluster = await startCluster(1);
     const dead = new WeakSet<object>();
     const streams: object[] = [];
@@ -61,7 +61,7 @@ describe('the client', () => {
       dial: async (address, signal) => {
         const stream = await dialTcp(address, signal);
         const write = stream.write.bind(stream);
-        // What is sent to a process that has ended is lost before anybody hears of its end.
+        // A request to a dead process is lost before the client notices that the connection has closed.
         vi.spyOn(stream, 'write').mockImplementation((chunk: unknown) =>
           dead.has(stream) ? Boolean(stream.destroy()) : write(chunk),
         );
@@ -79,7 +79,7 @@ describe('the client', () => {
     expect((await client.query('SELECT n FROM t')).rows).toEqual([[1]]);
   });
 
-  it('follows the leader through transfers: no write fails, none is lost or done twice', async () => {
+  it('follows leadership transfers without losing or duplicating a write', async () => {
     cluster = await startCluster(3);
     const client = cluster.client();
     await client.exec('CREATE TABLE t (n)');
@@ -117,7 +117,7 @@ describe('the client', () => {
     expect(rows.filter(([, count]) => count !== 1)).toEqual([]);
   });
 
-  it('goes on when the leader stops, and says so where it cannot know', async () => {
+  it('continues when the leader stops, and reports unknown outcomes', async () => {
     cluster = await startCluster(3);
     const client = cluster.client();
     await client.exec('CREATE TABLE t (n)');
@@ -144,7 +144,7 @@ describe('the client', () => {
     expect(rows).toHaveLength(stored.size);
   });
 
-  it('reports a transaction that lost its leader as safe to run again, and runs it again if it may', async () => {
+  it('reports a transaction that lost its leader as retryable, and runs the next one', async () => {
     cluster = await startCluster(3);
     const client = cluster.client();
     await client.exec('CREATE TABLE t (n)');
@@ -171,7 +171,7 @@ describe('the client', () => {
     expect((await client.query('SELECT n FROM t')).rows).toEqual([[2]]);
   });
 
-  it('lets nobody see a busy database, also when two members write', async () => {
+  it('never reports BUSY when two members write', async () => {
     cluster = await startCluster(3);
     const clients = [cluster.client(), cluster.client()];
     await clients[0]?.exec('CREATE TABLE t (n)');

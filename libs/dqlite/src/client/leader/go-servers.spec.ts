@@ -1,4 +1,4 @@
-/** The client on servers that are not ours: Debian's `dqlite-demo`, killed while we write. */
+/** The client against Go servers: Debian's `dqlite-demo`, killed during writes. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -44,8 +44,8 @@ async function votersOf(address: string): Promise<number> {
   }
 }
 
-describe.skipIf(!existsSync(DEMO))("Go's servers (install go-dqlite to run this)", () => {
-  it('lose their leader to SIGKILL, and every acknowledged write is still there', async () => {
+describe.skipIf(!existsSync(DEMO))('Go servers (install go-dqlite to run this)', () => {
+  it('keep every acknowledged write when the leader is killed', async () => {
     const first = await startDemo([]);
     await expect.poll(() => votersOf(first.address).catch(() => 0)).toBe(1);
     const others = [await startDemo([first.address]), await startDemo([first.address])];
@@ -87,6 +87,6 @@ describe.skipIf(!existsSync(DEMO))("Go's servers (install go-dqlite to run this)
     expect(acknowledged.filter((n) => !stored.has(n))).toEqual([]);
     expect(rows.filter(([, count]) => count !== 1)).toEqual([]);
     expect(acknowledged.length + unknown.length).toBe(200);
-    expect(unknown.length).toBeLessThanOrEqual(1); // Only the write that was on its way.
+    expect(unknown.length).toBeLessThanOrEqual(1); // Only the write in progress.
   });
 });

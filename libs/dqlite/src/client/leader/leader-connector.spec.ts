@@ -5,11 +5,11 @@ import { response } from '../../wire/server-side.fixture.js';
 import { scriptedServer } from '../scripted-server.fixture.js';
 import { LeaderConnector } from './leader-connector.js';
 
-/** What a node answers that knows no leader. */
+/** The response of a node that knows no leader. */
 const NO_LEADER = response.server(0n, '');
 
-describe('the search for a leader that is not there', () => {
-  it('lasts as long as its caller has, and is one round once others have searched for longer', async () => {
+describe('the search when there is no leader', () => {
+  it('lasts until the deadline, but only one round if earlier searches have already failed for longer', async () => {
     let dialed = 0;
     const connector = new LeaderConnector({
       servers: () => [{ address: '127.0.0.1:1', role: 'voter' }],
@@ -27,7 +27,7 @@ describe('the search for a leader that is not there', () => {
   });
 });
 
-it('finds a leader that is elected while the last one is silent', async () => {
+it('finds a leader that is elected while the previous one is silent', async () => {
   await using silent = await scriptedServer(() => undefined);
   await using voter = await scriptedServer((_type, count) =>
     response.server(2n, count === 1 ? silent.address : voter.address),
@@ -46,8 +46,11 @@ it('finds a leader that is elected while the last one is silent', async () => {
   expect(found.address).toBe(voter.address);
 });
 
-describe('those who do not vote', () => {
-  /** Searches among a voter without a leader and another node, which leads if `leads`. @returns who was asked how often */
+describe('non-voters', () => {
+  /**
+   * Searches a voter that knows no leader and another node, which is the leader if `leads`. @returns the number of
+   * requests to each
+   */
   async function search(role: NodeRole, leads: boolean, deadlineMs: number) {
     await using voter = await scriptedServer(() => NO_LEADER);
     await using other = await scriptedServer(() =>
@@ -71,7 +74,7 @@ describe('those who do not vote', () => {
   }
 
   it.each(['stand-by', 'spare'] as const)(
-    'are rarely asked while voters answer: a %s',
+    'are rarely polled while voters respond: a %s',
     async (role) => {
       const polled = await search(role, false, 500);
       expect(polled.voter).toBeGreaterThanOrEqual(4);
@@ -79,7 +82,7 @@ describe('those who do not vote', () => {
     },
   );
 
-  it('are found all the same when they lead by now', async () => {
+  it('are still found if they have become leader', async () => {
     expect(await search('spare', true, 30_000)).toEqual({ leader: true, voter: 4, other: 1 });
   });
 });

@@ -1,4 +1,4 @@
-/** Finds the node that leads and connects to it, through redirects and elections. */
+/** Finds the leader and connects to it. Follows redirects and waits for elections. */
 import { DqliteError, toError } from '../../errors/index.js';
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
@@ -8,15 +8,18 @@ import { Deadline, type WaitOptions } from '../deadline.js';
 
 export interface LeaderConnectorOptions {
   readonly dial: Dial;
-  /** The members known now; asked again in each round. */
+  /** Returns the known members. Called for every round. */
   readonly servers: () => readonly Candidate[];
-  /** Bound of one attempt on one server, milliseconds. Default 2000. Lower: slow networks look dead. Higher: a dead host delays the next round. */
+  /**
+   * Timeout of one attempt on one server, in milliseconds. Default 2000. With a lower value, slow networks look dead.
+   * With a higher value, a dead host delays the next round.
+   */
   readonly attemptTimeoutMs?: number;
-  /** Silence after which the next server is tried beside the first, milliseconds. Default 250. */
+  /** How many milliseconds to wait for a server before trying the next one concurrently. Default 250. */
   readonly staggerMs?: number;
   /**
-   * Largest pause between rounds during an election, milliseconds. Default 400. Lower: more requests meanwhile. Higher: the
-   * new leader is found later. Where an election takes long, pauses get longer.
+   * Maximum pause between rounds during an election, in milliseconds. Default 400. A lower value sends more requests; a
+   * higher value finds the new leader later. Pauses grow beyond this if the election takes long.
    */
   readonly maxBackoffMs?: number;
   /** Passed on to the connections. */
@@ -25,56 +28,58 @@ export interface LeaderConnectorOptions {
 
 export interface SearchOptions extends WaitOptions {
   /**
-   * The time that others have searched in vain counts: when that is about as long as this search has, one round is all.
-   * In a long outage callers then learn of it at once. Default `false`.
+   * Counts the time for which earlier searches have failed. If that is about as long as this search's timeout, it makes
+   * only one round, so that callers fail fast during a long outage. Default `false`.
    */
   readonly joinsSearch?: boolean;
 }
 
 const MAX_BACKOFF_MS = 400;
 const FIRST_BACKOFF_MS = 25;
-/** Pause at most so much of the time that there has been no leader: on a busy machine, searches keep the voters from electing one. */
+/**
+ * Pauses grow to this fraction of the time without a leader, because on a busy machine searches can delay the election.
+ */
 const PAUSE_FRACTION = 1 / 10;
 const MAX_PAUSE_MS = 2000;
-/** Each so many rounds everybody is asked: the roles that are known may be old. */
+/** Every so many rounds, non-voters are polled too, because the known roles may be stale. */
 const FULL_ROUND_INTERVAL = 4;
 const ROLE_ORDER = { voter: 0, 'stand-by': 1, spare: 2 } as const;
 
 type Candidate = Pick<NodeInfo, 'address' | 'role'>;
 
-/** What one round has heard so far. */
+/** The progress of one round. */
 interface RoundState {
   readonly polled: Set<string>;
-  /** Whether a server has said who leads, or that it knows nobody. */
+  /** Whether any server has responded, with or without a leader. */
   hasResponse: boolean;
-  /** Those that have, to be asked again. */
+  /** The servers that have responded, which can be polled again. */
   readonly responders: Candidate[];
 }
 
 export class LeaderConnector {
   readonly #options: LeaderConnectorOptions;
   #lastLeader: string | undefined;
-  /** When the search began that has found no leader yet, milliseconds of a monotonic clock. */
+  /** When the first of the current run of failed searches began, on the monotonic clock. */
   #missingSince: number | undefined;
 
   constructor(options: LeaderConnectorOptions) {
     this.#options = options;
   }
 
-  /** Address of the leader that was found last. */
+  /** The address of the most recently found leader. */
   get lastLeader(): string | undefined {
     return this.#lastLeader;
   }
 
-  /** Makes the next search start elsewhere, if `address` is the leader found last. */
+  /** Makes the next search start with another server, if `address` is the most recently found leader. */
   forget(address: string): void {
     if (this.#lastLeader === address) this.#lastLeader = undefined;
   }
 
   /**
-   * A connection to the leader, on which no database is open yet. Repeats rounds until the deadline (default 20 s).
+   * Returns a connection to the leader, with no database open. Repeats rounds until the deadline (default 20 s).
    *
-   * @throws DqliteError NO_LEADER when none was found in time, ABORTED
+   * @throws DqliteError NO_LEADER if no leader was found in time, or ABORTED
    */
   async connect(options?: SearchOptions | AbortSignal): Promise<DqliteConnection> {
     const wait = options instanceof AbortSignal ? { signal: options } : options;
@@ -82,7 +87,7 @@ export class LeaderConnector {
     const startedAt = performance.now();
     const missingMs = startedAt - (this.#missingSince ?? startedAt);
     const maxBackoff = this.#options.maxBackoffMs ?? MAX_BACKOFF_MS;
-    // A search gives up when its next pause would end too late.
+    // A search stops when its next pause would pass the deadline.
     const isLastRound =
       wait?.joinsSearch === true && missingMs + maxBackoff >= deadline.remainingMs;
     let backoff = FIRST_BACKOFF_MS;
@@ -98,7 +103,7 @@ export class LeaderConnector {
       const pause = backoff * (0.5 + Math.random() / 2);
       if (isLastRound || deadline.remainingMs <= pause) throw this.#noLeader(reason);
       await deadline.pause(pause, 'The search for the leader').catch((error: unknown) => {
-        // On a busy machine a pause outlasts the time that was left.
+        // On a busy machine, a pause can overrun the deadline.
         throw deadline.signal?.aborted === true ? error : this.#noLeader(reason);
       });
       const longBackoff = Math.min(
@@ -111,8 +116,8 @@ export class LeaderConnector {
   }
 
   /**
-   * Asks the servers, the likeliest first; the first that leads wins and the other attempts are given up. Who does not vote
-   * hears of a leader after the voters, and is asked only where these are silent, or everybody is.
+   * Polls the servers, the most likely leader first. The first leader wins, and the other attempts are canceled.
+   * Non-voters learn of a leader after the voters, so they are polled only if no voter responds, or in a full round.
    */
   async #round(deadline: Deadline, isFullRound: boolean): Promise<DqliteConnection | Error> {
     const waiting = this.#candidates();
@@ -122,7 +127,7 @@ export class LeaderConnector {
     const signal = AbortSignal.any([losers.signal, timeout.signal]);
     const round: RoundState = { polled: new Set(), hasResponse: false, responders: [] };
     const staggerMs = timerMs(this.#options.staggerMs ?? 250);
-    let failure = new Error('no server answered');
+    let failure = new Error('no server responded');
 
     return await new Promise<DqliteConnection | Error>((resolve) => {
       let running = 0;
@@ -161,7 +166,7 @@ export class LeaderConnector {
           },
         );
       };
-      /** Somebody silent holds up the round. Meanwhile the others may have elected a leader. */
+      /** A silent server is delaying the round, and the others may have elected a leader in the meantime. */
       const startAgain = (): void => {
         waiting.unshift(...round.responders.splice(0));
         startNext();
@@ -170,7 +175,7 @@ export class LeaderConnector {
     });
   }
 
-  /** Asks one server, and once the one it names. */
+  /** Polls one server, and follows at most one redirect. */
   async #attempt(
     address: string,
     round: RoundState,
@@ -184,14 +189,19 @@ export class LeaderConnector {
     round.responders.push({ address, role: 'voter' });
     if (first === undefined) throw new Error(`${address} knows no leader`);
     if (polled.has(`leader ${first}`))
-      throw new Error(`${address} names ${first}, which was asked`);
+      throw new Error(`${address} reports ${first} as leader, which was already tried`);
     polled.add(`leader ${first}`);
     const second = await this.#poll(first, signal);
     if (second instanceof DqliteConnection) return second;
-    throw new Error(`${address} names ${first}, which names ${second ?? 'nobody'}`);
+    throw new Error(
+      `${address} reports ${first} as leader, which reports ${second ?? 'no leader'}`,
+    );
   }
 
-  /** A connection if the server at `address` leads, else the address that it names, if any. */
+  /**
+   * Returns a connection if the server at `address` is the leader. Otherwise returns the leader that it reports, if
+   * any.
+   */
   async #poll(
     address: string,
     signal: AbortSignal,

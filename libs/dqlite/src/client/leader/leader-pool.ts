@@ -1,4 +1,4 @@
-/** Keeps connections to the leader, with the database open, for those who need one for a while. */
+/** A pool of connections to the leader, each with the database open. */
 import { DqliteError } from '../../errors/index.js';
 import { clearTimeout, performance, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
@@ -9,18 +9,18 @@ import { LeaderWatch } from './leader-watch.js';
 import { SnapshotWatch, type SnapshotWatchOptions } from './snapshot-watch.js';
 
 /**
- * A connection that has rested for longer, milliseconds, is asked whether its node still leads before a write goes out on
- * it. One that has died meanwhile takes the answer along, so that nobody knows of the write. Lower: one trip more for who
- * writes now and then. Higher: more writes of unknown outcome when a leader ends.
+ * If a connection has been idle for longer, the pool checks that its node is still the leader before using it for a
+ * write. A write on a dead connection would have an unknown outcome. A lower value adds a round trip for occasional
+ * writers; a higher value causes more unknown outcomes when a leader dies.
  */
 const IDLE_CHECK_MS = 100;
 
-/** Connections that only internal calls may use, so that an application cannot keep the daemon from its own tables. */
+/** Connections reserved for internal calls, so that an application cannot starve the daemon. */
 export const INTERNAL_CONNECTIONS = 2;
 
 /**
- * Which connections a caller may wait for. The `writer` holds the write ticket and never waits, because the holders of
- * the other connections may be waiting for that ticket.
+ * The set of connections that a caller waits for. The `writer` holds the write lock and never waits, because the
+ * holders of the other connections may be waiting for that lock.
  */
 export type Lane = 'shared' | 'internal' | 'writer';
 
@@ -29,21 +29,21 @@ export function laneOf(isWriter: boolean, isInternal = false): Lane {
   return isInternal ? 'internal' : 'shared';
 }
 
-/** A connection in somebody's hands. */
+/** A connection that is checked out of the pool. */
 export interface PooledConnection {
   readonly connection: DqliteConnection;
-  /** Gives it back; kept for the next one if it is fit for that, otherwise closed. Idempotent. */
+  /** Returns the connection to the pool, or closes it if it is not reusable. Idempotent. */
   release(): void;
 }
 
 export interface LeaderPoolOptions {
   readonly connector: LeaderConnector;
   readonly database: string;
-  /** Connections in use at the same time, besides one kept for the writer at the head of the queue. */
+  /** Maximum number of connections in use, plus one for the holder of the write lock. */
   readonly size: number;
-  /** Silence, milliseconds, after which a leader is suspected to have lost its place. Default 1000. */
+  /** How many milliseconds the leader may be silent before the pool checks for a new leader. Default 1000. */
   readonly silenceMs?: number | undefined;
-  /** Told of a node that was found silent while another one leads. */
+  /** Called with a node that is silent and has been replaced as leader. */
   readonly onAbandoned: (address: string) => void;
   readonly snapshots: Omit<SnapshotWatchOptions, 'connections'>;
 }
@@ -57,12 +57,12 @@ export class LeaderPool {
     'Waiting for an internal connection to the database',
     INTERNAL_CONNECTIONS,
   );
-  /** Last one back is the first one out: its statements are prepared and its buffers warm. */
+  /** A stack: the most recently used connection has its statements prepared and its buffers warm. */
   readonly #idle: DqliteConnection[] = [];
-  /** When a connection came back. */
+  /** When each connection was last returned. */
   readonly #idleSince = new WeakMap<DqliteConnection, number>();
   readonly #inUse = new Set<DqliteConnection>();
-  /** Connected, and not ready for their users yet. */
+  /** Connected, but still opening the database. */
   readonly #opening = new Set<DqliteConnection>();
   readonly #watch: LeaderWatch;
   readonly #snapshots: SnapshotWatch;
@@ -102,7 +102,7 @@ export class LeaderPool {
     return new Promise((resolve, reject) => this.request(deadline, lane, resolve, reject));
   }
 
-  /** As {@link acquire}; `onAcquired` is called at once when a connection is idle, or as soon as one comes back. */
+  /** Like {@link acquire}, but calls `onAcquired` synchronously if a connection is idle or when one is returned. */
   request(
     deadline: Deadline,
     lane: Lane,
@@ -136,10 +136,9 @@ export class LeaderPool {
   }
 
   /**
-   * Waits until nobody uses a connection but the writer, and lets nobody else have one until the returned function is
-   * called.
+   * Waits until only the writer uses a connection, then blocks all other callers until the returned function is called.
    *
-   * @throws DqliteError `TIMEOUT`, `ABORTED`; everybody may go on then
+   * @throws DqliteError `TIMEOUT` or `ABORTED`; nothing stays blocked in that case
    */
   async reserve(deadline: Deadline): Promise<() => void> {
     const taken: FifoLock[] = [];
@@ -160,13 +159,13 @@ export class LeaderPool {
     throw rejected.reason;
   }
 
-  /** Closes the idle connections to a node that does not lead any more. */
+  /** Closes the idle connections to a node that is no longer the leader. */
   evict(address: string): void {
     this.#connector.forget(address);
     this.#closeIdle((connection) => connection.address === address);
   }
 
-  /** Closes the idle connections, and those in use when they come back or at the end of {@link drain}. */
+  /** Closes the idle connections. Those in use are closed when they are returned, or at the end of {@link drain}. */
   close(error: DqliteError): void {
     this.#closed = error;
     this.#slots.close(error);
@@ -176,7 +175,7 @@ export class LeaderPool {
     this.#closeIdle(() => true);
   }
 
-  /** Waits until nobody uses a connection, but not beyond `graceMs`; then closes them under the hands of their users. */
+  /** Waits up to `graceMs` for all connections to be returned, then closes those that are still in use. */
   async drain(graceMs: number): Promise<void> {
     if (this.#inUse.size > 0) {
       await new Promise<void>((resolve) => {
@@ -200,7 +199,7 @@ export class LeaderPool {
     return leader?.address === connection.address;
   }
 
-  /** Closing takes a connection out of the list, so a copy is walked. */
+  /** Iterates over a copy, because closing a connection removes it from the list. */
   #closeIdle(matches: (connection: DqliteConnection) => boolean): void {
     for (const connection of this.#idle.filter(matches)) connection.close();
   }
@@ -237,11 +236,11 @@ export class LeaderPool {
     return connection;
   }
 
-  /** Those who wait for a node that stands still learn it now instead of at their deadlines. */
+  /** Fails the requests pending on a hung node now, instead of at their deadlines. */
   #abandon(leader: string, silent: readonly DqliteConnection[]): void {
     this.#closeIdle(({ address }) => address !== leader);
     for (const connection of silent) {
-      connection.abandon(new Error(`it did not answer, and ${leader} leads by now`));
+      connection.abandon(new Error(`it did not respond, and ${leader} is now the leader`));
     }
     for (const address of new Set(silent.map((one) => one.address))) this.#onAbandoned(address);
   }

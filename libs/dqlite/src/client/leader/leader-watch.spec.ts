@@ -1,4 +1,4 @@
-/** Clients of a leader that stands still: its sockets stay open, and nothing comes out of them. */
+/** Clients of a hung leader, whose sockets stay open but deliver no data. */
 import type { Duplex } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { dialTcp } from '../../transport/index.js';
@@ -6,7 +6,7 @@ import type { Dial } from '../../values.js';
 import { LeaderConnector, type DqliteClient } from '../index.js';
 import { STEADY, startCluster, type TestCluster } from '../node.fixture.js';
 
-/** Longer than any test: what ends before did not end by its deadline. */
+/** Longer than any test, so no call ends by a timeout. */
 const DEADLINE_MS = 600_000;
 
 let cluster: TestCluster | undefined;
@@ -27,7 +27,7 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-/** The client's way to the nodes: nothing is read any more from one that stands still, old and new connections alike. */
+/** Dials a node. Nothing is read from a stalled node, on existing or new connections. */
 const dial: Dial = async (address, signal) => {
   const stream = await dialTcp(address, signal);
   streams.set(stream, address);
@@ -35,7 +35,7 @@ const dial: Dial = async (address, signal) => {
   return stream;
 };
 
-/** Lets the leader stand still in the client's eyes, and another node lead. */
+/** Makes the leader look hung to the client, and transfers leadership to another node. */
 async function stallLeader(): Promise<{ readonly before: string; readonly after: string }> {
   const servers = cluster?.servers ?? (() => []);
   const leader = await new LeaderConnector({ dial: dialTcp, servers }).connect();
@@ -48,14 +48,14 @@ async function stallLeader(): Promise<{ readonly before: string; readonly after:
   return { before, after: next.address };
 }
 
-describe('with a leader that stands still while another one leads', () => {
-  it('a write learns that its outcome is unknown, and the next one succeeds', async () => {
+describe('when a hung leader has been replaced', () => {
+  it('a write gets an unknown outcome, and the next one succeeds', async () => {
     const { before, after } = await stallLeader();
 
     await expect(client.exec('INSERT INTO t VALUES (2)')).rejects.toMatchObject({
       code: 'OUTCOME_UNKNOWN',
       message: expect.stringContaining(
-        `sent to ${before} may or may not have been committed (it did not answer, and ${after} leads by now)`,
+        `sent to ${before} may or may not have been committed (it did not respond, and ${after} is now the leader)`,
       ),
     });
     await client.exec('INSERT INTO t VALUES (3)');
@@ -64,7 +64,7 @@ describe('with a leader that stands still while another one leads', () => {
     expect(rows).toEqual([[1], [3]]);
   });
 
-  it('reads are answered by the new one', async () => {
+  it('reads are retried on the new leader', async () => {
     await client.query('SELECT n FROM t', [], { consistency: 'linearizable' });
     await stallLeader();
 
@@ -76,7 +76,7 @@ describe('with a leader that stands still while another one leads', () => {
     expect(reads.map(({ rows }) => rows)).toEqual([[[1]], [[1]]]);
   });
 
-  it('a transaction had no effect, and may be run again', async () => {
+  it('a transaction has no effect and is retryable', async () => {
     const lease = await client.acquire();
     await lease.begin();
     await lease.exec('INSERT INTO t VALUES (2)');
@@ -93,7 +93,7 @@ describe('with a leader that stands still while another one leads', () => {
   });
 });
 
-it('a slow statement of a node that leads all the while is left to it', async () => {
+it('does not interrupt a slow statement while its node is still the leader', async () => {
   const sensitive = cluster?.client({ dial, silenceMs: 5 });
   const slow =
     'WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 1000000) SELECT count(*) FROM c';
@@ -102,5 +102,5 @@ it('a slow statement of a node that leads all the while is left to it', async ()
   expect((await sensitive?.query(slow))?.rows).toEqual([[1_000_000]]);
 
   expect(sensitive?.stats.retries).toBe(0);
-  expect(streams.size, 'it was looked for another leader').toBeGreaterThan(began + 1);
+  expect(streams.size, 'the client searched for another leader').toBeGreaterThan(began + 1);
 });

@@ -1,39 +1,38 @@
-/** Notices that another node leads by now while the one that was asked is silent: a machine that stands still closes no socket. */
+/** Detects that a silent leader has been replaced. A hung machine does not close its sockets. */
 import { timerMs } from '../../time-limit.js';
 import { clearTimeout, setTimeout } from '../../timers.js';
 import type { DqliteConnection } from '../connection/connection.js';
 import type { LeaderConnector } from './leader-connector.js';
 
-/** Bound of one search for the leader, milliseconds. */
 const SEARCH_TIMEOUT_MS = 5_000;
-/** Where nobody else leads, the next look comes after twice the pause, but at least so often, milliseconds. */
+/** While there is no new leader, the pause between checks doubles up to this limit. */
 const MAX_PAUSE_MS = 8_000;
 /** Default of {@link LeaderWatchOptions.silenceMs}. */
 const SILENCE_MS = 1_000;
 
 export interface LeaderWatchOptions {
   readonly connector: Pick<LeaderConnector, 'connect'>;
-  /** The connections whose answers somebody waits for. */
+  /** The connections that are in use or being opened. */
   readonly connections: () => Iterable<DqliteConnection>;
-  /** Told which node leads, and which connections to others have been silent all the while. */
+  /** Called with the current leader, and the connections to other nodes that have stayed silent. */
   readonly onLeaderChanged: (leader: string, silent: readonly DqliteConnection[]) => void;
   /**
-   * Silence, milliseconds, after which the cluster is asked who leads. Default 1000. Lower: more questions during slow
-   * statements. Higher: a leader that stands still holds its clients up longer.
+   * How many milliseconds of silence trigger a leader search. Default 1000. A lower value causes more searches during
+   * slow statements; a higher value lets a hung leader block its clients for longer.
    */
   readonly silenceMs?: number | undefined;
 }
 
 /**
- * A slow statement and a frozen machine look the same from here, and a deadline alone would make every caller wait for
- * it. The other nodes can tell: they elect a new leader. Only one that says itself that it leads is believed; as long as
- * there is none, whoever waits goes on waiting.
+ * A client cannot distinguish a slow statement from a hung machine, and with only a timeout every caller would wait
+ * until its deadline. The other nodes can: they elect a new leader. The watch trusts only a node that reports itself as
+ * leader. Until there is one, callers keep waiting.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
   readonly #silenceMs: number;
   readonly #closing = new AbortController();
-  /** What each connection had sent and received at the last look. */
+  /** The progress counter of each connection at the last check. */
   #lastProgress = new Map<DqliteConnection, number>();
   #pauseMs: number;
   #timer: NodeJS.Timeout | undefined;
@@ -45,7 +44,7 @@ export class LeaderWatch {
     this.#pauseMs = this.#silenceMs;
   }
 
-  /** Watches until nobody waits any more. Costs nothing while it does already. */
+  /** Starts watching until no connection is in use. Does nothing if the watch is running. */
   wake(): void {
     if (this.#isRunning || this.#closing.signal.aborted) return;
     this.#isRunning = true;
@@ -54,14 +53,14 @@ export class LeaderWatch {
     this.#scheduleCheck();
   }
 
-  /** Ends it, and a search that is under way. Idempotent. */
+  /** Stops the watch and cancels a running search. Idempotent. */
   close(): void {
     this.#closing.abort();
     clearTimeout(this.#timer);
   }
 
   #scheduleCheck(): void {
-    // Whoever waits holds something that keeps the process alive, or nothing needs to.
+    // A waiting caller has a socket that keeps the process alive, so the timer need not.
     this.#timer = setTimeout(() => void this.#check(), timerMs(this.#pauseMs)).unref();
   }
 
@@ -81,7 +80,7 @@ export class LeaderWatch {
     const before = this.#progress();
     const leader = await this.#leader();
     const stillSilent = this.#silentSince(before).filter(({ address }) => address !== leader);
-    // A node that stands still does so for everybody, also for who has asked it only now.
+    // A hung node is hung for every connection, including those that sent their request only just now.
     const stalled = new Set(
       stillSilent.filter((connection) => silent.includes(connection)).map(({ address }) => address),
     );
@@ -97,7 +96,7 @@ export class LeaderWatch {
       connection.close();
       return connection.address;
     } catch {
-      // Nobody leads at the moment; the next look asks again.
+      // There is no leader at the moment. The next check tries again.
       return undefined;
     }
   }

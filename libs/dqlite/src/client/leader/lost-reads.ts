@@ -1,4 +1,6 @@
-/** Decides whether a read whose connection was lost may be retried. One that brought its leader down would do so again. */
+/**
+ * Decides whether a read whose connection was lost may be retried. A read that crashed one leader would crash the next.
+ */
 import { performance } from 'node:perf_hooks';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { DqliteConnection } from '../connection/connection.js';
@@ -14,7 +16,7 @@ const SUSPICIOUS_LOSSES = 2;
 export interface Attempt {
   readonly statement: Statement;
   readonly connection: DqliteConnection;
-  /** By `performance.now()`. */
+  /** On the `performance.now()` clock. */
   readonly sentAt: number;
   /** Identifies the call, across its attempts. */
   readonly deadline: Deadline;
@@ -22,7 +24,7 @@ export interface Attempt {
 
 const losses = new WeakMap<Deadline, number>();
 
-/** Returns `error`, or one that is not retried if the read may have caused it. */
+/** Returns `error`, or a non-retryable error if the read may have caused it. */
 export function classifyLostRead(error: unknown, attempt: Attempt): unknown {
   const { statement, connection, sentAt, deadline } = attempt;
   if (statement.writes || !statement.useQuery || !isDqliteError(error, 'CONNECTION_LOST')) {

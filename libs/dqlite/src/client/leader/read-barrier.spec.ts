@@ -1,4 +1,4 @@
-/** Linearizable reads: confirmed by a majority or not answered at all. */
+/** Linearizable reads succeed only after a quorum has confirmed the leader. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { isDqliteError } from '../../errors/index.js';
 import type { DqliteClient } from '../index.js';
@@ -28,7 +28,7 @@ async function start(size: number): Promise<{ client: DqliteClient; passed(): Pr
 }
 
 describe('a linearizable read', () => {
-  it('is preceded by a commit of its own, in every form; others are not', async () => {
+  it('is preceded by a barrier commit for query, exec and stream, unlike other reads', async () => {
     const { client, passed } = await start(1);
     await client.query('SELECT n FROM t');
     expect(await passed()).toBe(0);
@@ -42,7 +42,7 @@ describe('a linearizable read', () => {
     expect(await passed()).toBe(3);
   });
 
-  it('costs a transaction one commit, however much it reads, and needs no right to write', async () => {
+  it('costs one commit per transaction, and does not need the write lock', async () => {
     const { client, passed } = await start(1);
     const writer = await client.acquire({ write: true });
     await writer.begin();
@@ -62,18 +62,18 @@ describe('a linearizable read', () => {
     await writer.release();
   });
 
-  it('shares its commit with those that come while another one is under way', async () => {
+  it('shares its commit with concurrent reads', async () => {
     const { client, passed } = await start(1);
 
     await Promise.all(
       Array.from({ length: 40 }, () => client.query('SELECT n FROM t', [], LINEARIZABLE)),
     );
 
-    // Connections are made meanwhile, so that the reads reach the barrier in a few groups.
+    // Connections are still being opened, so the reads reach the barrier in several groups.
     expect(await passed()).toBeLessThan(20);
   });
 
-  it('is not answered by a leader without a majority, which still answers the others', async () => {
+  it('fails on a leader without a quorum, which still serves stale reads', async () => {
     const { client } = await start(3);
     await client.query('SELECT n FROM t', [], LINEARIZABLE);
     const leader = await client.acquire();
@@ -84,14 +84,14 @@ describe('a linearizable read', () => {
     const fresh = leader.query('SELECT n FROM t', [], { ...LINEARIZABLE, deadlineMs: 1000 });
 
     expect(stale.rows).toEqual(rows);
-    // The leader may give up within that second.
+    // The leader may step down within that second.
     await expect(fresh).rejects.toSatisfy((error) =>
       isDqliteError(error, 'TIMEOUT', 'NO_LEADER', 'NOT_LEADER', 'LEADERSHIP_LOST'),
     );
     await leader.release();
   });
 
-  it('goes on with the next leader', async () => {
+  it('succeeds after a failover', async () => {
     const { client } = await start(3);
     await client.query('SELECT n FROM t', [], LINEARIZABLE);
     await cluster?.stopLeader();

@@ -1,4 +1,4 @@
-/** Confirms, with a majority of the voters, that a node still leads: what is read on it afterwards is not stale. */
+/** Confirms with a quorum that a node is still the leader, so that a following read on it is not stale. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Dial } from '../../values.js';
 import { DqliteConnection } from '../connection/connection.js';
@@ -6,27 +6,28 @@ import { Deadline } from '../deadline.js';
 import { retrying } from './retry.js';
 
 /**
- * How fresh a read has to be.
+ * The consistency level of a read.
  *
- * - `leader`: what the node that leads in the client's eyes has applied. A leader that was cut off serves this until it
- *   notices, one election timeout (3 s by default) at most: the answer can miss writes that were acknowledged meanwhile.
- * - `linearizable`: everything that was acknowledged before the call began. Costs a commit through Raft, which the
- *   concurrent calls of a client share, and fails without a majority.
+ * - `leader`: reads the state that the presumed leader has applied. A partitioned leader keeps serving reads until it
+ *   notices the partition, for at most one election timeout (3 s by default). Such a stale read can miss acknowledged
+ *   writes.
+ * - `linearizable`: sees every write that was acknowledged before the call began. Costs one Raft commit, which
+ *   concurrent calls of a client share, and fails without a quorum.
  */
 export type Consistency = 'leader' | 'linearizable';
 
-/** A database beside the user's: its commits go through the same log, and wait for none of the user's writers. */
+/** A separate database. Its commits go through the same Raft log, but do not wait for the application's writers. */
 export const BARRIER_DATABASE = 'read-barrier';
 
 const CREATE =
   'CREATE TABLE IF NOT EXISTS barrier (id INTEGER PRIMARY KEY CHECK (id = 1), passed INTEGER NOT NULL)';
-/** Has to change the row: a statement that stores what is there already commits nothing, and asks nobody. */
+/** Must change the row. A write that changes no page commits nothing, and so does not reach the quorum. */
 const PASS =
   'INSERT INTO barrier (id, passed) VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET passed = passed + 1';
 
 export interface ReadBarrierOptions {
   readonly dial: Dial;
-  /** Milliseconds after which a commit is given up. */
+  /** Timeout of a barrier commit, in milliseconds. */
   readonly deadlineMs: number;
 }
 
@@ -40,11 +41,11 @@ export class ReadBarrier {
   }
 
   /**
-   * Resolves when the node of `connection` has committed, and therefore applied, something after this call. Whatever
-   * `connection` reads from then on was read by a node that had applied all that was acknowledged before the call.
-   * That holds for this very connection only: another one may lead to another node, or to the same one restarted.
+   * Resolves when the node of `connection` has committed and applied an entry that was proposed after this call. Later
+   * reads on `connection` see every write that was acknowledged before the call. This holds only for that connection,
+   * because another one may reach a different node, or the same node after a restart.
    *
-   * @throws DqliteError NOT_LEADER, LEADERSHIP_LOST or CONNECTION_LOST when the node does not lead; TIMEOUT, ABORTED
+   * @throws DqliteError NOT_LEADER, LEADERSHIP_LOST or CONNECTION_LOST if the node is not the leader; TIMEOUT; ABORTED
    */
   async pass({ address }: DqliteConnection, deadline: Deadline): Promise<void> {
     if (this.#closed !== undefined) throw this.#closed;
@@ -66,13 +67,13 @@ export class ReadBarrier {
     }
   }
 
-  /** The node at `address` does not answer, and another one leads: whoever waits for it is told. */
+  /** Fails the calls that wait for the node at `address`, which is silent and has been replaced as leader. */
   abandon(address: string): void {
     this.#barriers.get(address)?.close();
     this.#barriers.delete(address);
   }
 
-  /** Refuses new calls and closes the connections. Idempotent. */
+  /** Rejects new calls and closes the connections. Idempotent. */
   close(error: DqliteError): void {
     this.#closed ??= error;
     for (const barrier of this.#barriers.values()) barrier.close();
@@ -80,7 +81,7 @@ export class ReadBarrier {
   }
 }
 
-/** The barrier at one node. At most one commit is under way; all who come meanwhile share the next. */
+/** The barrier on one node. At most one commit runs at a time, and callers that arrive meanwhile share the next one. */
 class NodeBarrier {
   readonly #address: string;
   readonly #options: ReadBarrierOptions;
@@ -100,7 +101,7 @@ class NodeBarrier {
     return this.#next;
   }
 
-  /** Ends it for good, with LEADERSHIP_LOST for all who wait. */
+  /** Closes the barrier permanently. Waiting callers get LEADERSHIP_LOST. */
   close(): void {
     this.#closing.abort();
     this.#disconnect();
@@ -112,7 +113,7 @@ class NodeBarrier {
   }
 
   async #afterRunning(): Promise<void> {
-    await this.#running.catch(() => undefined); // told to those who waited for it
+    await this.#running.catch(() => undefined); // Its own callers get the error.
     const round = this.#commit();
     this.#running = round;
     this.#next = undefined;
@@ -122,7 +123,7 @@ class NodeBarrier {
   async #commit(): Promise<void> {
     const { signal } = this.#closing;
     const deadline = new Deadline({ deadlineMs: this.#options.deadlineMs, signal });
-    const what = `Confirming that the node at ${this.#address} leads`;
+    const what = `Confirming that the node at ${this.#address} is the leader`;
     const mayRetry = ({ code }: DqliteError): boolean => code === 'BUSY';
     try {
       await retrying({ deadline, what, mayRetry }, async () => {
@@ -131,13 +132,15 @@ class NodeBarrier {
       });
     } catch (error) {
       this.#disconnect();
-      // Whether the barrier itself was committed is of no interest to anybody.
+      // An unknown outcome of the barrier's own write does not matter to the caller, so report a retryable error.
       if (!isDqliteError(error, 'OUTCOME_UNKNOWN', 'TIMEOUT', 'CLOSED', 'ABORTED')) throw error;
       throw new DqliteError('LEADERSHIP_LOST', { address: this.#address }, { cause: error });
     }
   }
 
-  /** To this node, whoever leads: a barrier at another one would say nothing about it. */
+  /**
+   * Connects to this node even if it is no longer the leader. A barrier on another node would prove nothing about it.
+   */
   async #open(deadline: Deadline): Promise<DqliteConnection> {
     if (this.#connection?.closed === false) return this.#connection;
     const wait = { deadlineMs: deadline.remainingMs, signal: deadline.signal };

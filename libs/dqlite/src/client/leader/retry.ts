@@ -1,44 +1,44 @@
-/** Repeats what is safe to repeat, until a deadline. */
+/** Retries operations that are safe to retry, until a deadline. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Deadline } from '../deadline.js';
 
-/** Pauses after BUSY grow from the first to the second, milliseconds; all are jittered. */
+/** The backoff after BUSY grows from the first value to the second, with jitter. */
 const FIRST_BUSY_PAUSE_MS = 1;
 const LAST_BUSY_PAUSE_MS = 20;
-/** After the loss of a leader; the search for the next one pauses by itself. */
+/** The pause after losing the leader. The leader search has its own backoff. */
 const OTHER_NODE_PAUSE_MS = 10;
 
 export interface RetryOptions {
   readonly deadline: Deadline;
-  /** Subject of the message when the time is over. */
+  /** The subject of timeout and abort messages. */
   readonly what: string;
-  /** Whether a second execution does no harm, so that an unknown outcome may be repeated too. */
+  /** Whether the operation is safe to run twice, so that it can also be retried after an unknown outcome. */
   readonly idempotent?: boolean | undefined;
-  /** Has the last word on an error that is retryable by itself. */
+  /** Can veto the retry of an error that is otherwise retryable. */
   readonly mayRetry?: (error: DqliteError) => boolean;
-  /** Told of each error that will be followed by another attempt. */
+  /** Called with each error that leads to another attempt. */
   readonly onRetry?: (error: DqliteError) => void;
 }
 
-/** Whether repeating the whole of what failed with `error` cannot have a second effect. */
+/** Whether the whole operation that failed with `error` can be retried without applying it twice. */
 export function isRetryable(error: unknown, idempotent = false): error is DqliteError {
   if (!isDqliteError(error)) return false;
   if (error.code === 'OUTCOME_UNKNOWN') return idempotent;
-  // NO_LEADER comes at the end of a search that took all the time there was.
+  // NO_LEADER means that the leader search has already used up the deadline.
   return error.outcome === 'not-executed' && error.retry !== 'none' && error.code !== 'NO_LEADER';
 }
 
 /**
- * The error to report for an idempotent call that has failed for good. A later attempt that had no effect says nothing
- * about an earlier one whose outcome is unknown. The application's own errors are passed on.
+ * The error to report for an idempotent call that has failed permanently. A later attempt that had no effect says
+ * nothing about an earlier one whose outcome is unknown. The application's own errors are passed on.
  */
 export function finalError(last: unknown, earlierUnknown: unknown): unknown {
   return isDqliteError(last) ? (earlierUnknown ?? last) : last;
 }
 
 /**
- * Calls `attempt` until it succeeds, fails for good, or the deadline is over. Every attempt must be complete in
- * itself: a statement of its own, or a transaction from its beginning.
+ * Calls `attempt` until it succeeds, fails permanently, or the deadline expires. Every attempt must be self-contained:
+ * a single statement, or a whole transaction.
  */
 export async function retrying<T>(
   options: RetryOptions,
@@ -72,12 +72,12 @@ async function pauseBeforeRetry(
   if (options.deadline.remainingMs <= pause) throw lastError(failure, options);
   options.onRetry?.(failure);
   await options.deadline.pause(pause, options.what).catch((error: unknown) => {
-    // On a busy machine a pause outlasts the time that was left, and says less than the error before it.
+    // On a busy machine, a pause can overrun the deadline. The previous error is more informative than that timeout.
     throw options.deadline.signal?.aborted === true ? error : lastError(failure, options);
   });
 }
 
-/** Nobody should have to know BUSY: what they see is that their time was not enough. */
+/** Callers should not have to handle BUSY, so it is reported as a timeout. */
 function lastError(error: DqliteError, { deadline, what }: RetryOptions): DqliteError {
   if (!isDqliteError(error, 'BUSY', 'BUSY_SNAPSHOT')) return error;
   return new DqliteError('TIMEOUT', { what, ms: deadline.ms }, { cause: error });

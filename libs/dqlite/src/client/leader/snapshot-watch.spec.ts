@@ -45,7 +45,7 @@ async function writeUntilCheckpoint(): Promise<void> {
 }
 
 describe.runIf(isPinned)('on the pinned engine', () => {
-  it('ends a read transaction that makes the leader retain too much', async () => {
+  it('aborts a read transaction that makes the leader retain too much', async () => {
     const client = cluster.client({ maxRetainedBytes: LIMIT_BYTES, poolSize: 1 });
     const lease = await beginReading(client);
 
@@ -56,7 +56,7 @@ describe.runIf(isPinned)('on the pinned engine', () => {
     expect((await client.query('SELECT count(*) FROM doc')).rows).toEqual([[1]]);
   });
 
-  it('ends a stream in the same way', async () => {
+  it('aborts a stream in the same way', async () => {
     const client = cluster.client({ maxRetainedBytes: LIMIT_BYTES });
     const rows = client.stream(`WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
       SELECT i, (SELECT count(*) FROM doc) FROM n`);

@@ -1,6 +1,6 @@
 /**
- * Ends reads that hold an old snapshot for too long. While any read is open, the leader cannot checkpoint, and keeps
- * every page that is written in its memory.
+ * Aborts reads that hold an old snapshot for too long. While any read is open, the leader cannot checkpoint, and keeps
+ * every written page in memory.
  */
 import { DqliteError } from '../../errors/index.js';
 import { clearTimeout, setTimeout } from '../../timers.js';
@@ -10,9 +10,15 @@ const PAGE_BYTES = 4096;
 const MIB = 2 ** 20;
 const CHECK_INTERVAL_MS = 500;
 
-/** The default limit, in bytes beyond the size of the database. That size lets a large one be backed up under load. */
+/**
+ * The default limit, in bytes beyond the size of the database. Allowing for that size lets a large database be backed
+ * up under load.
+ */
 export const DEFAULT_RETAINED_BYTES = 256 * MIB;
-/** Other libraries do not tell how much they retain. There, a snapshot may be idle for this many milliseconds. */
+/**
+ * Libraries other than the pinned engine do not report how much they retain. On those, a snapshot may be idle for this
+ * long.
+ */
 export const IDLE_SNAPSHOT_MS = 60_000;
 
 export interface SnapshotWatchOptions {
@@ -41,7 +47,7 @@ export class SnapshotWatch {
     this.#options = options;
   }
 
-  /** Watches until no connection is in use. Costs nothing while it already does. */
+  /** Starts watching until no connection is in use. Does nothing if the watch is running. */
   wake(): void {
     if (this.#timer !== undefined || this.#isClosed) return;
     this.#timer = setTimeout(() => void this.#check(), CHECK_INTERVAL_MS).unref();
@@ -59,7 +65,7 @@ export class SnapshotWatch {
       end(connection, `it was idle for ${IDLE_SNAPSHOT_MS / 1_000} s`);
     }
     const measurable = longLived.filter(([connection]) => connection.hasPinnedEngine);
-    // Without a leader nothing is written either. The next check measures again.
+    // Without a leader there are no writes either. The next check measures again.
     if (measurable.length > 0) await this.#endIfRetaining(measurable).catch(() => undefined);
     this.#timer = undefined;
     if ([...this.#options.connections()].length > 0) this.wake();
@@ -96,7 +102,7 @@ export class SnapshotWatch {
     const databaseBytes = Number(await queryValue('PRAGMA page_count')) * PAGE_BYTES;
     if (!(retainedBytes > databaseBytes + maxRetainedBytes)) return;
     for (const [connection, { snapshot, firstRetainedBytes = Infinity }] of longLived) {
-      // A snapshot that has retained nothing itself is not to blame.
+      // Spare a snapshot during which the retained size has not grown.
       if (connection.snapshot !== snapshot || retainedBytes <= firstRetainedBytes) continue;
       end(connection, `it made the leader retain ${Math.round(retainedBytes / MIB)} MiB of writes`);
     }

@@ -1,17 +1,22 @@
 import type { Consistency } from './read-barrier.js';
 
-/** Options of each statement. */
+/** Options for one statement. */
 export interface StatementOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds, waiting in queues included. Default: the client's. */
+  /** Timeout in milliseconds, including time spent in queues. Default: the client's `deadlineMs`. */
   readonly deadlineMs?: number | undefined;
-  /** A second execution does no harm: repeat even when the outcome of the first is unknown. Default false. */
+  /**
+   * Whether the statement is safe to run twice. If so, it is retried even when its outcome is unknown. Default false.
+   */
   readonly idempotent?: boolean | undefined;
-  /** What the statement may miss, or with BEGIN the whole transaction; within one, what its BEGIN was given. Default `leader`. */
+  /**
+   * The consistency level of the statement. On BEGIN it applies to the whole transaction, and it is ignored inside one.
+   * Default `leader`.
+   */
   readonly consistency?: Consistency | undefined;
   /**
-   * For the daemon's own short work. It uses reserved connections, and its transaction may be ended after a few seconds
-   * of silence. For a lease, this is decided when it is acquired. Default false.
+   * For the daemon's own short operations. They use reserved connections, and the leader may abort their transaction
+   * after a few idle seconds. For a lease, set this when you acquire it. Default false.
    */
   readonly internal?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-/** Takes a PRAGMA statement apart. */
+/** Parses a PRAGMA statement. */
 import { isPunctuation, type Token } from './sql-tokens.js';
 
 export interface Pragma {
@@ -10,7 +10,7 @@ export interface Pragma {
   readonly value: string;
 }
 
-/** @param tokens of a statement that starts with PRAGMA */
+/** @param tokens the tokens of a statement that starts with PRAGMA */
 export function pragmaOf(tokens: readonly Token[]): Pragma {
   const at = isPunctuation(tokens[2], '.') ? 3 : 1;
   const name = (tokens[at]?.text ?? '').toUpperCase();

@@ -1,4 +1,4 @@
-/** Splits SQL text at the semicolons that end statements, leaving those inside trigger bodies alone. */
+/** Splits SQL at the semicolons that end statements, but not at those inside trigger bodies. */
 import { isPunctuation, isWord, tokens, type Token } from './sql-tokens.js';
 
 /** One statement: its tokens, and its text without the semicolon and the comments around it. */
@@ -7,7 +7,7 @@ export interface StatementText {
   readonly tokens: readonly Token[];
 }
 
-/** The statements of `sql` in order; empty ones are left out. Never throws, as {@link tokens}. */
+/** The non-empty statements of `sql`, in order. Like {@link tokens}, it never throws. */
 export function splitStatements(sql: string): StatementText[] {
   const statements: StatementText[] = [];
   let current: Token[] = [];
@@ -35,7 +35,7 @@ export function splitStatements(sql: string): StatementText[] {
   return statements;
 }
 
-/** CREATE [TEMP|TEMPORARY] TRIGGER, also behind EXPLAIN. */
+/** Matches CREATE [TEMP|TEMPORARY] TRIGGER, also after EXPLAIN. */
 function startsTrigger(statement: readonly Token[]): boolean {
   const words = statement
     .slice(0, 6)

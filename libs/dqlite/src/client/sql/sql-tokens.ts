@@ -1,4 +1,4 @@
-/** Cuts SQL text into tokens the way SQLite's own scanner does; knows no grammar. */
+/** Tokenizes SQL as SQLite's scanner does. It knows nothing about the grammar. */
 
 export type TokenKind = 'word' | 'quoted' | 'string' | 'number' | 'parameter' | 'punctuation';
 
@@ -14,12 +14,13 @@ const SPACE = /[\s\uFEFF]+/y;
 const LINE_COMMENT = /--[^\n]*/y;
 const BLOCK_COMMENT = /\/\*[^]*?(?:\*\/|$)/y;
 const OPENING = /[xX]?'|["`[]/y;
-// A parenthesis that nothing closes belongs to it, as in SQLite: to look for the end of each anew takes minutes.
+// As in SQLite, an unclosed parenthesis is part of the token. Searching for the end of each one again could take
+// minutes.
 const PARAMETER = /\?\d*|[:@#$][\w$\u0080-\uFFFF]+(?:::[\w$\u0080-\uFFFF]*)*(?:\([^)\s]*\)?)?/y;
 const NUMBER = /(?:0[xX][\da-fA-F_]+|(?:\d[\d_]*\.?[\d_]*|\.\d[\d_]*)(?:[eE][+-]?\d[\d_]*)?)/y;
 const WORD = /[A-Za-z_\u0080-\uFFFF][\w$\u0080-\uFFFF]*/y;
 
-/** The tokens of `sql`, comments and white space left out. Never throws: text that SQLite would reject stays for SQLite. */
+/** The tokens of `sql`, without comments and whitespace. Never throws: invalid SQL is left for SQLite to reject. */
 export function* tokens(sql: string): Generator<Token> {
   let offset = 0;
   const match = (pattern: RegExp): string | undefined => {
@@ -49,8 +50,8 @@ export function* tokens(sql: string): Generator<Token> {
 }
 
 /**
- * The offset after the quoted text that opens at `start`; a doubled quote stays inside, an open one runs to
- * the end. No regular expression: it would need a stack as long as the text, which may hold megabytes.
+ * The offset after the quoted text that opens at `start`. A doubled quote is an escape, and an unterminated quote runs
+ * to the end. A regular expression would need a stack as deep as the text, which can be megabytes long.
  */
 function endOfQuoted(sql: string, start: number): number {
   const opening = sql.charAt(start);

@@ -1,4 +1,4 @@
-/** SQL as nobody writes it: the splitter loses nothing, invents nothing, and is done in linear time. */
+/** On malformed SQL, the splitter neither drops nor invents tokens, and runs in linear time. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutatedText } from '../../../test/fuzz/mutated.fixture.js';
@@ -23,8 +23,8 @@ const WORDS = [
 ];
 const sql = mutatedText(corpus, WORDS);
 
-describe('damaged SQL', () => {
-  it('is cut into tokens that lie in the text one after another', () => {
+describe('malformed SQL', () => {
+  it('is split into ordered tokens that do not overlap', () => {
     fc.assert(
       fc.property(sql, (text) => {
         let end = 0;
@@ -38,7 +38,7 @@ describe('damaged SQL', () => {
     );
   });
 
-  it('is cut into statements that hold all of its tokens, and nothing else', () => {
+  it('is split into statements that contain exactly its tokens', () => {
     fc.assert(
       fc.property(sql, (text) => {
         const statements = splitStatements(text);
@@ -51,7 +51,7 @@ describe('damaged SQL', () => {
   });
 
   it.each(['$a(', '@a::', '::a', "'", '/*', '--', '[', '1.', 'BEGIN ', 'a;', '(', "x'"])(
-    'is done with a long text of nothing but %s',
+    'is split quickly if it is a long run of %s',
     (piece) => {
       const text = piece.repeat(Math.ceil(400_000 / piece.length));
       expect(splitStatements(text).length).toBeLessThanOrEqual(200_000);

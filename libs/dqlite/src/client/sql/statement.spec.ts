@@ -1,4 +1,4 @@
-/** What the client takes a statement for decides whether a server survives it. */
+/** Classification matters: a misclassified statement can crash the server. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { classify, classifyAll } from './statement.js';
@@ -85,7 +85,7 @@ describe('classify', () => {
     ['EXPLAIN PRAGMA wal_checkpoint'],
     ['-- x\n;; vacuum'],
     ['SELECT 1\0; VACUUM'],
-  ])('refuses %s (rule 5)', (sql) => {
+  ])('rejects %s (rule 5)', (sql) => {
     expect(() => classify(sql)).toThrow(expect.objectContaining({ code: 'STATEMENT_REFUSED' }));
   });
 
@@ -99,7 +99,7 @@ describe('classify', () => {
   });
 
   it.each([[''], ['  -- nothing\n'], [';;'], ['SELECT 1; SELECT 2']])(
-    'refuses %j, which is not one statement',
+    'rejects %j, which is not exactly one statement',
     (sql) => {
       expect(() => classify(sql)).toThrow(expect.objectContaining({ code: 'STATEMENT_REFUSED' }));
     },
@@ -116,19 +116,19 @@ describe('classify', () => {
     expect(classify(sql).parameterCount).toBe(count);
   });
 
-  it('does not prepare what another client can change the shape of', () => {
+  it('does not prepare a statement whose columns depend on the schema', () => {
     expect(classify('SELECT * FROM t').preparable).toBe(false);
     expect(classify('SELECT t.* FROM t').preparable).toBe(false);
     expect(classify('SELECT count(*), a FROM t').preparable).toBe(true);
   });
 
-  it('sends the statement without what is around it', () => {
+  it('strips the surrounding comments and the semicolon', () => {
     expect(classify('  /* a */ SELECT 1 /* b */ ; -- c\n').sql).toBe('SELECT 1');
   });
 });
 
 describe('classifyAll', () => {
-  it('splits at semicolons, but not within texts, comments and triggers', () => {
+  it('splits at semicolons, except in strings, comments and triggers', () => {
     const trigger = `CREATE TRIGGER x AFTER INSERT ON t BEGIN
       UPDATE t SET a = CASE WHEN 1 THEN 2 END; DELETE FROM u; END`;
     const statements = classifyAll(`INSERT INTO t VALUES (';'); ${trigger}; SELECT 1 /* ; */; `);
@@ -140,7 +140,7 @@ describe('classifyAll', () => {
     ]);
   });
 
-  it('looks at a text once, however long it is, until others have taken its place', () => {
+  it('caches the result for a long statement until it is evicted', () => {
     const long = (fill: string) => `INSERT INTO t VALUES ('${fill.repeat(1_000_000)}')`;
     const first = classify(long('a'));
     expect(classify(long('a'))).toBe(first);
@@ -148,7 +148,7 @@ describe('classifyAll', () => {
     expect(classify(long('a'))).not.toBe(first);
   });
 
-  it('comes to an end on any text, and never hides a VACUUM at its end', () => {
+  it('terminates on any input, and never misses a trailing VACUUM', () => {
     fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'aE(;)\'"`[]-/*?:@#$.1\n ') }), (noise) => {
         const hasOpenQuote = /['"`[]|\/\*/.test(noise);

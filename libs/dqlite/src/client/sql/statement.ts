@@ -1,4 +1,4 @@
-/** What a statement is and does, as far as the client must know before it sends it. */
+/** Classifies a statement: everything that the client must know about it before sending it. */
 import { DqliteError } from '../../errors/index.js';
 import { pragmaOf } from './pragma.js';
 import { splitStatements, type StatementText } from './split-statements.js';
@@ -15,26 +15,26 @@ export type StatementKind =
   | 'ddl'
   | 'pragma';
 
-/** A statement, classified. */
+/** A classified statement. */
 export interface Statement {
   /** Without the final semicolon and the comments around it. */
   readonly sql: string;
   readonly kind: StatementKind;
   /** Whether it has a RETURNING clause. */
   readonly returning: boolean;
-  /** Whether it yields rows and therefore has to be sent as a query. */
+  /** Whether it returns rows, and must therefore be sent as a query. */
   readonly useQuery: boolean;
   /** Whether it takes the database's write lock (or, as COMMIT, makes writes durable). */
   readonly writes: boolean;
-  /** Whether it writes and yields rows at once, which dqlite survives only within a transaction (rule 4). */
+  /** Whether it both writes and returns rows, which is safe in dqlite only inside a transaction (rule 4). */
   readonly needsTransaction: boolean;
-  /** Whether it leaves something behind on its connection (a setting, a temporary table). */
+  /** Whether it leaves state on its connection, such as a setting or a temporary table. */
   readonly taints: boolean;
-  /** Whether its columns depend on the schema (`*`), so that the connection must know the newest one. */
+  /** Whether its columns depend on the schema (`*`), so that the connection must refresh its schema first. */
   readonly followsSchema: boolean;
   /** Whether a prepared form stays valid when another client changes the schema. */
   readonly preparable: boolean;
-  /** Number of values that it takes. */
+  /** The number of parameters that it expects. */
   readonly parameterCount: number;
   readonly beginMode?: 'deferred' | 'immediate' | 'exclusive';
   readonly savepoint?: { readonly action: 'open' | 'release' | 'rollback'; readonly name: string };
@@ -44,7 +44,7 @@ const WRITE_VERBS = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 const MAIN_VERBS = new Set([...WRITE_VERBS, 'SELECT', 'VALUES']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
 
-/** Pragmas that yield rows also when a value is given. */
+/** Pragmas that return rows even when they set a value. */
 const ROW_RETURNING_SETTERS = new Set([
   'ANALYSIS_LIMIT',
   'HARD_HEAP_LIMIT',
@@ -68,28 +68,29 @@ const READING_CALLS = new Set([
   'TABLE_LIST',
   'TABLE_XINFO',
 ]);
-/** Pragmas that write to the database while they yield rows. */
+/** Pragmas that write to the database and return rows. */
 const WRITING_PRAGMAS = new Set(['OPTIMIZE', 'INCREMENTAL_VACUUM']);
 /** Pragmas whose setters change the database file, not the connection. */
 const PERSISTENT_SETTERS = new Set(['USER_VERSION', 'APPLICATION_ID', 'SCHEMA_VERSION']);
 
-/** So many texts are remembered, and so many characters of them in all. */
+/** Limits of the classification cache: the number of entries, and the total length of their SQL. */
 const CACHE_ENTRIES = 1000;
 const CACHE_CHARACTERS = 8_000_000;
 const cache = new Map<string, readonly Statement[]>();
 let cachedCharacters = 0;
 
 /**
- * Classifies the only statement of `sql`.
+ * Classifies the only statement in `sql`.
  *
- * @throws DqliteError STATEMENT_REFUSED when dqlite cannot carry the statement, or there is not exactly one
+ * @throws DqliteError STATEMENT_REFUSED if the statement is unsafe on dqlite, or if there is not exactly one
  */
 export function classify(sql: string): Statement {
   const statements = classifyAll(sql);
   const [only] = statements;
   if (only === undefined || statements.length > 1) {
     throw new DqliteError('STATEMENT_REFUSED', {
-      statement: only === undefined ? 'An empty text' : `A text of ${statements.length} statements`,
+      statement:
+        only === undefined ? 'An empty string' : `A string of ${statements.length} statements`,
       reason: 'exactly one statement is expected here; dqlite would ignore the others',
     });
   }
@@ -97,17 +98,17 @@ export function classify(sql: string): Statement {
 }
 
 /**
- * Classifies every statement of `sql`, once: everybody on its way to the server asks, and cutting up the text of a large
- * INSERT takes milliseconds.
+ * Classifies every statement in `sql`. The result is cached, because the public interfaces between the layers take
+ * strings, and tokenizing a large INSERT takes milliseconds.
  *
- * @throws DqliteError STATEMENT_REFUSED when dqlite cannot carry one of them
+ * @throws DqliteError STATEMENT_REFUSED if one of the statements is unsafe on dqlite
  */
 export function classifyAll(sql: string): readonly Statement[] {
   const cached = cache.get(sql);
   if (cached !== undefined) return cached;
   if (sql.includes('\0')) {
     throw new DqliteError('STATEMENT_REFUSED', {
-      statement: 'A text with a NUL character',
+      statement: 'A statement with a NUL character',
       reason: 'dqlite would ignore everything after it',
     });
   }
@@ -117,7 +118,7 @@ export function classifyAll(sql: string): readonly Statement[] {
 }
 
 function addToCache(sql: string, statements: readonly Statement[]): void {
-  // A script is asked about once, and may hold as many statements as a dump has rows.
+  // A script is classified only once, and may have as many statements as a dump has rows.
   if (statements.length > 1 || sql.length > CACHE_CHARACTERS) return;
   cache.set(sql, statements);
   cachedCharacters += sql.length;
@@ -189,7 +190,7 @@ function describeTransactionControl(
       return { ...base, kind: 'savepoint', writes: false, savepoint: { action, name } };
     }
     default:
-      // Not SQL as we know it: the server will say so.
+      // Unrecognized SQL. The server reports the error.
       return base;
   }
 }
@@ -208,7 +209,7 @@ function describePragma(base: Statement, tokens: readonly Token[]): Statement {
   };
 }
 
-/** The first word, or for a statement that starts with WITH the verb after its last table expression. */
+/** The first word of a statement. If that is WITH, the verb after the last common table expression. */
 function mainVerb(tokens: readonly Token[]): string {
   const first = tokens[0];
   if (first?.kind !== 'word') return isPunctuation(first, '(') ? 'SELECT' : '';
@@ -224,25 +225,25 @@ function mainVerb(tokens: readonly Token[]): string {
   return '';
 }
 
-/** Whether a schema statement says TEMP behind its verb, or names something in the schema of that name. */
+/** Whether a DDL statement has TEMP after its verb, or names an object in the `temp` schema. */
 function isAboutTempSchema(tokens: readonly Token[]): boolean {
   return tokens.some(
     (token, i) => isTemporary(token) && (i === 1 || isPunctuation(tokens[i + 1], '.')),
   );
 }
 
-/** As a keyword or as a name, which SQLite takes in single quotes as well. */
+/** Matches the keyword and the name. SQLite also accepts the name in single quotes. */
 function isTemporary({ kind, text }: Token): boolean {
   if (kind !== 'word' && kind !== 'quoted' && kind !== 'string') return false;
   return /^'?temp(?:orary)?'?$/i.test(text);
 }
 
-/** Whether `*` stands for columns somewhere (or multiplies: no harm in taking that for the same). */
+/** Whether the statement uses `*` to select columns. A multiplication also matches, which is harmless. */
 function selectsStar(tokens: readonly Token[]): boolean {
   return tokens.some((token, i) => isPunctuation(token, '*') && !isPunctuation(tokens[i - 1], '('));
 }
 
-/** By SQLite's numbering: `?` is one more than the largest so far, `?N` is N, each name counts once. */
+/** Follows SQLite's numbering: `?` is one more than the largest number so far, `?N` is N, and each name counts once. */
 function countParameters(tokens: readonly Token[]): number {
   let largest = 0;
   const names = new Set<string>();

@@ -1,4 +1,4 @@
-/** Statements that damage or kill a dqlite server, or only seem to work, and are therefore never sent (rule 5). */
+/** Statements that corrupt or crash a dqlite server, or only appear to work. The client never sends them (rule 5). */
 import { pragmaOf } from './pragma.js';
 import { isWord, type Token } from './sql-tokens.js';
 
@@ -6,7 +6,7 @@ const BREAKS_SNAPSHOTS = 'it would leave the data directory unable to start agai
 const CRASHES_SERVER = 'it would stop the database server';
 const NO_EFFECT = 'it has no effect on a replicated database';
 
-/** Pragmas that are refused when they are given a value. */
+/** Pragmas that are rejected when they set a value. */
 const UNSAFE_SETTERS: ReadonlyMap<string, string> = new Map([
   ['JOURNAL_MODE', CRASHES_SERVER],
   ['PAGE_SIZE', CRASHES_SERVER],
@@ -17,10 +17,10 @@ const UNSAFE_SETTERS: ReadonlyMap<string, string> = new Map([
   ['AUTO_VACUUM', NO_EFFECT],
 ]);
 
-/** Values of `cache_spill` that leave it off, as every connection needs it (rule 3). */
+/** The values of `cache_spill` that keep it off, as every connection requires (rule 3). */
 const OFF = /^(?:0|off|no|false)\b/i;
 
-/** Why the statement must not be sent, as parameters of STATEMENT_REFUSED; undefined when it may. */
+/** Returns the parameters of a STATEMENT_REFUSED error if the statement is unsafe, and otherwise undefined. */
 export function findUnsafe(
   tokens: readonly Token[],
 ): { statement: string; reason: string } | undefined {

@@ -4,7 +4,7 @@ import { shortenColumnNames, columnAliases } from './column-names.js';
 
 const LONG = 'x'.repeat(3000);
 
-describe('the names of a result', () => {
+describe('column names', () => {
   it.each([
     ['SELECT a AS b, f(c, d) AS "E ""f""" FROM t', ['b', 'E "f"']],
     ['WITH t AS (SELECT 1) SELECT a IS DISTINCT FROM b AS c UNION SELECT d', ['c']],
@@ -16,7 +16,7 @@ describe('the names of a result', () => {
     expect(columnAliases(sql)).toEqual(names);
   });
 
-  it('are replaced when they are long, in queries alone', () => {
+  it('are shortened if they are long, and only in queries', () => {
     const select = `SELECT 1 AS a${LONG}, 2 AS b${LONG}`;
     expect(shortenColumnNames(new BoundStatement(`/* a comment */ ${select};`))).toEqual({
       sql: `WITH "wide result"(c0,c1) AS (\n${select}\n) SELECT c0,c1 FROM "wide result"`,

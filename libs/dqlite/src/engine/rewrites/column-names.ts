@@ -1,17 +1,17 @@
 /**
- * Reads results whose column names are too long for dqlite, which sends them in front of each part of a result and has
- * room for 4 KB. TypeORM's names are long: a few joined entities reach that.
+ * Makes it possible to read results whose column names are too long for dqlite. The server sends the names before each
+ * part of a result, and has 4 KB for them. TypeORM's aliases are long, so a few joined entities reach that limit.
  */
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 import { BoundStatement } from './bound-statement.js';
 
-/** Bytes of a part before its rows; with as many or more, a server never gets to the rows (rule 12). */
+/** If the header of a part is this large or larger, the server never sends any rows (rule 12). */
 const HEADER_LIMIT = 4096;
 const HEADER_START = 16;
 const WORD = 8;
-/** No application has a table of this name, which the statement in it could mean. */
+/** The name of the wrapping CTE, chosen so that it does not shadow an application table. */
 const RESULT = '"wide result"';
-/** What may follow the columns of a SELECT. */
+/** The keywords that can end the column list of a SELECT. */
 const COLUMNS_END = /^(?:FROM|WHERE|GROUP|HAVING|WINDOW|ORDER|LIMIT|UNION|INTERSECT|EXCEPT)$/;
 
 /**
@@ -38,7 +38,7 @@ function headerBytes(names: readonly string[]): number {
   );
 }
 
-/** The names of a query's columns, if each has one by AS. */
+/** The column names of a query, or undefined unless every column has an `AS` alias. */
 export function columnAliases(sql: string): readonly string[] | undefined {
   const names: string[] = [];
   let depth = 0;

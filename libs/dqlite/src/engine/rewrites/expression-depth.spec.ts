@@ -4,7 +4,7 @@ import { SqliteEngine } from '../sqlite/sqlite-engine.js';
 import { limitExpressionDepth } from './expression-depth.js';
 
 describe('long chains of OR and AND', () => {
-  it('are grouped, and the groups again', () => {
+  it('are grouped recursively', () => {
     expect(limitExpressionDepth('SELECT 1 WHERE a OR b OR c OR d OR e', 2)).toBe(
       'SELECT 1 WHERE ((a OR b) OR (c OR d)) OR ((e))',
     );
@@ -39,7 +39,7 @@ describe('long chains of OR and AND', () => {
       "INSERT INTO t (a) VALUES ('a OR b OR c') ON CONFLICT (a) WHERE a OR b OR c DO UPDATE SET a = 1 WHERE a OR b OR c",
       "INSERT INTO t (a) VALUES ('a OR b OR c') ON CONFLICT (a) WHERE (a OR b) OR (c) DO UPDATE SET a = 1 WHERE (a OR b) OR (c)",
     ],
-  ])('are found wherever they stand: %s', (sql, grouped) => {
+  ])('are found in any position: %s', (sql, grouped) => {
     expect(limitExpressionDepth(sql, 2)).toBe(grouped);
   });
 

@@ -1,21 +1,21 @@
 /**
- * Writes long chains of OR and AND as chains of short ones.
+ * Parenthesizes long chains of OR and AND, to limit the depth of the expression tree.
  *
- * SQLite reads `a OR b OR c` as `(a OR b) OR c`, and refuses what is more than 1000 deep: to remove a thousand entities is
- * one such chain in TypeORM. Parentheses around a part of it change neither the value nor the way SQLite finds the rows.
+ * SQLite parses `a OR b OR c` as `(a OR b) OR c`, and rejects expressions deeper than 1000. TypeORM generates such a
+ * chain to remove a thousand entities. The parentheses change neither the value nor the query plan.
  */
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 
-/** Operands that are left side by side. */
+/** The maximum number of operands in a chain. */
 const MAX_CHAIN_LENGTH = 100;
 
-/** Behind these, and behind most punctuation, SQLite expects an operand, and takes most keywords for names. */
+/** After these keywords, and after most punctuation, SQLite expects an operand and treats most keywords as names. */
 const OPERAND_FOLLOWS =
   /^(?:AND|OR|NOT|IS|IN|LIKE|GLOB|REGEXP|MATCH|ESCAPE|BETWEEN|FROM|COLLATE|CASE|WHEN|THEN|ELSE|WHERE|HAVING|ON)$/;
 const EXPRESSION_FOLLOWS = /^(?:WHERE|HAVING|ON|WHEN|THEN|ELSE)$/;
 const EXPRESSION_ENDS =
   /^(?:WHERE|HAVING|ON|WHEN|THEN|ELSE|GROUP|WINDOW|ORDER|LIMIT|OFFSET|UNION|INTERSECT|EXCEPT|RETURNING|DO|AS|LEFT|RIGHT|FULL|INNER|CROSS|NATURAL|JOIN)$/;
-/** First words between parentheses that hold more than expressions. */
+/** If a parenthesis starts with one of these words, it contains more than expressions. */
 const NO_EXPRESSION = /^(?:SELECT|VALUES|WITH|DISTINCT|PARTITION|ORDER|ROWS|RANGE|GROUPS)$/;
 
 interface Span {
@@ -23,19 +23,19 @@ interface Span {
   readonly end: number;
 }
 
-/** What has been read of an expression. */
+/** The parser state for one expression. */
 interface Expression {
-  /** The operands of OR that are complete. */
+  /** The completed operands of OR. */
   readonly alternatives: Span[];
-  /** The operands of AND that are complete, within the operand of OR that is being read. */
+  /** The completed operands of AND, within the current operand of OR. */
   conditions: Span[];
-  /** Where the operand that is being read starts. */
+  /** Where the current operand starts. */
   start: number | undefined;
   /** Whether the next AND belongs to a BETWEEN. */
   isRange: boolean;
 }
 
-/** @param length how long a chain may be; a text without a longer one is returned as it is */
+/** @param length the maximum chain length. SQL without a longer chain is returned unchanged. */
 export function limitExpressionDepth(sql: string, length = MAX_CHAIN_LENGTH): string {
   if (!hasOperators(sql, length)) return sql;
   const reader = new ChainReader(length);
@@ -43,7 +43,7 @@ export function limitExpressionDepth(sql: string, length = MAX_CHAIN_LENGTH): st
   return withParentheses(sql, reader.end());
 }
 
-/** Whether the words for `count` operators are there, at least. */
+/** A fast check for at least `count` occurrences of the words AND and OR. */
 function hasOperators(sql: string, count: number): boolean {
   const operators = /\b(?:and|or)\b/gi;
   for (let found = 0; found < count; found += 1) if (!operators.test(sql)) return false;
@@ -51,9 +51,12 @@ function hasOperators(sql: string, count: number): boolean {
 }
 
 class ChainReader {
-  /** The parts of chains that are to stand between parentheses. */
+  /** The spans to parenthesize. */
   private readonly groups: Span[] = [];
-  /** The statement, and each parenthesis and CASE that is open in it; undefined where no expression stands. */
+  /**
+   * A stack with one entry for the statement, and one for each open parenthesis or CASE. An entry is undefined outside
+   * an expression.
+   */
   private readonly open: (Expression | undefined)[] = [undefined];
   private previous: Token | undefined;
 

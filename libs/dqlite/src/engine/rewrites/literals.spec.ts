@@ -20,7 +20,7 @@ describe('literals', () => {
   beforeAll(() => engine.open());
   afterAll(() => engine.close());
 
-  it('mean the value that they replace, bit for bit and of the same type', async () => {
+  it('evaluate to the value that they replace, with the same bits and type', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(value, { minLength: 1, maxLength: 20 }), async (values) => {
         const sql = `VALUES ${values.map(() => '(?)').join(', ')}`;
@@ -33,7 +33,7 @@ describe('literals', () => {
     );
   });
 
-  it('stay floats where the number is beyond the exact integers', async () => {
+  it('stay floats for numbers beyond the safe integer range', async () => {
     const { sql } = inlineParameters(
       'SELECT typeof(?), typeof(?)',
       [2 ** 53, -(2 ** 53)],
@@ -42,24 +42,24 @@ describe('literals', () => {
     expect((await engine.run(sql)).rows).toEqual([['real', 'real']]);
   });
 
-  it('do not run into their neighbours', () => {
+  it('do not merge with adjacent tokens', () => {
     const { sql } = inlineParameters('SELECT 1-?, x=?AND y', [-1, 2], () => true);
     expect(sql).toBe('SELECT 1- (-1) , x= 2 AND y');
   });
 
-  it('leave markers in strings, names and comments alone', () => {
+  it('do not replace question marks in strings, names and comments', () => {
     const text = `SELECT '?', "a?", [b?] /* ? */, ? -- ?`;
     expect(inlineParameters(text, [7], () => true).sql).toBe(
       `SELECT '?', "a?", [b?] /* ? */,  7  -- ?`,
     );
   });
 
-  it('follow numbers and names as SQLite does', () => {
+  it("follow SQLite's rules for numbered and named parameters", () => {
     const bound = inlineParameters('SELECT ?2, ?, :a, ?1, :a', [1, 2, 3, 4], (_, i) => i === 1);
     expect(bound).toEqual({ sql: 'SELECT  2 , ?, ?, ?, ?2', parameters: [3, 4, 1] });
   });
 
-  it('keep what is long bound, as long as there is room', () => {
+  it('replace short values first, so that long ones stay bound', () => {
     const blob = Buffer.alloc(1000);
     const values: SqlParameter[] = [1, blob, 2, 'a long text', 3];
     const bound = limitParameters('VALUES (?), (?), (?), (?), (?)', values, 2);
@@ -70,7 +70,7 @@ describe('literals', () => {
   });
 });
 
-/** How a value comes back: integers beyond 2^53 as bigint, all others as number. */
+/** The type in which a value is read back: a bigint for integers beyond 2^53, and a number for other integers. */
 function asRead(written: SqlParameter): unknown {
   if (typeof written !== 'bigint') return written === 0 ? 0 : written;
   const number = Number(written);

@@ -1,4 +1,4 @@
-/** Writes parameter values into the statement, for those that a server or a binding cannot take as parameters. */
+/** Writes parameter values into the SQL as literals, for values that a server or a driver cannot bind. */
 import type { SqlStatement } from '../../client/connection/sequence.js';
 import { StoredReal, StoredText, type SqlParameter } from '../../values.js';
 import { findPlaceholders } from './placeholders.js';
@@ -6,7 +6,7 @@ import { findPlaceholders } from './placeholders.js';
 const TWO_53 = 2 ** 53;
 
 /**
- * Replaces the markers of the parameters chosen by `inline` by literals of exactly the same value and type.
+ * Replaces the placeholders of the parameters that `inline` selects with literals of exactly the same value and type.
  */
 export function inlineParameters(
   sql: string,
@@ -14,7 +14,7 @@ export function inlineParameters(
   inline: (value: SqlParameter, index: number) => boolean,
 ): SqlStatement {
   const bound: SqlParameter[] = [];
-  /** The number under which a parameter is bound now, for those that occur again. */
+  /** The new number of each parameter that stays bound, for placeholders that occur more than once. */
   const numbers = new Map<number, number>();
   let text = '';
   let copied = 0;
@@ -22,7 +22,7 @@ export function inlineParameters(
     const value = parameters[index] ?? null;
     text += sql.slice(copied, start);
     if (inline(value, index)) {
-      // Spaces, so that the literal cannot run into a neighbouring word or operator.
+      // The spaces keep the literal from merging with an adjacent word or operator.
       text += ` ${toLiteral(value)} `;
     } else if (numbers.has(index)) {
       text += `?${numbers.get(index)}`;
@@ -36,8 +36,8 @@ export function inlineParameters(
 }
 
 /**
- * Brings the number of bound parameters down to `limit` by writing the others into the statement: those whose
- * literals are cheapest first, so that blobs and long texts stay bound while there is room.
+ * Reduces the number of bound parameters to `limit` by inlining the rest. The shortest literals are inlined first, so
+ * that blobs and long strings stay bound if possible.
  */
 export function limitParameters(
   sql: string,
@@ -61,7 +61,7 @@ export function toLiteral(value: SqlParameter): string {
   if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`;
   if (value instanceof Date) return `'${value.toISOString()}'`;
   if (value instanceof StoredReal) return realLiteral(value.value);
-  // As its bytes: it may have a NUL, where a text in a statement ends.
+  // Written as bytes, because the text may contain NUL, which would terminate the statement.
   if (value instanceof StoredText) return `CAST(${blobLiteral(value.bytes)} AS TEXT)`;
   return blobLiteral(value);
 }
@@ -94,7 +94,7 @@ function numberLiteral(value: number): string {
   return exactProduct(value);
 }
 
-/** `value` as an integer of at most 53 bits times or by powers of two, each step of which is exact. */
+/** Writes `value` as an integer of at most 53 bits, multiplied or divided by powers of two. Every step is exact. */
 function exactProduct(value: number): string {
   let mantissa = value;
   let exponent = 0;

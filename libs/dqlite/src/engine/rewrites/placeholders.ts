@@ -1,7 +1,7 @@
-/** Finds the parameter markers of a statement, numbered as SQLite numbers them. */
+/** Finds the parameter placeholders in a statement, and numbers them as SQLite does. */
 import { tokens } from '../../client/sql/sql-tokens.js';
 
-/** A marker in the text, and which parameter (from 0) SQLite would bind to it. */
+/** The position of a placeholder, and the zero-based index of the parameter that SQLite binds to it. */
 export interface Placeholder {
   readonly start: number;
   readonly end: number;
@@ -9,8 +9,8 @@ export interface Placeholder {
 }
 
 /**
- * The markers in order of appearance: `?` is one more than the largest so far, `?7` is the seventh,
- * a name is a new number at its first appearance.
+ * The placeholders in order of appearance. `?` is one more than the largest number so far, `?7` is the seventh
+ * parameter, and a name gets a new number when it first appears.
  */
 export function findPlaceholders(sql: string): Placeholder[] {
   const found: Placeholder[] = [];

@@ -1,15 +1,15 @@
-/** The few functions of the npm package sqlite3 that the engine uses, loaded when needed, with types of our own. */
+/** Loads the sqlite3 npm package on demand, and declares types for the few functions that the engine uses. */
 import { DqliteError } from '../../errors/index.js';
 import type { SqlParameter, SqlValue } from '../../values.js';
 
-/** An error of sqlite3: `errno` is the primary result code of SQLite. */
+/** A sqlite3 error. `errno` is SQLite's primary result code. */
 export interface Sqlite3Error extends Error {
   readonly errno?: number;
 }
 
 export type Sqlite3Row = Record<string, Exclude<SqlValue, bigint | boolean | Date>>;
 
-/** What `run` reports, as `this` of its callback. */
+/** The `this` value of the `run` callback. */
 export interface Sqlite3RunResult {
   readonly lastID: number;
   readonly changes: number;
@@ -49,17 +49,17 @@ export interface Sqlite3Binding {
 }
 
 /**
- * Typed as any text, so that this compiles where the package is not installed.
+ * Typed as `string`, so that this file compiles if the package is not installed.
  *
- * Our package.json does not name it: npm installs an optional peer that an application has for its tests in production,
- * too, where it would be compiled for nothing.
+ * Our package.json does not list it as an optional peer. If an application had it only for tests, npm would then also
+ * install and compile it in production.
  */
 const PACKAGE: string = 'sqlite3';
 
 /**
- * Loads the npm package sqlite3, which the application has installed.
+ * Loads the sqlite3 npm package, which the application must install.
  *
- * @throws DqliteError `LIBRARY_MISSING` when it is not installed or was not compiled for this Node.js
+ * @throws DqliteError `SQLITE3_MISSING` if it is not installed or was not compiled for this version of Node.js
  */
 export async function loadSqlite3(
   load: () => Promise<unknown> = () => import(PACKAGE),

@@ -1,4 +1,4 @@
-/** Reads integers beyond 2^53 exactly, which sqlite3 itself returns as rounded numbers. */
+/** Reads integers beyond 2^53 exactly. sqlite3 returns them as rounded numbers. */
 import type { SqlValue } from '../../values.js';
 import type { SqlRow } from '../engine.js';
 import type { Sqlite3Row } from './binding.js';
@@ -23,10 +23,10 @@ const RETURNS_COLUMNS = new RegExp(
 );
 
 /**
- * The same write with such columns in its RETURNING clause.
+ * Adds the extra columns of {@link withExactIntegers} to the RETURNING clause of a write.
  *
- * @param columns names of its result
- * @returns undefined where it returns more than columns of its table, whose names say nothing then
+ * @param columns the names of its result columns
+ * @returns undefined if the clause has an expression or an alias, because the result names are then not table columns
  */
 export function returningExactIntegers(
   sql: string,
@@ -36,7 +36,10 @@ export function returningExactIntegers(
   return [sql.replace(/(?:\s|;)+$/, ''), ...digitsOf(columns)].join(', ');
 }
 
-/** The same query with a second column per column that holds the digits of an integer beyond 2^53, or NULL. */
+/**
+ * Wraps a query to add an extra column for each column. It holds the digits of an integer beyond 2^53, and otherwise
+ * NULL.
+ */
 export function withExactIntegers(sql: string, columns: readonly string[]): string {
   const all = [...columns.map(quote), ...digitsOf(columns)].join(', ');
   return `SELECT ${all} FROM (${sql.replace(/(?:\s|;)+$/, '')}\n)`;
@@ -52,7 +55,7 @@ function digitsOf(columns: readonly string[]): string[] {
   });
 }
 
-/** A row of {@link withExactIntegers} as a row of the query itself. */
+/** Converts a row of {@link withExactIntegers} into a row of the original query. */
 export function toExactRow(row: Sqlite3Row, columns: readonly string[]): SqlRow {
   const exact: Record<string, SqlValue> = {};
   for (const name of columns) {

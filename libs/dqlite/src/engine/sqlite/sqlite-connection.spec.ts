@@ -1,4 +1,4 @@
-/** Statements that are given to one connection in parallel. */
+/** Concurrent statements on one connection. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const ENDLESS =
 const ENDLESS_WRITE =
   'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) INSERT INTO u SELECT max(i) FROM n';
 
-describe('parallel statements on one SqliteConnection', () => {
+describe('concurrent statements on one SqliteConnection', () => {
   let directory: string;
   let engine: SqliteEngine;
   let connection: SqliteConnection;
@@ -31,7 +31,7 @@ describe('parallel statements on one SqliteConnection', () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  /** The outcome of each: `done`, or the code of its error. */
+  /** The outcome of each statement: `done`, or its error code. */
   async function outcomesOf(parallel: readonly Promise<unknown>[]): Promise<unknown[]> {
     const settled = await Promise.allSettled(parallel);
     return settled.map((it) => (it.status === 'fulfilled' ? 'done' : it.reason.code));
@@ -42,7 +42,7 @@ describe('parallel statements on one SqliteConnection', () => {
     return rows.map(([value]) => value);
   }
 
-  it('keeps what succeeded beside a RETURNING that failed', async () => {
+  it('keeps a successful write when a concurrent RETURNING fails', async () => {
     await connection.begin('immediate');
     const outcomes = await outcomesOf([
       connection.run('INSERT INTO t VALUES (1) RETURNING x'),
@@ -53,7 +53,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([7]);
   });
 
-  it('keeps apart two RETURNINGs of which one fails', async () => {
+  it('isolates concurrent RETURNING statements when some fail', async () => {
     await connection.begin('immediate');
     const outcomes = await outcomesOf([
       connection.run('INSERT INTO t VALUES (1) RETURNING x'),
@@ -66,7 +66,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('t')).toEqual([1, 2, 3]);
   });
 
-  it('keeps apart RETURNING and other statements outside of a transaction', async () => {
+  it('isolates RETURNING from other statements outside a transaction', async () => {
     const outcomes = await outcomesOf([
       connection.run('INSERT INTO t VALUES (1) RETURNING x'),
       connection.run('INSERT INTO u VALUES (7)'),
@@ -76,7 +76,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect([await valuesOf('t'), await valuesOf('u')]).toEqual([[1, 2], [7]]);
   });
 
-  it('runs nothing behind a statement that ended the transaction', async () => {
+  it('runs nothing after a statement that aborted the transaction', async () => {
     await connection.begin('immediate');
     const outcomes = await outcomesOf([
       connection.run('INSERT OR ROLLBACK INTO t VALUES (1)'),
@@ -94,7 +94,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([]);
   });
 
-  it('runs nothing behind a write that was interrupted, also with a stream open', async () => {
+  it('runs nothing after an interrupted write, even with a stream open', async () => {
     await connection.run('INSERT INTO u VALUES (1), (2), (3)');
     await connection.begin('immediate');
     const stream = connection.stream('SELECT x FROM u ORDER BY x');
@@ -113,7 +113,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([1, 2, 3, 9]);
   });
 
-  it('leaves no row of a group of which one failed and which was rolled back', async () => {
+  it('leaves no rows after one of several statements fails and the transaction is rolled back', async () => {
     await connection.begin('immediate');
     const statements = [
       connection.run('INSERT INTO u VALUES (1)'),
@@ -138,7 +138,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([5]);
   });
 
-  it('gives up a statement whose time is over before its turn, and keeps the transaction', async () => {
+  it('rejects a statement that times out in the queue, and keeps the transaction', async () => {
     await connection.begin('immediate');
     const controller = new AbortController();
     const running = connection.run(ENDLESS, [], { signal: controller.signal });
@@ -190,7 +190,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([2]);
   });
 
-  it('ends a stream that is open when it is given back', async () => {
+  it('closes an open stream when the connection is released', async () => {
     await connection.run('INSERT INTO t VALUES (2), (3)');
     const stream = connection.stream('SELECT x FROM t ORDER BY x');
     await stream.next();
@@ -198,7 +198,7 @@ describe('parallel statements on one SqliteConnection', () => {
     await expect(stream.next()).rejects.toMatchObject({ code: 'CLOSED' });
   });
 
-  it('streams what was written by a statement given before', async () => {
+  it('streams the rows that an earlier statement wrote', async () => {
     await connection.begin('immediate');
     const writing = connection.run('INSERT INTO u VALUES (1)');
     const streamed = await connection.stream('SELECT x FROM u').next();
@@ -207,7 +207,7 @@ describe('parallel statements on one SqliteConnection', () => {
     await connection.release();
   });
 
-  it('gives the connection back behind what was given before, once', async () => {
+  it('releases the connection once, after the statements that are already queued', async () => {
     await connection.begin('immediate');
     const running = connection.run('INSERT INTO u VALUES (1)');
     const releases = [connection.release(), connection.release()];
@@ -223,7 +223,7 @@ describe('parallel statements on one SqliteConnection', () => {
     await engine.run('INSERT INTO u VALUES (3)');
   });
 
-  it('leaves no transaction behind when it is given back while one begins', async () => {
+  it('leaves no open transaction when it is released during BEGIN', async () => {
     const other = await engine.acquire();
     await other.begin('immediate');
     const beginning = connection.begin('immediate');
@@ -235,7 +235,7 @@ describe('parallel statements on one SqliteConnection', () => {
     expect(await valuesOf('u')).toEqual([1]);
   });
 
-  it('ends all that run or wait when the engine is closed', async () => {
+  it('aborts running and waiting statements when the engine is closed', async () => {
     await connection.begin('immediate');
     const outcomes = outcomesOf([
       connection.run(ENDLESS),

@@ -1,4 +1,7 @@
-/** A connection of the embedded engine in the hands of one caller: transactions, and the write ticket while one writes. */
+/**
+ * A connection of the embedded engine that one caller uses exclusively. It manages transactions, and holds the write
+ * lock during writes.
+ */
 import {
   hasSeveralWrites,
   inSavepoint,
@@ -23,14 +26,14 @@ import { BoundStatement } from '../rewrites/bound-statement.js';
 import { failCommit, isOutsideTransaction, isWithinTransaction } from './sqlite-errors.js';
 import type { SqliteHandle } from './sqlite-handle.js';
 
-/** What the engine gives along with a handle. */
+/** A handle that is checked out of the engine's pool. */
 export interface SqliteLease {
   readonly handle: SqliteHandle;
-  /** The write ticket of the database. */
+  /** The database's write lock. */
   readonly writeLock: FifoLock;
-  /** Whether the holder has the ticket for the whole lease. */
+  /** Whether the write lock is held for the whole lease. */
   readonly holdsWriteLock: boolean;
-  /** Takes the handle back; `broken` when it must not be used again. */
+  /** Returns the handle to the pool. If `broken` is true, the handle is closed instead of reused. */
   returnToPool(broken: boolean): Promise<void>;
 }
 
@@ -40,8 +43,8 @@ const COMMIT = new BoundStatement('COMMIT');
 const ROLLBACK = new BoundStatement('ROLLBACK');
 const NO_RESULT: SqlResult = { columns: [], rows: [], rowsAffected: 0, lastInsertId: 0 };
 /**
- * A rollback waits for the statements given before it, each of which has a deadline. Milliseconds, more than the
- * longest that the library sets itself: the 10 minutes of a migration.
+ * A rollback waits for the statements queued before it, which each have a timeout. This exceeds the longest timeout
+ * that the library sets itself, 10 minutes for a migration.
  */
 const ROLLBACK_WAIT_MS = 900_000;
 
@@ -51,13 +54,13 @@ export class SqliteConnection implements SqlConnection {
   private releasing: Promise<void> | undefined;
   /** Whether settings, temporary tables or an unknown state were left on the connection. */
   private tainted = false;
-  /** Whether a transaction of this connection has the ticket. */
+  /** Whether a transaction on this connection has acquired the write lock. */
   private acquiredWriteLock = false;
-  /** One statement, with what belongs to it, or one row of a stream at a time. */
+  /** Serializes the use of the connection: one statement with its helper statements, or one row of a stream. */
   private readonly statementLock = new FifoLock('A statement');
-  /** How many transactions were rolled back: what was given before one of these must not run after it. */
+  /** Counts rollbacks. A statement that was issued before a rollback must not run after it. */
   private rollbacks = 0;
-  /** Those that were not read to their end. */
+  /** The streams that are still open. */
   private readonly streams = new Set<AsyncGenerator<SqlRow, void, undefined>>();
 
   constructor(private readonly lease: SqliteLease) {}
@@ -89,7 +92,7 @@ export class SqliteConnection implements SqlConnection {
     return NO_RESULT;
   }
 
-  /** Between two rows, other statements may have the connection, also those of the loop that reads. */
+  /** Other statements can use the connection between two rows, including statements from the consumer's loop. */
   async *stream(
     sql: string,
     parameters: readonly SqlParameter[] = [],
@@ -120,13 +123,13 @@ export class SqliteConnection implements SqlConnection {
     await this.withinTransaction(options, (remaining) => this.commitNow(remaining));
   }
 
-  /** Not cancellable: an open transaction holds the ticket. */
+  /** Cannot be canceled, because an open transaction holds the write lock. */
   async rollback(): Promise<void> {
     if (this.released) return;
     await this.withStatementLock({ deadlineMs: ROLLBACK_WAIT_MS }, () => this.rollbackNow());
   }
 
-  /** Behind what was given before; what is given later is refused. */
+  /** Runs after the statements that are already queued. Later statements are rejected. */
   release(error?: Error): Promise<void> {
     this.releasing ??= this.releaseNow(error !== undefined);
     return this.releasing;
@@ -152,7 +155,7 @@ export class SqliteConnection implements SqlConnection {
     }
   }
 
-  /** Runs what belongs together while no other statement can come in between. */
+  /** Runs `use` with exclusive access to the connection. */
   private async withStatementLock<T>(
     options: SqlCallOptions,
     use: (remaining: SqlCallOptions) => Promise<T>,
@@ -161,9 +164,9 @@ export class SqliteConnection implements SqlConnection {
   }
 
   /**
-   * As {@link withStatementLock}, for what must not run once the transaction in which it was given was rolled back.
+   * Like {@link withStatementLock}, but rejects if the current transaction is rolled back during the wait.
    *
-   * @param rollbacks how many there had been when it was given
+   * @param rollbacks the rollback count when the statement was issued
    */
   private async withinTransaction<T>(
     options: SqlCallOptions,
@@ -178,7 +181,7 @@ export class SqliteConnection implements SqlConnection {
     });
   }
 
-  /** Waits for a lock; what happens while it is held has the time that is left. */
+  /** Waits for `lock`, then calls `use` with the remaining timeout. */
   private async withLock<T>(
     lock: FifoLock,
     options: SqlCallOptions,
@@ -237,7 +240,7 @@ export class SqliteConnection implements SqlConnection {
     );
   }
 
-  /** @returns whether the transaction may still be open; the connection is then not used again */
+  /** @returns whether the transaction may still be open, in which case the connection is not reused */
   private noteFailedRollback(error: unknown): boolean {
     if (isOutsideTransaction(error)) return false;
     this.state = 'ended';
@@ -250,7 +253,7 @@ export class SqliteConnection implements SqlConnection {
     if (this.state === 'open') {
       throw new DqliteError('MISUSE', {
         what: 'BEGIN',
-        reason: 'the connection is in a transaction already; nested ones are savepoints',
+        reason: 'the connection is in a transaction already; use a savepoint to nest transactions',
       });
     }
     const deadline = this.deadlineOf(options);
@@ -277,7 +280,7 @@ export class SqliteConnection implements SqlConnection {
     this.releaseWriteLock();
   }
 
-  /** When it fails, the transaction may still be open: the connection keeps the ticket, and is not used again. */
+  /** If this fails, the transaction may still be open. The connection then keeps the write lock, and is not reused. */
   private async rollbackNow(): Promise<void> {
     if (this.state === 'idle') return;
     this.rollbacks += 1;
@@ -291,7 +294,7 @@ export class SqliteConnection implements SqlConnection {
     this.releaseWriteLock();
   }
 
-  /** An interrupt would last while one of them is open, and stop the rollback as well. */
+  /** An interrupt stays in effect while a stream is open, and would also interrupt the rollback. */
   private async endStreams(): Promise<void> {
     await Promise.all([...this.streams].map((rows) => rows.return()));
   }
@@ -306,9 +309,10 @@ export class SqliteConnection implements SqlConnection {
   }
 
   /**
-   * Some errors (an interrupted write, a full disk, `OR ROLLBACK`) end the transaction. What follows must
-   * then fail instead of being committed one by one. sqlite3 cannot be asked, but a second BEGIN can be tried.
-   * When that fails for another reason (an interrupt lasts while a stream is open), nobody knows: then it has ended.
+   * Some errors abort the transaction (an interrupted write, a full disk, `OR ROLLBACK`). Later statements must then
+   * fail instead of autocommitting. sqlite3 does not expose the transaction state, so this tries a second BEGIN. If
+   * that fails for another reason, such as an interrupt that lasts while a stream is open, the state is unknown and
+   * counts as aborted.
    */
   private async isStillOpen(): Promise<boolean> {
     try {
@@ -316,7 +320,7 @@ export class SqliteConnection implements SqlConnection {
     } catch (error) {
       return isWithinTransaction(error);
     }
-    // The rollback that the caller owes undoes this one as well, should it fail here.
+    // If this fails, the rollback that the caller still has to issue ends this transaction too.
     await this.lease.handle.run(ROLLBACK).catch(() => undefined);
     return false;
   }
@@ -333,7 +337,7 @@ export class SqliteConnection implements SqlConnection {
   }
 }
 
-/** The options of a call, with what is left of its time. */
+/** The options of a call, with the remaining time as their timeout. */
 function withRemainingTime(deadline: Deadline, options: SqlCallOptions): SqlCallOptions {
   return { ...options, deadlineMs: Math.max(0, Math.round(deadline.remainingMs)) };
 }

@@ -47,7 +47,7 @@ describe('SqliteEngine', () => {
     expect(() => failCommit(cause)).toThrow(expect.objectContaining({ code: 'OUTCOME_UNKNOWN' }));
   });
 
-  it('answers NOT_OPEN before it is opened and after it is closed', async () => {
+  it('rejects with NOT_OPEN before it is opened and after it is closed', async () => {
     const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
     const attempts = (): Promise<unknown>[] => [engine.run('SELECT 1'), engine.acquire()];
     for (const attempt of attempts()) {
@@ -81,7 +81,7 @@ describe('SqliteEngine', () => {
     expect(existsSync(`${file}-wal`)).toBe(false);
   });
 
-  it('reports a file that is no database, and can be opened when it is one', async () => {
+  it('rejects a file that is not a database, and opens once the file is removed', async () => {
     const file = join(directory, 'a.sqlite');
     await writeFile(file, 'this is certainly not a database file, but long enough to look');
     const engine = new SqliteEngine({ file });
@@ -95,7 +95,7 @@ describe('SqliteEngine', () => {
     const ENDLESS =
       'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n';
 
-    it('moves the write-ahead log into the database, whatever its connections do', async () => {
+    it('checkpoints the write-ahead log even if connections are busy', async () => {
       const file = join(directory, 'a.sqlite');
       const engine = new SqliteEngine({ file });
       await engine.open();
@@ -111,7 +111,7 @@ describe('SqliteEngine', () => {
       for (const outcome of outcomes) expect(await outcome).toMatchObject({ code: 'ABORTED' });
     });
 
-    it('ends what runs', async () => {
+    it('aborts running statements', async () => {
       const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
       await engine.open();
       const outcome = engine.run(ENDLESS).catch((error: unknown) => error);
@@ -120,7 +120,7 @@ describe('SqliteEngine', () => {
       expect(await outcome).toMatchObject({ code: 'ABORTED' });
     });
 
-    it('ends what waits for its connection to be opened', async () => {
+    it('aborts a statement whose connection is still opening', async () => {
       const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
       await engine.open();
       const outcome = engine.run(ENDLESS).catch((error: unknown) => error);
@@ -141,7 +141,7 @@ describe('SqliteEngine', () => {
     await engine.close();
   });
 
-  it('knows transactions that are controlled by statements', async () => {
+  it('tracks transactions that are controlled by SQL statements', async () => {
     const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
     await engine.open();
     await engine.run('CREATE TABLE t (x)');
@@ -165,7 +165,7 @@ describe('SqliteEngine', () => {
     await engine.close();
   });
 
-  it('undoes rather than rounds what RETURNING cannot return exactly', async () => {
+  it('rolls back a write if RETURNING cannot return its integers exactly', async () => {
     const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
     await engine.open();
     await engine.run('CREATE TABLE t (id INTEGER PRIMARY KEY)');
@@ -178,7 +178,7 @@ describe('SqliteEngine', () => {
     await engine.close();
   });
 
-  it('says what to install when sqlite3 is missing', async () => {
+  it('reports SQLITE3_MISSING if sqlite3 cannot be loaded', async () => {
     const missing = loadSqlite3(() => Promise.reject(new Error('Cannot find package')));
     await expect(missing).rejects.toMatchObject({ code: 'SQLITE3_MISSING' });
     await expect(loadSqlite3(() => Promise.resolve({}))).rejects.toMatchObject({

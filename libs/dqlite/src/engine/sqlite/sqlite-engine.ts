@@ -22,15 +22,18 @@ import { SqliteConnection } from './sqlite-connection.js';
 import { SqliteHandle } from './sqlite-handle.js';
 
 export interface SqliteEngineOptions {
-  /** Path of the database file; created with its folder when missing. `:memory:` is a temporary file, deleted on close. */
+  /**
+   * Path of the database file. The file and its folder are created if missing. `:memory:` uses a temporary file, which
+   * is deleted on close.
+   */
   readonly file: string;
-  /** Connections for readers and for those that keep one; writers have one more. Default 4. */
+  /** Number of connections for reads and leases. Writers use one additional connection. Default 4. */
   readonly poolSize?: number;
-  /** Milliseconds for a call that names no deadline. Default 20,000. */
+  /** Default timeout of a call, in milliseconds. Default 20,000. */
   readonly deadlineMs?: number;
 }
 
-/** Everything that exists while the database is open. */
+/** The state of an open database. */
 interface OpenDatabase {
   readonly binding: Sqlite3Binding;
   readonly file: string;
@@ -38,7 +41,6 @@ interface OpenDatabase {
   readonly slots: FifoLock;
   /** Reserved for calls that are `internal`. */
   readonly internalSlots: FifoLock;
-  /** The right to write. */
   readonly writeLock: FifoLock;
   /** All connections that are not closed yet. */
   readonly handles: Set<SqliteHandle>;
@@ -49,7 +51,9 @@ interface OpenDatabase {
   /** Settles when no connection is being closed. */
   closing: Promise<void>;
   isClosed: boolean;
-  /** The connection of whoever holds the ticket; not one of the pool's, so that a full pool never blocks a writer. */
+  /**
+   * The connection for the holder of the write lock. It is not part of the pool, so a full pool never blocks a writer.
+   */
   writer: SqliteHandle | undefined;
 }
 
@@ -71,7 +75,7 @@ export class SqliteEngine implements SqlEngine {
     return this.database !== undefined;
   }
 
-  /** One process writes to the file, so that nothing is ever busy or has to be repeated. */
+  /** Only one process writes to the file, so the database is never busy and nothing is retried. */
   get stats(): SqlEngineStats {
     const { database } = this;
     return {
@@ -140,7 +144,7 @@ export class SqliteEngine implements SqlEngine {
     database.internalSlots.close(closed);
     database.writeLock.close(closed);
     await Promise.all([...database.inUse].map((handle) => handle.abort()));
-    // Those see that it is closed, and close again.
+    // Connections that are still opening see `isClosed` and close themselves.
     await Promise.allSettled(database.opening);
     await Promise.all([...database.handles].map((handle) => closeHandle(database, handle)));
     if (database.temporary) await rm(database.temporary, { recursive: true, force: true });
@@ -257,8 +261,8 @@ export class SqliteEngine implements SqlEngine {
 }
 
 /**
- * Closes a connection after those that are being closed: the last one moves the write-ahead log into the database,
- * and of two at once none is the last.
+ * Closes connections one at a time. The last connection to close checkpoints the write-ahead log, and if two close
+ * concurrently, neither does.
  */
 function closeHandle(database: OpenDatabase, handle: SqliteHandle): Promise<void> {
   const close = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** Errors of sqlite3 as errors of this library, the same as dqlite gives for the same mistake. */
+/** Converts sqlite3 errors into the same errors that dqlite reports for the same problem. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { Sqlite3Error } from './binding.js';
@@ -12,7 +12,7 @@ const BUSY_SNAPSHOT = 517;
 const ALREADY_IN_TRANSACTION = 'cannot start a transaction within a transaction';
 const NOTHING_TO_ROLL_BACK = 'cannot rollback - no transaction is active';
 
-/** sqlite3 reports primary codes only; the text tells which constraint it was. */
+/** sqlite3 reports only primary codes, so the message has to identify the constraint. */
 const CONSTRAINT_CODES: readonly (readonly [text: string, code: number])[] = [
   ['UNIQUE constraint failed', 2067],
   ['FOREIGN KEY constraint failed', 787],

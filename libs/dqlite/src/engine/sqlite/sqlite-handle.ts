@@ -1,4 +1,4 @@
-/** One open sqlite3 database handle: single statements, one at a time, each with a limit that interrupts it. */
+/** One open sqlite3 database handle. It runs one statement at a time, and interrupts it on a timeout or an abort. */
 import { outcomeUnknown } from '../../client/connection/server-failure.js';
 import { Deadline } from '../../client/deadline.js';
 import { DqliteError } from '../../errors/index.js';
@@ -15,27 +15,27 @@ import {
 } from './exact-integers.js';
 import { fromSqlite3Error, isInterrupted } from './sqlite-errors.js';
 
-/** How long another process may hold the file before a statement fails with BUSY, milliseconds. */
+/** How long another process may lock the file before a statement fails with BUSY. */
 const BUSY_TIMEOUT_MS = 5_000;
-/** An interrupt only reaches a statement that has begun, so it is repeated until the statement ends. */
+/** An interrupt affects only a statement that has started, so it is repeated until the statement ends. */
 const INTERRUPT_EVERY_MS = 2;
 
 type Finish<T> = (error: Sqlite3Error | null, value?: T) => void;
 
-/** Statements given while another one runs wait their turn. */
+/** Concurrent statements are queued. */
 export class SqliteHandle {
   private last: Promise<unknown> = Promise.resolve();
-  /** Whether nothing may begin any more. */
+  /** Whether new statements are rejected. */
   private aborted = false;
 
   private constructor(
     private readonly db: Sqlite3Database,
     private readonly file: string,
-    /** Milliseconds for a call that names no deadline. */
+    /** Default timeout of a call, in milliseconds. */
     readonly deadlineMs: number,
   ) {}
 
-  /** Opens the file with write-ahead log and foreign keys, creating it when missing. */
+  /** Opens or creates the file, in WAL mode and with foreign keys enabled. */
   static async open(
     binding: Sqlite3Binding,
     file: string,
@@ -100,14 +100,14 @@ export class SqliteHandle {
     await new Promise<void>((resolve) => this.db.close(() => resolve()));
   }
 
-  /** Ends the running statement with an error, also those that are about to begin; then only {@link close} is left. */
+  /** Aborts the running statement and all queued ones. Only {@link close} may be called afterwards. */
   async abort(): Promise<void> {
     this.aborted = true;
     this.db.interrupt();
     const interrupting = setInterval(() => this.db.interrupt(), INTERRUPT_EVERY_MS);
     await this.last;
     clearInterval(interrupting);
-    // The interrupt lasts until another statement begins, and would keep the write-ahead log from being moved.
+    // The interrupt stays in effect until another statement starts, and would prevent the final checkpoint.
     await new Promise<void>((resolve) => this.db.all('SELECT 1', [], () => resolve()));
   }
 
@@ -125,7 +125,10 @@ export class SqliteHandle {
     return { columns: [], rows: [], rowsAffected: changes, lastInsertId };
   }
 
-  /** Ignores the caller's limits, and never claims that nothing happened: the write may be committed already. */
+  /**
+   * Ignores the caller's timeout and signal, and fails only with an unknown outcome, because the write may already be
+   * committed.
+   */
   private async exactLastInsertId(): Promise<bigint> {
     try {
       const [row] = await this.rows(
@@ -150,7 +153,10 @@ export class SqliteHandle {
     return (await this.rows(exact, options)).map((row) => toExactRow(row, columns));
   }
 
-  /** A write whose result sqlite3 has rounded is undone, and repeated so that it says the digits. */
+  /**
+   * If sqlite3 may have rounded the result of a write, the write is rolled back and run again in a form that returns
+   * exact digits.
+   */
   private async returningRows(
     statement: BoundStatement,
     options: SqlCallOptions,
@@ -219,7 +225,7 @@ export class SqliteHandle {
     }
   }
 
-  /** Runs one call of the binding in turn; when the limit ends it, it is interrupted and its own outcome awaited. */
+  /** Queues one sqlite3 call. On a timeout or an abort, it interrupts the call and still waits for its outcome. */
   private call<T>(options: SqlCallOptions, start: (finish: Finish<T>) => void): Promise<T> {
     const deadline = new Deadline(options, this.deadlineMs);
     const result = this.last.then(() => this.callWithDeadline(deadline, start));
@@ -228,7 +234,8 @@ export class SqliteHandle {
   }
 
   private callWithDeadline<T>(deadline: Deadline, start: (finish: Finish<T>) => void): Promise<T> {
-    // What would be interrupted at once is not started: an interrupted write ends its transaction.
+    // Do not start a statement that would be interrupted immediately, because an interrupted write aborts its
+    // transaction.
     deadline.check('A statement');
     if (this.aborted) throw new DqliteError('ABORTED', { what: 'A statement' });
     return new Promise<T>((resolve, reject) => {
@@ -248,7 +255,8 @@ export class SqliteHandle {
             deadlineError ?? new DqliteError('ABORTED', { what: 'A statement' }, { cause: error }),
           );
         } else if (error) reject(fromSqlite3Error(error, this.file));
-        else reject(new DqliteError('MISUSE', { what: 'sqlite3', reason: 'it gave no result' }));
+        else
+          reject(new DqliteError('MISUSE', { what: 'sqlite3', reason: 'it returned no result' }));
       });
     });
   }

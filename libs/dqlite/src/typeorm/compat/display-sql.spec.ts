@@ -3,8 +3,8 @@ import { parameterizedSql, displaySql } from './display-sql.js';
 
 const unchanged = (sql: string): string => sql;
 
-describe('the text of a query builder', () => {
-  it('is shown as TypeORM writes it, and sent with a parameter for every value', () => {
+describe('the SQL of a query builder', () => {
+  it('is displayed as TypeORM writes it, and sent with a parameter for every value', () => {
     const sql = 'a = :a AND b = :b AND c > :c AND d IN (:...d) AND e = :e AND f = :unknown';
     const at = new Date('2026-01-02T03:04:05.678Z');
     const given = { a: 1.5, b: true, c: at, d: [1, 'x'], e: () => 'upper(g)' };
@@ -19,7 +19,7 @@ describe('the text of a query builder', () => {
     });
   });
 
-  it('is sent as somebody has changed it', () => {
+  it('is sent as given if the caller has changed the SQL or the values', () => {
     const [display, values] = displaySql('SELECT :a, :b', { a: 1, b: 'x' }, unchanged);
     const limited = `${display} LIMIT 1`;
     expect(parameterizedSql(limited, values)).toEqual({ sql: limited, values });
@@ -27,7 +27,7 @@ describe('the text of a query builder', () => {
     expect(parameterizedSql(display, values)).toEqual({ sql: 'SELECT 1, ?', values: ['y'] });
   });
 
-  it('may be sent with other SQL in it than is shown', () => {
+  it('can be adjusted for sending without changing the displayed form', () => {
     const [display, values] = displaySql('SET x = NOW, y = :y', { y: 2 }, (sql) =>
       sql.replace('NOW', "'today'"),
     );

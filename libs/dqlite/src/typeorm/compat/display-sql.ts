@@ -1,6 +1,6 @@
 /**
- * Statements of query builders have two texts: the one that TypeORM shows, with its numbers written into it, and the one
- * that is sent, with parameters in their place. That is the same for all values, and is prepared once.
+ * A query builder's statement has two forms. The display form is what TypeORM logs and returns, with numbers written
+ * into the SQL. The parameterized form is what is sent. It is the same for all values, so it is prepared only once.
  */
 import type { ObjectLiteral } from 'typeorm';
 import { formatUtc } from '../parameters.js';
@@ -10,20 +10,21 @@ interface Query {
   readonly values: readonly unknown[];
 }
 
-/** By the array of parameters that TypeORM has been given, and passes on with the text. */
+/** Keyed by the parameter array, because TypeORM passes that array to the query runner along with the display SQL. */
 const queries = new WeakMap<
   readonly unknown[],
   { readonly display: Query; readonly parameterized: Query }
 >();
 
-/** How a query builder names a parameter; with dots, it stands for each value of a list. */
+/** A named parameter in a query builder. With three dots, it expands to every value of a list. */
 const NAMED = /:(\.\.\.)?([A-Za-z0-9_.]+)/g;
 
 /**
- * Replaces the names of parameters as TypeORM's SQLite drivers do.
+ * Replaces named parameters as TypeORM's SQLite drivers do, and records the parameterized form for {@link
+ * parameterizedSql}.
  *
- * @param adjust what to send instead of `sql`, with the same names in it
- * @returns the text that TypeORM shows, and its parameters
+ * @param adjust returns the SQL to send instead of `sql`, with the same named parameters
+ * @returns the display SQL and its parameters
  */
 export function displaySql(
   sql: string,
@@ -48,7 +49,10 @@ export function displaySql(
   return [display, values];
 }
 
-/** What to send for a text and parameters, which may be those of {@link displaySql}, unless somebody has changed them. */
+/**
+ * Returns the parameterized form if the arguments are an unmodified result of {@link displaySql}. Otherwise returns the
+ * arguments.
+ */
 export function parameterizedSql(sql: string, values: readonly unknown[]): Query {
   const known = queries.get(values);
   const isSame =
