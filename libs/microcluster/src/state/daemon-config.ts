@@ -1,4 +1,4 @@
-/** `daemon.yaml`: what a member knows of itself between two starts (protocol.md, "State directory"). */
+/** Reads and writes `daemon.yaml`, the member's persistent configuration (protocol.md, "State directory"). */
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { stringify } from 'yaml';
@@ -10,10 +10,8 @@ import { readIfPresent } from './file-presence.js';
 import { STATE_LAYOUT } from './layout.js';
 
 /**
- * Reads the file.
- *
- * @returns undefined when there is none, as before initialisation
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` when it is not what we write
+ * @returns `undefined` if the file does not exist, as before initialization
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` if it cannot be read or parsed
  */
 export async function readDaemonConfigFile(file: string): Promise<DaemonConfig | undefined> {
   const text = await readIfPresent(file).catch((cause: unknown) => {
@@ -21,7 +19,7 @@ export async function readDaemonConfigFile(file: string): Promise<DaemonConfig |
   });
   if (text === undefined) return undefined;
   try {
-    // Without types: a name such as 1e3 is a text here, not a number.
+    // The failsafe schema reads every scalar as a string, so a name such as 1e3 does not become a number.
     const content = parseYaml(text, { schema: 'failsafe' });
     return parseValue(daemonConfigSchema, content, 'daemon configuration');
   } catch (cause) {
@@ -29,7 +27,7 @@ export async function readDaemonConfigFile(file: string): Promise<DaemonConfig |
   }
 }
 
-/** Replaces the file as a whole. */
+/** Replaces the file atomically. */
 export async function writeDaemonConfigFile(file: string, config: DaemonConfig): Promise<void> {
   const content = encodeValue(daemonConfigSchema, config);
   await writeFileAtomic(

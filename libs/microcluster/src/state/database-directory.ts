@@ -1,13 +1,13 @@
 /**
- * The database directory may be on a disk of its own, by a link or a mount. It stays then, and what is in it is moved: a
- * mount cannot be renamed, and a copy or a deletion of a link is none of what it leads to.
+ * The database directory may be a mount point or a symbolic link to another disk. In that case its contents are moved
+ * and the directory stays: a mount point cannot be renamed, and moving a link does not move its target.
  */
 import { lstat, mkdir, readdir, realpath, rename, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { isSystemError } from '../errors/system-error.js';
 import { STATE_LAYOUT } from './layout.js';
 
-/** What is not the database's: what file systems keep for themselves, and what {@link moveDatabaseInto} has made. */
+/** Entries that belong to the file system, or that {@link moveDatabaseInto} created. */
 const FOREIGN_ENTRIES = [
   /^lost\+found$/,
   STATE_LAYOUT.scratch.pattern,
@@ -20,10 +20,11 @@ export function isDatabaseFile(name: string): boolean {
 }
 
 /**
- * Moves `directory` into the directory `target`, which is named so that {@link isDatabaseFile} knows it. Where it is on
- * another disk, its contents go into a directory of the same name there, to which a link is left. Can be repeated.
+ * Moves `directory` into `target`. If the database is on another disk, its contents move to a subdirectory on that disk
+ * with the same name as `target`, and `target` gets a link to it. {@link isDatabaseFile} must therefore exclude the
+ * name of `target`. Idempotent.
  *
- * @returns where the contents are
+ * @returns the new location of the contents
  */
 export async function moveDatabaseInto(directory: string, target: string): Promise<string> {
   const moved = path.join(target, path.basename(directory));
@@ -32,7 +33,7 @@ export async function moveDatabaseInto(directory: string, target: string): Promi
       await rename(directory, moved);
       return moved;
     } catch (error) {
-      // A mount, or a part of a container's image.
+      // These codes mean a mount point, or a directory in a layer of a container image.
       if (!isSystemError(error, 'EBUSY') && !isSystemError(error, 'EXDEV')) throw error;
     }
   }

@@ -1,12 +1,12 @@
-/** Files that may be missing, told apart from files that cannot be looked at. */
+/** Helpers that distinguish a missing file from a file that cannot be accessed. */
 import { access, lstat, readFile } from 'node:fs/promises';
 import { isSystemError } from '../errors/system-error.js';
 import { decodeText, decodeWithoutLoss } from '../protocol/operator-input/decode-text.js';
 
 /**
- * Whether there is a file or directory at `file`.
+ * Whether a file or directory exists at `file`.
  *
- * @throws the system's error when that cannot be found out, as without permission for the directory
+ * @throws a system error if that cannot be determined, for example without permission to search the directory
  */
 export async function isPresent(file: string): Promise<boolean> {
   try {
@@ -18,7 +18,7 @@ export async function isPresent(file: string): Promise<boolean> {
   }
 }
 
-/** Whether `file` is a symbolic link, wherever that leads. @throws as {@link isPresent} */
+/** Whether `file` is a symbolic link, even a dangling one. @throws the same errors as {@link isPresent} */
 export async function isLink(file: string): Promise<boolean> {
   try {
     return (await lstat(file)).isSymbolicLink();
@@ -29,9 +29,9 @@ export async function isLink(file: string): Promise<boolean> {
 }
 
 /**
- * The text of `file`; `undefined` when there is none.
+ * The text of `file`, or `undefined` if it does not exist.
  *
- * @throws the system's error when it is there and cannot be read
+ * @throws a system error if it exists but cannot be read
  */
 export async function readIfPresent(file: string): Promise<string | undefined> {
   const bytes = await readBytesIfPresent(file);
@@ -39,10 +39,10 @@ export async function readIfPresent(file: string): Promise<string | undefined> {
 }
 
 /**
- * As {@link readIfPresent}, for text that is kept.
+ * Like {@link readIfPresent}, but rejects invalid encodings. Use it for text that will be stored.
  *
- * @param subject of the sentence in an error
- * @throws InvalidValueError when characters would be lost
+ * @param subject how the error message refers to the file
+ * @throws InvalidValueError if decoding would lose characters
  */
 export async function readWithoutLossIfPresent(
   file: string,

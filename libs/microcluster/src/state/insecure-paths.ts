@@ -1,4 +1,7 @@
-/** Parts of a member's state that others may change: whom it trusts, or SQL that it runs. */
+/**
+ * Finds parts of the state directory that other users can modify. Such a user could add trusted certificates, or SQL
+ * that the member runs at startup.
+ */
 import { access, readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { shellWord } from '../protocol/operator-input/typed-word.js';
@@ -23,20 +26,20 @@ const CHECKED_DIRECTORIES = new Map<StateSubdirectory, FileFilter>([
   ['certificates', () => true],
 ]);
 
-/** A directory or file that more accounts may write to than may control the daemon. */
+/** A directory or file that is writable by accounts that are not allowed to control the daemon. */
 export interface InsecurePath {
   readonly path: string;
-  /** Who may, as the beginning of a sentence. */
+  /** Describes those accounts, capitalized for the start of a sentence. */
   readonly writers: string;
-  /** Octal. */
+  /** In octal. */
   readonly mode: string;
 }
 
-/** Where this machine says who is who; tests have their own. */
+/** The system's account databases. Tests substitute their own. */
 export interface AccountFiles {
   readonly passwd: string;
   readonly group: string;
-  /** One of them exists in a container. */
+  /** The process runs in a container if any of these paths exists. */
   readonly containerMarkers: readonly string[];
 }
 
@@ -47,10 +50,11 @@ const ACCOUNT_FILES: AccountFiles = {
 };
 
 /**
- * Finds them in the state directory `root`. A group may write that can do everything anyway, through the control
- * socket, and so may one that nobody else is in, as the groups that many distributions make for each user.
+ * Finds the insecure paths in the state directory `root`. Group write access is allowed in two cases: the group already
+ * has full control through the control socket, or it has no other members, like the per-user groups of many
+ * distributions.
  *
- * @param controlGroup id of the control socket's group; by default the one that a new socket gets in `root`
+ * @param controlGroup the ID of the control socket's group; by default, the group that a new socket in `root` would get
  */
 export async function findInsecurePaths(
   root: string,
@@ -84,8 +88,8 @@ export async function findInsecurePaths(
 }
 
 /**
- * Who besides the daemon's account can read `file`, in the state directory `root`, and could not have control of the
- * daemon; `undefined` when nobody can.
+ * Describes the accounts, other than the daemon's and root, that can read `file` in the state directory `root`. Returns
+ * `undefined` if there are none.
  */
 export async function readersOf(
   root: string,
@@ -99,12 +103,12 @@ export async function readersOf(
   return others.length === 0 ? undefined : describeGroup(others);
 }
 
-/** The command that mends them. */
+/** The shell command that fixes the modes. */
 export function chmodCommand(places: readonly InsecurePath[]): string {
   return `chmod go-w ${places.map((candidate) => shellWord(candidate.path)).join(' ')}`;
 }
 
-/** Files that everybody may write to, in a directory that everybody may enter. */
+/** The caller has checked that `directory` is world-searchable. */
 async function worldWritableFiles(
   directory: string,
   isChecked: FileFilter,
@@ -128,7 +132,10 @@ function octal(mode: number): string {
   return (mode & 0o7777).toString(8);
 }
 
-/** Container runtimes mount volumes with all rights. Nobody else is in there, and users of the machine can't get in. */
+/**
+ * Whether `directory` is a volume in a container. Runtimes mount volumes world-writable, which is safe: the container
+ * has no other users, and the host's users cannot reach the volume.
+ */
 async function isVolume(
   directory: string,
   device: number,
@@ -143,7 +150,7 @@ async function isVolume(
   );
 }
 
-/** The accounts in a group besides its owner, this process's and root's. Groups that the files don't know are nobody's. */
+/** The members of a group, except the file's owner, this process's account and root. An unknown group has none. */
 async function otherAccountsIn(
   group: number,
   owner: number,

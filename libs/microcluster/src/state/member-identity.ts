@@ -1,20 +1,17 @@
-/** Who this member is: its name, its address and the key pairs it shows. */
+/** This member's name, address and key pairs. */
 import type { TlsIdentity } from '@microcluster/dqlite';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import type { KeyPair } from './certificates/generate.js';
 
-/**
- * Held in memory while the process runs. Before initialisation the name is the host's and there is
- * neither an address nor a cluster key pair.
- */
+/** Kept in memory. Before initialization, the name is the host name, and there is no address or cluster key pair. */
 export class MemberIdentity {
-  /** Member name; the host name before initialisation. */
+  /** The member's name; the host name before initialization. */
   name: string;
-  /** `ip:port` of the Core API listener; `''` before initialisation, or the pre-init address. */
+  /** The `ip:port` of the Core API listener. Before initialization it is the pre-init address, or `''`. */
   address: string;
-  /** The member's own key pair: its identity towards other members. */
+  /** The key pair that identifies this member to the other members. */
   server: KeyPair;
-  /** The key pair that all members share and show on the Core API listener. */
+  /** The key pair that all members share and present on the Core API listener. */
   private clusterPair: KeyPair | undefined;
 
   constructor(initial: { name: string; address: string; server: KeyPair; cluster?: KeyPair }) {
@@ -39,12 +36,12 @@ export class MemberIdentity {
     this.clusterPair = pair;
   }
 
-  /** Replaced cluster certificates, PEM, that some member may still show. */
+  /** Replaced cluster certificates that another member may still present, in PEM. */
   previousCertificates: readonly string[] = [];
-  /** A cluster certificate, PEM, that members may show soon: it was announced. */
+  /** An announced cluster certificate that members may start to present soon, in PEM. */
   nextCertificate: string | undefined;
 
-  /** The certificates, PEM, that a dialled member may show; the current one first. */
+  /** The certificates that this member accepts when it connects to another member, in PEM. The current one is first. */
   get trustedClusterCertificates(): readonly string[] {
     const { certificate } = this.cluster;
     const next = this.nextCertificate === undefined ? [] : [this.nextCertificate];
@@ -55,12 +52,12 @@ export class MemberIdentity {
     return this.clusterPair !== undefined;
   }
 
-  /** The server key pair as the replication presents it when it dials. */
+  /** The server key pair, in the form that outgoing database connections present as their client certificate. */
   get clientIdentity(): TlsIdentity {
     return { certificate: this.server.certificate, privateKey: this.server.privateKey };
   }
 
-  /** Back to the state before initialisation, with a fresh server key pair. */
+  /** Returns to the uninitialized state, with a new server key pair. */
   reset(to: { name: string; address: string; server: KeyPair }): void {
     this.name = to.name;
     this.address = to.address;

@@ -1,20 +1,24 @@
-/** Notices files that were put there for the next start under a name that is not read. */
+/** Detects files that an operator supplied for the next start under a name that the daemon would ignore. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { originalName } from '../protocol/operator-input/original-name.js';
 import { STATE_LAYOUT } from './layout.js';
 
-/** What a start looks for, by what browsers and editors make of it beside copy numbers and `.txt`. */
+/**
+ * The files that the daemon looks for at startup, each with the names that browsers and editors turn it into.
+ * `originalName` has already removed copy numbers and `.txt`.
+ */
 const STARTUP_FILES: readonly (readonly [name: string, variants: RegExp])[] = [
   [STATE_LAYOUT.recoveryArchive.name, /^recovery_db(?:-\d)?(?:\.(?:tar|gz|tgz|zip))+$/],
   [STATE_LAYOUT.patch.name, /^patch\.global(?:-\d)?\.sql$/],
 ];
 
 /**
- * Makes sure that no such file would be passed over: a member must not start with the data that it was to replace.
+ * Fails if such a file would be ignored, because the member would then start with the data that the file was meant to
+ * replace.
  *
- * @throws MicroclusterError `BAD_REQUEST` that says how to name it
+ * @throws MicroclusterError `BAD_REQUEST` with the correct name
  */
 export async function rejectMisnamedFiles(stateDir: string): Promise<void> {
   for (const file of await readdir(stateDir)) {

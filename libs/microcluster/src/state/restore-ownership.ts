@@ -1,4 +1,4 @@
-/** Files that root has written into the state of a daemon with an account of its own, which could not read them. */
+/** Repairs ownership after root has written to the state directory of a daemon that runs under another account. */
 import { lchown, readdir, stat, lstat } from 'node:fs/promises';
 import path from 'node:path';
 import { isSystemError } from '../errors/system-error.js';
@@ -7,7 +7,10 @@ import { isDatabaseFile } from './database-directory.js';
 
 const ROOT = 0;
 
-/** Gives the member's files that belong to root to the account that has the directory; only root can, and needs to. */
+/**
+ * Gives the daemon's root-owned files to the owner of the state directory. Does nothing unless this process runs as
+ * root.
+ */
 export async function restoreOwnership(stateDir: string): Promise<void> {
   if (process.geteuid?.() !== ROOT) return;
   const { uid, gid } = await stat(stateDir);
@@ -19,7 +22,7 @@ export async function restoreOwnership(stateDir: string): Promise<void> {
       const file = path.join(directory, name);
       if ((await lstat(file)).uid !== ROOT) continue;
       await lchown(file, uid, gid).catch((error: unknown) => {
-        // What a container mounts read-only belongs to whoever mounts it.
+        // A file on a read-only mount is managed outside the container.
         if (!isSystemError(error, 'EROFS')) throw error;
       });
     }

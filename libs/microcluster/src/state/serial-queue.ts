@@ -1,15 +1,15 @@
-/** Makes changes one after the other, so that each finds what the one before has left. */
+/** Runs asynchronous tasks one at a time, in the order of submission. */
 
 export class SerialQueue {
   private last: Promise<unknown> = Promise.resolve();
   private unfinished = 0;
 
-  /** Whether nothing runs or waits. */
+  /** Whether no task is running or queued. */
   get isIdle(): boolean {
     return this.unfinished === 0;
   }
 
-  /** Runs `change` when all earlier ones have ended, well or not. */
+  /** Runs `change` after all earlier tasks have settled, even if they rejected. */
   run<T>(change: () => Promise<T>): Promise<T> {
     this.unfinished += 1;
     const result = this.last.then(change).finally(() => {

@@ -1,4 +1,4 @@
-/** The directory that holds everything a member must remember (protocol.md, "State directory"). */
+/** The directory that holds all of a member's persistent state (protocol.md, "State directory"). */
 import { readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
@@ -12,12 +12,12 @@ import { chmodCommand, findInsecurePaths } from './insecure-paths.js';
 import { acquireStateLock, type StateLock } from './state-lock.js';
 import { finishWipe, wipeState } from './wipe.js';
 
-/** The kernel's limit of a unix socket path, without the final zero byte. */
+/** The kernel's limit on the length of a Unix socket path, excluding the terminating zero byte. */
 const MAX_SOCKET_PATH_BYTES = 107;
 
-/** An open state directory; at most one daemon has it open. */
+/** An open state directory. Only one daemon can have it open at a time. */
 export class StateDirectory {
-  /** Directories in it that nobody needs, and that could not be deleted when it was opened. */
+  /** Leftover scratch directories that could not be deleted when the directory was opened. */
   undeleted: readonly string[] = [];
 
   private constructor(
@@ -27,12 +27,11 @@ export class StateDirectory {
   ) {}
 
   /**
-   * Creates the directory and its parts where they are missing, takes it for this daemon, and completes a
-   * wipe that a crash interrupted.
+   * Creates the directory and its subdirectories if needed, locks it, and completes an interrupted wipe.
    *
-   * @param controlGroup id of the group that may use the control socket, where one is set
-   * @throws MicroclusterError when another daemon has it open, the path is too long for a control socket, others may
-   *   write to it, or a file waits there under a name that is not read
+   * @param controlGroup the ID of the group that may use the control socket, if one is configured
+   * @throws MicroclusterError if another daemon has it open, the path is too long for the control socket, other users
+   * can write to it, or it contains a misnamed archive or patch
    */
   static async open(directory: string, controlGroup?: number): Promise<StateDirectory> {
     const root = path.resolve(directory);
@@ -69,7 +68,7 @@ export class StateDirectory {
     return path.join(this.path, STATE_LAYOUT.truststore.name);
   }
 
-  /** Where key pairs of additional servers are. */
+  /** Where the key pairs of additional servers are stored. */
   get certificatesPath(): string {
     return path.join(this.path, STATE_LAYOUT.certificates.name);
   }
@@ -83,7 +82,7 @@ export class StateDirectory {
   }
 
   /**
-   * What `daemon.yaml` says; undefined before initialisation.
+   * Reads `daemon.yaml`. Returns `undefined` before initialization.
    *
    * @throws MicroclusterError `STATE_FILE_UNREADABLE`
    */
@@ -91,16 +90,16 @@ export class StateDirectory {
     return readDaemonConfigFile(this.daemonConfigPath);
   }
 
-  /** Replaces `daemon.yaml` as a whole. */
+  /** Replaces `daemon.yaml` atomically. */
   writeDaemonConfig(config: DaemonConfig): Promise<void> {
     return writeDaemonConfigFile(this.daemonConfigPath, config);
   }
 
   /**
-   * Forgets the member: afterwards the directory is as after the first {@link StateDirectory.open}, and files
-   * that are not ours are still there. Whoever uses files in it must have closed them; it stays open and locked.
+   * Removes the member's state and leaves all other files. The directory stays open and locked. Close the database and
+   * any other open files first.
    *
-   * @param keepAs name of a new directory in this one where the state is kept instead of being deleted
+   * @param keepAs moves the state to a new subdirectory with this name instead of deleting it
    */
   async wipe(keepAs?: string): Promise<void> {
     try {
@@ -110,9 +109,9 @@ export class StateDirectory {
     }
   }
 
-  /** Lets other daemons have the directory, also where root has run this one by hand; idempotent. */
+  /** Releases the lock. If root ran this daemon, first gives its files back to the directory's owner. Idempotent. */
   async close(): Promise<void> {
-    // Whoever may not give them away, as in some containers, goes on as root.
+    // In some containers root may not change ownership. The files then stay with root.
     await restoreOwnership(this.path).catch(() => undefined);
     this.lock.release();
   }
@@ -137,7 +136,7 @@ export class StateDirectory {
   }
 }
 
-/** Before anything in it is read: a file there can be an order. */
+/** Runs before any file is read, because some files, such as `.wipe`, make the daemon act. */
 async function rejectInsecurePaths(root: string, controlGroup?: number): Promise<void> {
   const open = await findInsecurePaths(root, controlGroup);
   const [first] = open;

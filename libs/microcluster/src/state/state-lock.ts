@@ -1,18 +1,18 @@
-/** One daemon per state directory: a kernel lock that ends with its holder, also when that is killed. */
+/** Ensures one daemon per state directory. The kernel releases the lock when its holder exits or is killed. */
 import { isDqliteError } from '@microcluster/dqlite';
 import { DirectoryLock } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 
-/** Holds a state directory for this daemon. */
+/** An exclusive lock on a state directory. */
 export interface StateLock {
   /** Idempotent. */
   release(): void;
 }
 
 /**
- * Takes the directory, without waiting.
+ * Locks the directory, without waiting.
  *
- * @throws MicroclusterError `FAILED` when another daemon, of this process or another, runs in it
+ * @throws MicroclusterError `FAILED` if another daemon, in this process or another, holds the lock
  */
 export function acquireStateLock(directory: string): StateLock {
   try {

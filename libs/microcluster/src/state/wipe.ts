@@ -1,4 +1,4 @@
-/** Forgetting a member's state: one decision on disk, then renames, then deletion; foreign files stay. */
+/** Wipes a member's state: journals the intent, moves the member's files away, then deletes them. Other files stay. */
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -34,11 +34,11 @@ const journal = new Journal({
 });
 
 /**
- * Removes a member's state. After a crash at any moment, {@link finishWipe} completes it; state written after
- * this function has resolved is safe.
+ * Removes a member's state. If the process crashes, {@link finishWipe} completes the wipe. Files that are written after
+ * this function resolves are never affected.
  *
- * @param keepAs name of a directory in `root` where the state is kept instead of being deleted: `removed.`, and
- *   then letters, digits, `-` and `_`
+ * @param keepAs keeps the state in a subdirectory of `root` with this name instead of deleting it. The name must be
+ * `removed.` followed by letters, digits, `-` and `_`.
  */
 export async function wipeState(root: string, keepAs = ''): Promise<void> {
   await journal.run(root, keepAs, () => moveStateOut(root, keepAs));
@@ -46,9 +46,9 @@ export async function wipeState(root: string, keepAs = ''): Promise<void> {
 }
 
 /**
- * Completes a wipe that a crash interrupted, and deletes what was moved away or lent.
+ * Completes an interrupted wipe, and deletes leftover scratch directories.
  *
- * @returns the directories of these that cannot be deleted, as where root's command was killed in one
+ * @returns the scratch directories that cannot be deleted, such as one left by a killed command that ran as root
  */
 export async function finishWipe(root: string): Promise<readonly string[]> {
   await journal.resume(root, (keepAs) => moveStateOut(root, keepAs));
@@ -56,10 +56,10 @@ export async function finishWipe(root: string): Promise<readonly string[]> {
 }
 
 /**
- * Lends `work` a private directory in `root` and deletes it afterwards; where a crash prevents that, the next
- * opening of the state directory does.
+ * Runs `work` with a private scratch directory in `root`, and deletes the directory afterwards. After a crash, it is
+ * deleted the next time the state directory is opened.
  *
- * @param name of its own among all that are lent at once
+ * @param name must be unique among the scratch directories in use
  */
 export async function withScratchDirectory<T>(
   root: string,
@@ -75,7 +75,7 @@ export async function withScratchDirectory<T>(
   }
 }
 
-/** From here to the removal of the decision every step can be repeated. */
+/** Idempotent. */
 async function moveStateOut(root: string, keepAs: string): Promise<void> {
   const trash = path.join(
     root,
@@ -88,7 +88,7 @@ async function moveStateOut(root: string, keepAs: string): Promise<void> {
   }
   for (const directory of SHARED_SUBDIRECTORIES) {
     const from = path.join(root, directory);
-    // The names stay as they are: that of a member may be as long as the file system allows.
+    // Keep the file names unchanged: a member's name may already be as long as the file system allows.
     const to = path.join(trash, directory);
     await mkdir(to, { mode: 0o700, recursive: true });
     for (const name of await memberFilesIn(root, directory)) {
@@ -99,12 +99,12 @@ async function moveStateOut(root: string, keepAs: string): Promise<void> {
   await syncDirectory(root);
 }
 
-/** What systems say of a file that is mounted, or on another disk, or on one that is read-only. */
+/** The error codes for a file that is a mount point, is on another file system, or is on a read-only one. */
 const MOUNT_ERRORS = ['EXDEV', 'EBUSY', 'EROFS'];
 
 /**
- * Containers mount certificates, or a directory of them. What can be deleted there is; the rest belongs to whoever mounts it,
- * and is no reason for the daemon not to start again.
+ * Moves a file, falling back to a copy if it is mounted, as certificates in containers often are. An original that
+ * cannot be deleted is left in place, so that it does not prevent the daemon from starting.
  */
 async function moveAcrossMounts(file: string, target: string): Promise<void> {
   const isMountError = (error: unknown) => MOUNT_ERRORS.some((code) => isSystemError(error, code));
@@ -119,10 +119,10 @@ async function moveAcrossMounts(file: string, target: string): Promise<void> {
   }
 }
 
-/** What cannot be deleted now is tried again at the next opening: it is no reason for a member to stay down. */
+/** A directory that cannot be deleted must not keep the member offline. It is retried at the next start. */
 async function deleteScratchDirectories(root: string): Promise<readonly string[]> {
   const undeleted: string[] = [];
-  // One whose database is on another disk has a part of it there.
+  // If the database is on another disk, its part of the wiped state is inside the database directory.
   for (const directory of [path.join(root, DATABASE), root]) {
     if (!(await isPresent(directory))) continue;
     for (const name of await readdir(directory)) {

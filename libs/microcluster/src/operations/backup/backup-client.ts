@@ -1,4 +1,7 @@
-/** Backups from outside of the daemon: through it where it runs, else from the files. */
+/**
+ * The client side of backup and restore. A backup goes through the daemon if it is running, and reads the files
+ * otherwise.
+ */
 import { createReadStream } from 'node:fs';
 import { startDeadline, type RawReply, type RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
@@ -6,30 +9,30 @@ import { readEnvelope } from '../../client/read-envelope.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
 import type { BackupHeader } from './backup-format.js';
 
-/** What a restore has done. */
+/** The result of a restore. */
 export interface RestoredBackup {
-  /** The backup's own header. */
+  /** The header of the restored backup. */
   readonly header: BackupHeader;
   readonly tables: number;
   readonly rows: number;
 }
 
-/** How long a backup may take. */
+/** Options for taking a backup. */
 export interface BackUpOptions {
-  /** Of all of it, until the file is in its place, milliseconds; 0 for none. */
+  /** The timeout for the whole backup, until the file is in place, in milliseconds. 0 disables it. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
 }
 
 const PATH = '/core/control/backup';
-/** Of smaller pieces there would be more, and each goes through two event loops. */
+/** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Writes a backup to `file`.
  *
- * @returns what it says of itself
- * @throws MicroclusterClientError as the daemon answers; MicroclusterError when the file cannot be written
+ * @returns the backup's header
+ * @throws MicroclusterClientError if the daemon returns an error; MicroclusterError if the file cannot be written
  */
 export async function backUpTo(
   stateDir: string,
@@ -51,9 +54,9 @@ export async function backUpTo(
 }
 
 /**
- * Checks a backup file, without any daemon.
+ * Verifies a backup file. No daemon is needed.
  *
- * @throws MicroclusterError `BAD_REQUEST` when it is none, or damaged; an error of the system when it cannot be read
+ * @throws MicroclusterError `BAD_REQUEST` if the file is not a valid backup; a system error if it cannot be read
  */
 export async function checkBackup(file: string, signal?: AbortSignal): Promise<BackupHeader> {
   const { verifyBackup } = await import('./verify-backup.js');
@@ -80,7 +83,7 @@ export async function restoreFrom(
   return { header, tables, rows };
 }
 
-/** The deadline of a raw reply ends with its head; this signal ends its body, and the way without a daemon, as well. */
+/** A raw request's timeout covers only the response headers. `signal` also covers the body and the offline backup. */
 async function writeBackup(
   stateDir: string,
   client: MicroclusterClient,

@@ -1,4 +1,4 @@
-/** Takes backups of all versions apart. */
+/** Reads the records of a backup in any format version. */
 import { createReadStream } from 'node:fs';
 import { isDqliteError, type SqlEngine } from '@microcluster/dqlite';
 import type { ContentsRecord } from '../../database/schema/contents.js';
@@ -8,14 +8,14 @@ import { openFileDatabase } from './file-database.js';
 import { isSqliteBackup, readSqliteHeader } from './sqlite-backup.js';
 import { readTextBackup } from './legacy/text-backup.js';
 
-/** Reading a large table may take this long, milliseconds. */
+/** The timeout for reading one large table. */
 const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 
 /**
- * What is in a backup that was verified.
+ * Yields the records of a backup that has already been verified.
  *
- * @param engine the one that the records are for
- * @throws MicroclusterError `BAD_REQUEST` when it is not what SQLite makes; the reason of `signal`
+ * @param engine the engine that will receive the records
+ * @throws MicroclusterError `BAD_REQUEST` if SQLite cannot read the file; the abort reason of `signal`
  */
 export async function* backupContents(
   file: string,
@@ -34,7 +34,7 @@ export async function* backupContents(
     ({ close } = opened);
     const options = { signal, deadlineMs: STATEMENT_TIMEOUT_MS };
     for await (const record of readContents(opened.connection, options)) {
-      // An older backup has zeros there, whatever the database had.
+      // In an older backup these header fields are zero, regardless of their values in the database.
       if (exact || record.kind !== 'header') yield record;
     }
   } catch (cause) {

@@ -1,24 +1,24 @@
-/** What backups of all versions have in common: a header, and a last line with a checksum. */
+/** What all backup format versions share: a header, and a last line with a checksum. */
 import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
-/** What a backup says of itself. */
+/** A backup's metadata. */
 export const headerSchema = z.object({
   format: z.literal('microcluster-backup'),
-  /** 1: lines of JSON; 2: a SQLite database. */
+  /** The format version: 1 is JSON Lines, and 2 is a SQLite database. */
   version: z.literal([1, 2], { error: 'it was made by a newer release' }),
-  /** When the state was read, RFC 3339. */
+  /** When the database was read, in RFC 3339 format. */
   created: z.string(),
   /** The application's version. */
   application: z.string(),
-  /** Name of the member that made it. */
+  /** The name of the member that took the backup. */
   member: z.string(),
-  /** How many schema updates the database has. */
+  /** The number of migrations applied to the database. */
   schema: z.object({ internal: z.int().min(0), external: z.int().min(0) }),
-  /** The application's first schema update, where that is a migration: no other application has it. */
+  /** The name of the application's first migration, if that is a migration class. It identifies the application. */
   firstUpdate: z.string().optional(),
-  /** Whether it has the rowids, `user_version` and `application_id` of the database. Older backups do not. */
+  /** Whether the backup preserves rowids, `user_version` and `application_id`. Older backups do not. */
   exact: z.boolean().optional(),
 });
 export type BackupHeader = z.output<typeof headerSchema>;
@@ -30,7 +30,7 @@ export const endSchema = z.object({
   sha256: z.string(),
 });
 
-/** The error for a file that is none, is damaged or was cut off. @param source names it */
+/** The error for a file that is corrupt, truncated or not a backup. @param source how the message refers to the file */
 export function invalidBackupError(source: string, cause: unknown): MicroclusterError {
   if (cause instanceof MicroclusterError) return cause;
   const detail = errorMessage(cause);

@@ -1,38 +1,38 @@
-/** Decides from the files of a directory when the next backup is due, and which ones are too many. */
+/** Decides from a directory listing when the next scheduled backup is due, and which backups to delete. */
 
 const NAME = /^backup-(\d{4})-(\d\d)-(\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8})\.mcb$/;
 
 /**
- * The name of a backup that is taken at `time`, in UTC; names sort as times do.
+ * The file name of a backup taken at `time`. The time is in UTC, so names sort chronologically.
  *
- * @param mark of the schedule, eight hexadecimal digits
+ * @param mark the schedule's ID, eight hexadecimal digits
  */
 export function scheduledName(time: Date, mark: string): string {
   const text = time.toISOString().replace(/\.\d+Z$/, 'Z');
   return `backup-${text.replaceAll(':', '')}-${mark}.mcb`;
 }
 
-/** When the schedule with this mark took the backup of this name; undefined for every other file. */
+/** The time in a file name, or `undefined` if the file does not belong to the schedule `mark`. */
 function timeOfName(name: string, mark: string): number | undefined {
   const [, year, month, day, hour, minute, second, fileMark] = NAME.exec(name) ?? [];
   if (fileMark !== mark) return undefined;
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }
 
-/** How often, and how many are kept. */
+/** How often to take a backup, and how many to keep. */
 export interface ScheduleSettings {
   readonly intervalMs: number;
   readonly keep: number;
 }
 
-/** The settings, and what tells the files of this schedule from those of operators and other clusters. */
+/** `mark` distinguishes this schedule's files from those of operators and other clusters. */
 export interface Schedule extends ScheduleSettings {
   readonly mark: string;
 }
 
 /**
- * Milliseconds until the next backup: an interval after the newest file. Files from the future were made before
- * the clock was set back; when, nobody can say, so that they do not count.
+ * Milliseconds until the next backup is due, which is one interval after the newest file. Files dated in the future are
+ * ignored: they predate a backward clock change, so their real age is unknown.
  */
 export function dueIn(names: readonly string[], now: number, schedule: Schedule): number {
   const times = names
@@ -43,8 +43,8 @@ export function dueIn(names: readonly string[], now: number, schedule: Schedule)
 }
 
 /**
- * The backups that go: all but the newest, where those from the future are the oldest, as they were made before
- * the clock was set back. All other files stay, whoever put them there, backups too.
+ * The backups to delete: all but the newest `keep`. Files dated in the future count as the oldest, because they predate
+ * a backward clock change. Files that do not belong to this schedule are never included.
  */
 export function expiredBackups(
   names: readonly string[],

@@ -1,4 +1,4 @@
-/** A SQLite database in a file of its own, with which a backup is written and read. */
+/** Opens a standalone SQLite file, to write or read a backup. */
 import { constants } from 'node:fs';
 import { copyFile, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,15 +7,14 @@ import { SqliteEngine, type SqlEngine } from '@microcluster/dqlite';
 import { SqliteFile } from '@microcluster/dqlite/internal';
 import type { AnyConnection } from '../../database/sql/any-connection.js';
 
-/** A database in a file. */
 export interface FileDatabase {
   readonly connection: AnyConnection;
   close(): Promise<void>;
 }
 
 /**
- * Opens a file, a new one if need be, by the SQLite that the engine itself has: so it takes each schema that the
- * engine takes, and there is no engine without it.
+ * Opens or creates a file with the engine's own SQLite library. That library is always available, and it accepts every
+ * schema that the engine accepts.
  */
 export async function openFileDatabase(
   engine: SqlEngine['name'],
@@ -24,7 +23,7 @@ export async function openFileDatabase(
 ): Promise<FileDatabase> {
   if (engine === 'dqlite') {
     const connection = SqliteFile.open(file, mode);
-    // Nobody looks at what a crash leaves of the file.
+    // Durability is unnecessary, because the file is discarded after a crash.
     const settings = mode === 'write' ? ['journal_mode = OFF', 'synchronous = OFF'] : [];
     for (const setting of settings) await connection.run(`PRAGMA ${setting}`);
     return { connection, close: () => connection.release() };
@@ -33,7 +32,7 @@ export async function openFileDatabase(
     const { connection, close } = await openEmbedded(file);
     return { connection, close: () => close().then(() => clearWalMode(file)) };
   }
-  // This engine writes to what it opens.
+  // The embedded engine writes to any file that it opens, so read a copy.
   const directory = await mkdtemp(path.join(tmpdir(), 'backup-'));
   const remove = () => rm(directory, { recursive: true, force: true });
   try {
@@ -63,7 +62,10 @@ async function openEmbedded(file: string): Promise<FileDatabase> {
   }
 }
 
-/** Else every program that opens the file would make a write-ahead log beside it: bytes 18 and 19 ask for one. */
+/**
+ * Resets header bytes 18 and 19 from WAL mode. Otherwise any program that opens the backup creates a WAL file next to
+ * it.
+ */
 async function clearWalMode(file: string): Promise<void> {
   const handle = await open(file, 'r+');
   try {

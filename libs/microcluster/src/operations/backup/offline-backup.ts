@@ -1,4 +1,4 @@
-/** A backup of a member whose daemon is stopped: its data is read from a copy, by a node without a network. */
+/** Backs up a stopped member. A temporary node without network access reads a copy of the member's data. */
 import { randomUUID } from 'node:crypto';
 import { cp, realpath } from 'node:fs/promises';
 import path from 'node:path';
@@ -24,17 +24,17 @@ import type { BackupHeader } from './backup-format.js';
 import { takeBackup } from './take-backup.js';
 import { writeBackupFile } from './write-backup-file.js';
 
-/** Files of the daemon that would make the copy somebody else's, or refuse to start. */
+/** Files that would tie the copy to the original node, or prevent it from starting. */
 const EXCLUDED_FILES = new Set(['node.lock', 'join', 'removed', 'recovering']);
 
 /**
- * Backs the database of a stopped member up. Entries at the end of its log that no majority had acknowledged
- * yet count as if one had.
+ * Backs up the database of a stopped member. Entries at the end of its Raft log are included even if a quorum had not
+ * acknowledged them.
  *
- * @param application the version to write into the file
- * @param signal ends it; the copy of one large file and a recovery that has to be completed are carried through
- * @returns what the file says of itself
- * @throws MicroclusterError when the daemon runs, or the directory holds no member
+ * @param application the application version to record in the header
+ * @param signal aborts the backup, but not in the middle of copying a file or of completing an interrupted recovery
+ * @returns the backup's header
+ * @throws MicroclusterError if the daemon is running, or the directory does not belong to a member
  */
 export async function takeOfflineBackup(
   stateDir: string,
@@ -52,7 +52,7 @@ export async function takeOfflineBackup(
     await requireLocalData(path.join(stateDir, 'database'));
     return await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {
       const copy = path.join(scratch, 'database');
-      // Of a link there would be no copy: its membership is about to be rewritten.
+      // Resolve a link first. Copying the link itself would make the membership rewrite change the original.
       const original = await realpath(path.join(stateDir, 'database'));
       await cp(original, copy, {
         recursive: true,
@@ -69,7 +69,7 @@ export async function takeOfflineBackup(
           application,
           member: config.name,
           stateDir,
-          // No database of its own has to be kept going.
+          // No running database needs a reserve of disk space.
           minimumFreeBytes: 0,
         };
         return await writeBackupFile(file, await takeBackup(source, signal), signal);
@@ -85,7 +85,7 @@ interface OpenCopy {
   close(): Promise<void>;
 }
 
-/** A spare has no data, or old data from when it had another role. */
+/** Rejects a spare, which has either no data or stale data from a previous role. */
 async function requireLocalData(database: string): Promise<void> {
   if ((await recordedEngine(database)) === 'sqlite') {
     if (!(await isMoveCommitted(database))) requireEmbeddedFile(database);
@@ -104,7 +104,7 @@ async function openCopy(
   signal: AbortSignal,
 ): Promise<OpenCopy> {
   const isEmbedded = (await recordedEngine(directory)) === 'sqlite';
-  // The embedded database may have been put aside already.
+  // An interrupted move to dqlite may already have renamed the embedded database.
   if (isEmbedded && (await isMoveCommitted(directory))) {
     await moveToDqlite({ directory, address, signal });
   } else if (isEmbedded) {

@@ -1,4 +1,4 @@
-/** Puts the application's part of a backup in the place of the cluster's, in one transaction. */
+/** Replaces the application's tables with those in a backup, in one transaction. */
 import type { SqlEngine } from '@microcluster/dqlite';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
@@ -23,19 +23,19 @@ import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
 import { verifyBackup } from './verify-backup.js';
 
-/** What a restore has done. */
+/** The result of a restore. */
 export interface RestoreOutcome extends WrittenContents {
   readonly header: BackupHeader;
 }
 
 /**
- * Restores the file. The cluster's own tables stay as they are; all others are dropped, made as they were, and brought
- * to the schema of this release. Either all of it happens or nothing, so that nobody meets an older schema.
+ * Restores a backup. The framework's tables are left unchanged. All other tables are dropped, recreated from the
+ * backup, and migrated to this release's schema. The restore is atomic, so no query ever sees the older schema.
  *
- * @param versions what this release knows
- * @param update applies the updates that the backup lacks; what it does on its engine belongs to the restore
- * @throws MicroclusterError when the file is damaged (400), newer than this release (409), or leaves the
- *   database inconsistent; what `update` throws. Nothing has changed then
+ * @param versions this release's schema versions
+ * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
+ * @throws MicroclusterError if the file is corrupt (400), is newer than this release (409), or would leave the database
+ * inconsistent; any error from `update`. The database is unchanged in all these cases.
  */
 export async function restoreBackup(
   sql: SqlEngine,
@@ -45,7 +45,7 @@ export async function restoreBackup(
   update: (engine: SqlEngine) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<RestoreOutcome> {
-  // All of it, before the first statement: a transaction must not wait for a file that turns out to be damaged.
+  // Verify the whole file first, so that a corrupt file never holds the write lock.
   const header = await verifyBackup(file, source, signal);
   rejectNewerSchema(header, versions, source);
   return inBulkTransaction(sql, signal, async (connection, options) => {
@@ -71,10 +71,11 @@ export async function restoreBackup(
 }
 
 /**
- * The records, as long as nothing in them will work on the cluster's own tables later, as a trigger could that writes a
- * join token. What this cluster has already, word for word, comes from the application and not from the file.
+ * Passes the records through, but rejects any object that uses the framework's tables, such as a trigger that inserts a
+ * join token. An object is allowed if the cluster already has an identical one, because it then comes from the
+ * application.
  *
- * @throws MicroclusterError `CONFLICT` at the first object that would
+ * @throws MicroclusterError `CONFLICT` at the first such object
  */
 async function* rejectClusterTableAccess(
   records: AsyncIterable<ContentsRecord>,
@@ -119,7 +120,8 @@ async function requireIntegrity(connection: AnyConnection, options: CallOptions)
     const reason = `The restored database would not be intact (${problems.slice(0, 3).join('; ')}), so nothing was changed`;
     throw new MicroclusterError('FAILED', { reason });
   }
-  // Rows that were orphans in the backup stay so; the cluster's own tables are other ones than then.
+  // Orphans within the backup are kept. Only references to the framework's tables are checked, because those tables may
+  // have changed since the backup.
   const { rows: orphans } = await connection.run('PRAGMA foreign_key_check', [], options);
   const lost = orphans.filter((row) => !isReplaced(String(row[2])));
   if (lost.length > 0) {

@@ -1,4 +1,4 @@
-/** Takes backups regularly, as the settings of this member say, and deletes the oldest ones. */
+/** Takes backups on this member's schedule, and deletes the oldest ones. */
 import { randomBytes } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -17,11 +17,11 @@ import { StateFile, textFormat } from '../../state/state-file.js';
 import { dueIn, scheduledName, expiredBackups, type ScheduleSettings } from './decide-schedule.js';
 import { writeBackupFile } from './write-backup-file.js';
 
-/** After a failure the next attempt waits at most this long, milliseconds. */
+/** The longest delay before a failed backup is retried. */
 const RETRY_DELAY_MS = 60_000;
-/** A file that is being written changes all the time, milliseconds. */
+/** A temporary file that has not been modified for this long is no longer being written. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
-/** Timers do not reach further, milliseconds. */
+/** Longer waits are split, because timer delays are limited. */
 const MAX_TIMER_MS = 24 * 3_600_000;
 
 const markFile = new StateFile({
@@ -36,11 +36,10 @@ const markFile = new StateFile({
   onCorrupt: { action: 'ignore' },
 });
 
-/** How often, how many, and where. */
 type BackupSchedule = ScheduleSettings & { readonly directory: string };
 
 export interface ScheduledBackupsDeps {
-  /** None: no backup is taken. */
+  /** `undefined` disables scheduled backups. */
   readonly settings: BackupSchedule | undefined;
   readonly state: Pick<StateDirectory, 'path'>;
   /** Whether there is an open database to back up. */
@@ -50,7 +49,7 @@ export interface ScheduledBackupsDeps {
   readonly now?: () => Date;
 }
 
-/** Runs while the application does. */
+/** Starts and stops with the application. */
 export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private timer: NodeJS.Timeout | undefined;
@@ -63,7 +62,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     if (settings !== undefined) this.wait(settings, 0);
   }
 
-  /** Ends a backup under way; nothing of it is left. */
+  /** Aborts a backup in progress and removes its temporary file. */
   async beforeApplicationShutdown(): Promise<void> {
     clearTimeout(this.timer);
     this.closing.abort(new Error('The daemon is stopping'));
@@ -92,7 +91,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     }
   }
 
-  /** @returns milliseconds until there is something to do again */
+  /** @returns milliseconds until the next backup is due */
   private async takeIfDue(settings: BackupSchedule): Promise<number> {
     const { take, logger } = this.deps;
     const { directory } = settings;
@@ -101,11 +100,11 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
     const schedule = { ...settings, mark: await loadOrCreateMark(this.deps.state.path) };
     const left = dueIn(await readdir(directory), now.getTime(), schedule);
     if (left > 0) return left;
-    // Another member may be writing its own there, or an operator.
+    // Keep recent temporary files, because another member or an operator may be writing to the same directory.
     await removeTemporaryFiles(directory, ABANDONED_AFTER_MS);
     const file = path.join(directory, scheduledName(now, schedule.mark));
     await writeBackupFile(file, await take(this.closing.signal));
-    // Only when the new one is safe.
+    // Delete old backups only after the new one is durable.
     for (const name of expiredBackups(await readdir(directory), now.getTime(), schedule)) {
       await rm(path.join(directory, name), { force: true });
     }
@@ -115,8 +114,8 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
 }
 
 /**
- * The mark in the names of this member's backups. It goes with the member's state, so that whoever founds a cluster anew
- * keeps the backups of the one before.
+ * The ID in the names of this member's backups. It is wiped with the member's state, so a new cluster in the same state
+ * directory never deletes the previous cluster's backups.
  */
 async function loadOrCreateMark(stateDir: string): Promise<string> {
   const stored = await markFile.read(stateDir);

@@ -1,17 +1,17 @@
-/** Backups of the second version: a SQLite database, and behind its last page, where SQLite looks at nothing, two lines. */
+/** Backup format version 2: a SQLite database followed by two JSON lines. SQLite ignores data after the last page. */
 import { createHash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { pipeline, Transform, type Readable } from 'node:stream';
 import { endSchema, headerSchema, invalidBackupError, type BackupHeader } from './backup-format.js';
 
-/** How every SQLite database begins. */
+/** The first bytes of every SQLite database. */
 const MAGIC = Buffer.from('SQLite format 3\0');
-/** The two lines are shorter. */
+/** An upper bound on the size of the two trailing lines. */
 const MAX_TRAILER_BYTES = 64 * 1024;
 const NEWLINE = '\n';
 const READ_BYTES = 512 * 1024;
 
-/** Whether the file begins as a SQLite database. */
+/** Whether the file starts with the SQLite magic bytes. */
 export async function isSqliteBackup(file: string): Promise<boolean> {
   const handle = await open(file);
   try {
@@ -23,9 +23,9 @@ export async function isSqliteBackup(file: string): Promise<boolean> {
 }
 
 /**
- * Makes a backup of a database, whose file was complete and closed.
+ * Turns a complete, closed database file into a backup by appending the header and checksum lines.
  *
- * @param database the bytes of that file, which end with the backup's
+ * @param database the file's bytes; destroyed together with the returned stream
  */
 export function sealBackup(database: Readable, header: BackupHeader): Readable {
   const hash = createHash('sha256');
@@ -40,14 +40,14 @@ export function sealBackup(database: Readable, header: BackupHeader): Readable {
       done(null, `${line}${JSON.stringify({ kind: 'end', sha256 })}${NEWLINE}`);
     },
   });
-  // Whoever reads the backup meets what goes wrong.
+  // Errors reach the consumer through the returned stream.
   return pipeline(database, sealed, () => undefined);
 }
 
 /**
- * Reads a backup from its first byte to its last.
+ * Reads the whole backup and verifies its checksum.
  *
- * @throws MicroclusterError `BAD_REQUEST` when it is damaged, was cut off or was changed
+ * @throws MicroclusterError `BAD_REQUEST` if it is corrupt, truncated or modified
  */
 export async function verifySqliteBackup(
   file: string,
@@ -65,7 +65,7 @@ export async function verifySqliteBackup(
   }
 }
 
-/** What a backup says of itself, without looking whether it is whole. @throws Error when it says nothing */
+/** Reads the header without verifying the checksum. @throws Error if there is no valid header */
 export async function readSqliteHeader(file: string): Promise<BackupHeader> {
   return (await readTrailer(file)).header;
 }
@@ -73,7 +73,7 @@ export async function readSqliteHeader(file: string): Promise<BackupHeader> {
 interface Trailer {
   readonly header: BackupHeader;
   readonly end: { readonly sha256: string };
-  /** How many bytes come before the last line. */
+  /** The offset of the last line. */
   readonly endsAt: number;
 }
 
@@ -116,7 +116,7 @@ async function hashOf(file: string, length: number, signal?: AbortSignal): Promi
   const hash = createHash('sha256');
   const handle = await open(file);
   try {
-    // One piece of memory for all: a stream would take as much as the file has, bit by bit.
+    // Reuse one buffer. A stream would allocate a new one for each chunk, as much as the whole file in total.
     const buffer = Buffer.alloc(READ_BYTES);
     for (let at = 0; at < length;) {
       signal?.throwIfAborted();

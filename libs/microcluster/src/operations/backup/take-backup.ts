@@ -1,4 +1,4 @@
-/** Reads one state of a database as a backup, while it goes on being written. */
+/** Takes a consistent backup of a database without blocking writers. */
 import { randomUUID } from 'node:crypto';
 import { open, statfs } from 'node:fs/promises';
 import path from 'node:path';
@@ -27,10 +27,10 @@ import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup } from './sqlite-backup.js';
 
-/** Reading a large table may take this long, milliseconds. */
+/** The timeout for reading one large table. */
 const STATEMENT_TIMEOUT_MS = 60 * 60_000;
 const MIB = 1024 * 1024;
-/** Of smaller pieces there would be more, and each goes through two event loops. */
+/** Large chunks reduce overhead, because each chunk passes through the event loops of two processes. */
 const CHUNK_BYTES = MIB;
 
 export interface BackupSource {
@@ -39,13 +39,13 @@ export interface BackupSource {
   readonly application: string;
   /** Name of this member. */
   readonly member: string;
-  /** A state directory, where the file is put together. */
+  /** The state directory, where the file is assembled. */
   readonly stateDir: string;
-  /** Bytes of its file system that are always kept free. */
+  /** The disk space that must stay free on the state directory's file system. */
   readonly minimumFreeBytes: number;
 }
 
-/** The database of a running member. */
+/** The backup source for a running member. */
 export function sourceOf({
   args,
   state,
@@ -67,10 +67,10 @@ export function sourceOf({
 }
 
 /**
- * Takes a backup: all tables as they are at one moment, in one reading transaction, which stops no writer.
+ * Copies all tables in one read transaction, which does not block writers.
  *
- * @returns the bytes of the file, which has no name any more
- * @throws MicroclusterError `FAILED` when there is no room for the file; the reason of `signal`
+ * @returns a stream of the backup; the underlying file is already unlinked
+ * @throws MicroclusterError `FAILED` if there is not enough disk space; the abort reason of `signal`
  */
 export async function takeBackup(source: BackupSource, signal: AbortSignal): Promise<Readable> {
   await requireDiskSpace(source);

@@ -1,15 +1,15 @@
-/** Checks backups of all versions, without any database. */
+/** Verifies backups of any format version, without opening a database. */
 import { createReadStream } from 'node:fs';
 import type { BackupHeader } from './backup-format.js';
 import { isSqliteBackup, readSqliteHeader, verifySqliteBackup } from './sqlite-backup.js';
 import { readTextBackup } from './legacy/text-backup.js';
 
 /**
- * Reads a backup from its first byte to its last.
+ * Reads the whole backup and verifies its checksum.
  *
- * @param source names it in errors
- * @throws MicroclusterError `BAD_REQUEST` when it is none, is damaged or was cut off; an error of the system when it
- *   cannot be read
+ * @param source how error messages refer to the file
+ * @throws MicroclusterError `BAD_REQUEST` if it is corrupt, truncated or not a backup; a system error if it cannot be
+ * read
  */
 export async function verifyBackup(
   file: string,
@@ -25,7 +25,7 @@ export async function verifyBackup(
   return header;
 }
 
-/** Whether the file is a backup, of which only what it says of itself is read. */
+/** Whether the file has a backup header. Does not verify the rest. */
 export async function isBackup(file: string): Promise<boolean> {
   try {
     if (await isSqliteBackup(file)) await readSqliteHeader(file);

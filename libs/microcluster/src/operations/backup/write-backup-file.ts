@@ -1,4 +1,4 @@
-/** Writing a backup to a file: private, as a whole or not at all, and only when it reads back intact. */
+/** Writes a backup file atomically, with mode 0600, and only if it passes verification. */
 import { realpath, rm, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { moveFile, writeStreamToTemporary } from '@microcluster/dqlite/internal/atomic-file';
@@ -8,12 +8,12 @@ import type { BackupHeader } from './backup-format.js';
 import { isBackup, verifyBackup } from './verify-backup.js';
 
 /**
- * Writes `bytes` beside `file`, reads them back, and puts them in its place. What is there already is replaced only where
- * it is empty or a backup.
+ * Writes `bytes` to a temporary file, verifies it, and renames it to `file`. An existing file is replaced only if it is
+ * empty or a backup.
  *
- * @param signal ends it while `file` is still as it was; whoever makes `bytes` ends those
- * @returns what the backup says of itself
- * @throws MicroclusterError when the bytes are no intact backup, `FAILED` naming the file when it cannot be written
+ * @param signal aborts before `file` is replaced; the caller is responsible for aborting `bytes`
+ * @returns the backup's header
+ * @throws MicroclusterError if the bytes are not a valid backup; `FAILED` if the file cannot be written
  */
 export async function writeBackupFile(
   file: string,
@@ -24,7 +24,7 @@ export async function writeBackupFile(
   let temporary: string;
   try {
     await requireReplaceable(file);
-    // A link goes on leading to the newest backup, on the disk that it was made for.
+    // Write to a link's target, so that the link keeps pointing to the newest backup on the intended disk.
     target = await realpath(file).catch(() => file);
     temporary = await writeStreamToTemporary(target, bytes, 0o600);
   } catch (cause) {
@@ -44,7 +44,7 @@ export async function writeBackupFile(
   }
 }
 
-/** A file takes the place of what is there, and would do so with a device such as `/dev/null`. */
+/** The final rename would replace anything at the path, even a device such as `/dev/null`. */
 async function requireReplaceable(file: string): Promise<void> {
   const status = await stat(file).catch(() => undefined);
   if (status === undefined) return;

@@ -1,21 +1,23 @@
-/** Carries out the repairs that change nothing that the records do not already agree on. */
+/**
+ * Applies the doctor's automatic fixes. A fix only enforces what the member table and the Raft configuration agree on.
+ */
 import { chmod } from 'node:fs/promises';
 import type { RequestOptions } from '../../client/exchange.js';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { recordReadableKeys } from '../../state/certificates/exposed-keys.js';
 import type { Fix } from './finding.js';
 
-/** A member that can call the others. */
+/** A member that can send requests to the other members. */
 export interface Caller {
   readonly stateDir: string;
-  /** A client of the member at `address` (`ip:port`), with this member's identity; close it after use. */
+  /** Creates a client for the member at `address` (`ip:port`) that uses this member's identity. Close it after use. */
   remoteClient(address: string): Promise<MicroclusterClient>;
 }
 
 /**
- * Carries out one repair.
+ * Applies one fix.
  *
- * @throws Error saying why it was not possible; nothing is half done
+ * @throws Error with the reason if it fails; a fix is never partly applied
  */
 export async function applyFix(
   caller: Caller,
@@ -23,12 +25,12 @@ export async function applyFix(
   options: Pick<RequestOptions, 'signal' | 'timeoutMs'> = {},
 ): Promise<void> {
   if (fix.kind === 'restrict-key') {
-    // Afterwards nobody could tell that others may have a copy.
+    // Record the exposure first. After the chmod it can no longer be detected.
     await recordReadableKeys(caller.stateDir, { warn: () => undefined });
     return chmod(fix.path, 0o600);
   }
   const client = await caller.remoteClient(fix.at);
-  // A notification: only this one trust store is wrong.
+  // Send it as a notification, so that only this member's trust store changes.
   const call = { ...options, notification: true };
   try {
     if (fix.kind === 'trust-add') await client.truststoreAdd(fix.member, call);
@@ -38,7 +40,7 @@ export async function applyFix(
   }
 }
 
-/** What a repair does, in one clause. */
+/** Describes a fix in one clause. */
 export function describeFix(fix: Fix): string {
   switch (fix.kind) {
     case 'trust-add':

@@ -1,4 +1,4 @@
-/** Are the certificates valid, the same where they must be, and their keys secret? */
+/** Checks that certificates are valid and consistent across members, and that key files are private. */
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { Facts } from './facts.js';
@@ -6,7 +6,7 @@ import type { Finding } from './finding.js';
 import { formatList, microctl, reportersOf, type Reporter } from './fact-queries.js';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
-/** Certificates are to be replaced when they end sooner than this, milliseconds. */
+/** The doctor warns this long before a certificate expires. */
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
 
 export function checkCertificates(facts: Facts): Finding[] {
@@ -62,7 +62,7 @@ function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Fin
   });
 }
 
-/** How a certificate is replaced as long as the members believe each other. */
+/** How to rotate a certificate while the members still trust each other. */
 function rotationCommand(facts: Facts, certificate: string, member: string): string {
   switch (certificate) {
     case 'cluster':
@@ -74,7 +74,9 @@ function rotationCommand(facts: Facts, certificate: string, member: string): str
   }
 }
 
-/** How it is replaced when it is of no use any more: the others do not listen to who shows it. */
+/**
+ * How to replace an expired or unreadable certificate. The other members reject it, so online rotation is impossible.
+ */
 function manualRotation(facts: Facts, certificate: string, member: string): string {
   if (facts.members.length < 2) return rotationCommand(facts, certificate, member);
   switch (certificate) {
@@ -87,7 +89,7 @@ function manualRotation(facts: Facts, certificate: string, member: string): stri
   }
 }
 
-/** The certificate that a member shows as itself must be the one that the table tells the others to trust. */
+/** Each member's server certificate must match the one in the member table, which the other members trust. */
 function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   return reporters.flatMap(({ name, report }): Finding[] => {
     const row = facts.table?.find((member) => member.name === report.name);
@@ -106,7 +108,7 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   });
 }
 
-/** All members show one certificate. */
+/** All members must present the same cluster certificate. */
 function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   const holders = new Map<string, string[]>();
   for (const { name, report } of reporters) {

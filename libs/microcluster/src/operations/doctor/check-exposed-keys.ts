@@ -1,4 +1,4 @@
-/** Is a key in use that somebody has who should not? */
+/** Checks for compromised keys that are still in use. */
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -6,10 +6,10 @@ import { formatList, microctl, reportersOf } from './fact-queries.js';
 
 type Exposed = MemberReport['exposed_keys'][number];
 
-/** Names that are told; there may be as many removed members as there ever were. */
+/** The list of removed members grows without bound, so a finding names only this many. */
 const MAX_LISTED_NAMES = 5;
 
-/** A key that was exposed stays so, whatever is done to the place where it was, until there is a new one. */
+/** An exposed key is reported until it is rotated, even if its file has since been secured. */
 export function checkExposedKeys(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
   const own = reporters.flatMap(({ name, report }) =>
@@ -54,7 +54,7 @@ function describeExposure(how: string, detail: string): string {
   return `was that of the cluster's certificate, too, when ${detail} was removed, who knew it`;
 }
 
-/** All members tell the same of the cluster's key. */
+/** Every member reports the same exposures of the cluster key, so they are merged. */
 function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[] {
   const namesOf = (wanted: string) => [
     ...new Set(

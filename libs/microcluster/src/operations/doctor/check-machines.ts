@@ -1,15 +1,15 @@
-/** Clocks and disks of the machines. */
+/** Checks the members' clocks and disk space. */
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { reportersOf, type Reporter } from './fact-queries.js';
 
-/** Clocks may differ by this much, milliseconds; heartbeats, tokens and certificates compare them. */
+/** The tolerated clock skew. Heartbeats, join tokens and certificates all compare timestamps. */
 const SKEW_WARNING_MS = 2_000;
 const SKEW_CRITICAL_MS = 60_000;
 
 const MIB = 2 ** 20;
-/** The database writes a snapshot and its log before it frees old ones. */
+/** The database needs headroom, because it writes new snapshots and log segments before it deletes old ones. */
 const FREE_WARNING = { fraction: 0.1, bytes: 1024 * MIB };
 const FREE_CRITICAL = { fraction: 0.02, bytes: 128 * MIB };
 

@@ -1,11 +1,11 @@
-/** Do the member table and the database's configuration name the same members? */
+/** Checks that the member table and the Raft configuration list the same members. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import { microctl, nodesOf } from './fact-queries.js';
 
-/** Roles are written to the table once per round; a difference is news only when heartbeats have stopped. */
+/** A heartbeat older than this means that heartbeat rounds have stopped. */
 const STALE_HEARTBEAT_MS = 120_000;
 
 export function checkMembership(facts: Facts): Finding[] {

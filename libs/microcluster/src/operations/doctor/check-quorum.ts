@@ -1,4 +1,4 @@
-/** Can the cluster decide anything, and could it still after one more failure? */
+/** Checks whether the cluster has a quorum, and whether it would survive one more failure. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
@@ -13,7 +13,7 @@ import {
   quorumStatus,
 } from './fact-queries.js';
 
-/** With this many members, all of them up to here have a vote. */
+/** The cluster promotes members until it has this many voters. */
 const WANTED_VOTERS = 3;
 
 export function checkQuorum(facts: Facts): Finding[] {
@@ -72,7 +72,9 @@ export function checkQuorum(facts: Facts): Finding[] {
   return [];
 }
 
-/** What to do if those that are down never come back; this machine is there, whatever its daemon does. */
+/**
+ * The advice for offline voters that never return. This machine is never counted as lost, even if its daemon is down.
+ */
 function recovery(facts: Facts, down: readonly Addressed[], mostLost: number): string {
   const isLost = ({ address }: Addressed) =>
     !sameAddress(address, facts.self?.address ?? '') &&

@@ -1,4 +1,4 @@
-/** Does each daemon answer, and is its database open? */
+/** Checks that each daemon responds and has an open database. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
@@ -45,13 +45,13 @@ function withoutCluster(facts: Facts): Finding {
 }
 
 function machine(facts: Facts, { name: knownName, address, response }: MemberFacts): Finding[] {
-  // Who is only in the database's configuration has no name there.
+  // A node that appears only in the Raft configuration has no name.
   const name = knownName || address;
   const endpoint = knownName === '' ? address : `${name} at ${address}`;
   const isSelf = sameAddress(address, facts.self?.address ?? '');
   switch (response.kind) {
     case 'unreachable':
-      // The daemon of this machine has a finding of its own.
+      // `localDaemon` reports this case.
       if (isSelf && facts.daemonError !== undefined) return [];
       return [
         {
@@ -111,8 +111,8 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
 }
 
 /**
- * Nobody can be removed while the cluster cannot decide; what helps then is said once, for all who are lost. How to
- * remove one without a name is said where the records are compared.
+ * The advice to remove a lost member. It is omitted without a quorum, because removal is then impossible and the quorum
+ * check gives the advice. It is also omitted for an unnamed node, which the membership check covers.
  */
 function removal(facts: Facts, name: string): string {
   const votes = quorumStatus(facts);

@@ -1,4 +1,4 @@
-/** Does every member trust every member, and nobody else? */
+/** Checks that every member trusts exactly the members in the member table. */
 import { repairFor } from '../../errors/hints.js';
 import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
@@ -10,7 +10,7 @@ import { microctl, nodesOf, reportersOf, type Reporter } from './fact-queries.js
 
 export function checkTrust(facts: Facts): Finding[] {
   const { table } = facts;
-  // Nobody is a stranger for being missing from an empty one.
+  // An empty table is reported elsewhere. Comparing against it would flag every trust store entry.
   if (table === undefined || table.length === 0) return insecurePaths(facts);
   const stores = reportersOf(facts)
     .filter(({ report }) => report.engine !== '')
@@ -21,7 +21,7 @@ export function checkTrust(facts: Facts): Finding[] {
   return [...insecurePaths(facts), ...stores];
 }
 
-/** Where others may write, they decide who is trusted; the daemon will not start there. */
+/** Users with write access could add trusted certificates, so the daemon will not start until the modes are fixed. */
 function insecurePaths({ self, insecurePaths: open }: Facts): Finding[] {
   return open.map(({ writers, path, mode }) => ({
     severity: 'critical',
@@ -37,7 +37,7 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
   const finding = { check: 'trust', member: at.name } as const;
   const fixCommand = `Run: ${microctl(facts, 'doctor --fix')}`;
   if (entry === undefined) {
-    // Somebody who is joining is trusted everywhere only at the end.
+    // A joining member is added to all trust stores only at the end of its join.
     if (row.role === 'PENDING') return [];
     const { name, address, certificate } = row;
     const isNode = nodesOf(facts)?.some((node) => sameAddress(node.address, address)) === true;
@@ -70,7 +70,7 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
   ];
 }
 
-/** Entries of a trust store that belong to no member. */
+/** Findings for trust store entries that are not in the member table. */
 function unknownTrustEntries(
   facts: Facts,
   at: Reporter,

@@ -15,7 +15,7 @@ export function checkUpgrade(facts: Facts): Finding[] {
   if (behind.length === 0) {
     return [progress('All members have the new release, and the database is being updated')];
   }
-  // Its schema updates may still fail, so no other member should be upgraded yet.
+  // The starting member's migrations may still fail, so no other member should be upgraded yet.
   const starting = upgraded.filter(({ activity }) => activity === 'starting');
   if (starting.length > 0) {
     return [progress(`The new release is starting on ${namesOf(starting)}`)];
@@ -24,7 +24,8 @@ export function checkUpgrade(facts: Facts): Finding[] {
 }
 
 function rollBack({ upgraded, behind }: Upgrade, failed: readonly UpgradeMember[]): Finding {
-  // Only the failed members know of the failure. They go last, so that the advice stays the same after each step.
+  // Only the failed members have a record of the failure. Roll them back last, so that the advice stays the same after
+  // each step.
   const order = [...upgraded.filter((member) => !failed.includes(member)), ...failed];
   const restart =
     order.length === 1

@@ -1,4 +1,4 @@
-/** Do all members run the same release, schema, extensions and engine? */
+/** Checks that all members run the same release, schema version, API extensions and engine. */
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
@@ -8,7 +8,7 @@ import { formatList, reportersOf, type Reporter } from './fact-queries.js';
 export function checkVersions(facts: Facts): Finding[] {
   const members = reportersOf(facts).filter(({ report }) => report.engine !== '');
   return [
-    // Releases differ during an upgrade, and `checkUpgrade` knows in which direction to resolve that.
+    // Releases differ during an upgrade, and `checkUpgrade` gives the advice in that case.
     ...(upgradeOf(facts) === undefined ? differingReleases(members) : []),
     ...differing(members, {
       severity: 'critical',

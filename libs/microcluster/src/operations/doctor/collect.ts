@@ -1,4 +1,6 @@
-/** Collects the doctor's facts: from the files of a state directory, its daemon, and every member that any record names. */
+/**
+ * Collects the doctor's facts from the state directory, the local daemon, and every member that any record mentions.
+ */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
@@ -18,7 +20,7 @@ import { readTrustFiles } from '../../state/trust/trust-files.js';
 import type { Facts, MemberResponse, MemberFacts } from './facts.js';
 import { memberReportSchema, REPORT_PATH } from './report.js';
 
-/** One question may take this long, milliseconds; a member that needs longer counts as silent. */
+/** A member that does not respond within this time counts as unreachable. */
 const REQUEST_TIMEOUT_MS = 5_000;
 const PRIVATE_KEYS = ['server.key', 'cluster.key'];
 const GROUP_AND_OTHERS = 0o077;
@@ -28,16 +30,16 @@ export interface LocalDaemon {
   readonly stateDir: string;
   /** Path of the control socket. */
   readonly socketPath: string;
-  /** A client of the control socket; close it after use. */
+  /** Creates a client for the control socket. Close it after use. */
   localClient(): MicroclusterClient;
 }
 
-/** How to collect. */
+/** Options for collecting the doctor's facts. */
 export interface CollectOptions {
   readonly signal?: AbortSignal;
-  /** Limit of one question, milliseconds. Default 5,000; all members are asked at once. */
+  /** The timeout of each request, in milliseconds. Default 5,000. All members are queried concurrently. */
   readonly questionMs?: number;
-  /** Called with what is being done. */
+  /** Called with a description of each step. */
   readonly onProgress?: (step: string) => void;
 }
 
@@ -46,7 +48,7 @@ interface Endpoint {
   readonly address: string;
 }
 
-/** Never rejects for something that a finding can say; only an abort of `signal` ends it early. */
+/** Failures become facts for the checks to report. Rejects only if `signal` aborts. */
 export async function collectFacts(
   daemon: LocalDaemon,
   options: CollectOptions = {},
@@ -100,7 +102,7 @@ export async function collectFacts(
   );
   options.signal?.throwIfAborted();
   const table = localTable ?? (await tableFromPeers(members, credentials, call));
-  // What was cut short would read as if nobody had answered.
+  // Aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   return {
     stateDir: daemon.stateDir,
@@ -119,7 +121,7 @@ export async function collectFacts(
 
 type Call = { readonly timeoutMs: number; readonly signal?: AbortSignal };
 
-/** Asks for a report; whoever has none is asked for its version. */
+/** Requests a member's report. If the member has no such endpoint, requests its version instead. */
 async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
   const began = performance.now();
   try {
@@ -155,7 +157,7 @@ async function readTable(
   return client.clusterMembers(call).catch(() => undefined);
 }
 
-/** The member table as the first of the members whose database is open has it. */
+/** Reads the member table from the first member that can provide it. */
 async function tableFromPeers(
   members: readonly MemberFacts[],
   credentials: MemberCredentials | string,
@@ -197,7 +199,7 @@ async function withMember<T>(
   }
 }
 
-/** Who this machine is: by its own file, else by its daemon's word. */
+/** This member's name and address, from `daemon.yaml` or else from the daemon's report. */
 function selfOf(config: Endpoint | undefined, response: MemberResponse): Endpoint | undefined {
   if (config !== undefined && config.address !== '') {
     return { name: config.name, address: config.address };
@@ -217,7 +219,7 @@ async function findReadableKeys(stateDir: string): Promise<string[]> {
   return files.filter((_, at) => ((modes[at]?.mode ?? 0) & GROUP_AND_OTHERS) !== 0);
 }
 
-/** One place per address; the first one that has a name names it. */
+/** Removes duplicate addresses. The first occurrence provides the name. */
 function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
   const found: Endpoint[] = [];
   for (const { name, address } of endpoints) {

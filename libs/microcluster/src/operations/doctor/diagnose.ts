@@ -1,4 +1,4 @@
-/** The doctor's judgement: from collected facts to findings. Pure. */
+/** Turns the collected facts into findings. Pure. */
 import { checkCertificates } from './check-certificates.js';
 import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
@@ -25,7 +25,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkMachines,
 ];
 
-/** All findings, the most severe first; none when everything is as it should be. */
+/** All findings, most severe first. The list is empty for a healthy cluster. */
 export function diagnose(facts: Facts): Finding[] {
   return CHECKS.flatMap((check) => check(facts)).toSorted(bySeverity);
 }

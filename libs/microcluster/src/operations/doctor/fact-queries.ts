@@ -1,10 +1,10 @@
-/** Ways of looking at the facts that several checks share. */
+/** Queries over the facts that several checks share. */
 import { sameAddress } from '../../protocol/address.js';
 import { shellWord } from '../../protocol/operator-input/typed-word.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { MemberReport } from './report.js';
 
-/** A machine that gave a report. */
+/** A member that returned a report. */
 export interface Reporter {
   readonly name: string;
   readonly address: string;
@@ -13,35 +13,35 @@ export interface Reporter {
   readonly uncertaintyMs: number;
 }
 
-/** The machines that gave a report and belong to a cluster. */
+/** The members that returned a report. */
 export function reportersOf(facts: Facts): Reporter[] {
   return facts.members.flatMap(({ name, address, response }) =>
     response.kind === 'report' ? [{ ...response, name, address }] : [],
   );
 }
 
-/** The Raft configuration, preferably as the leader tells it; undefined when nobody could. */
+/** The Raft configuration, preferably from the leader's report; `undefined` if no report has it. */
 export function nodesOf(facts: Facts): MemberReport['nodes'] | undefined {
   const known = reportersOf(facts).filter(({ report }) => report.nodes.length > 0);
   const leading = known.find(({ address, report }) => sameAddress(report.leader, address));
   return (leading ?? known[0])?.report.nodes;
 }
 
-/** The name of the machine at an address; the address itself where none is known. */
+/** The name of the member at `address`, or the address itself if the name is unknown. */
 export function nameAt(facts: Facts, address: string): string {
   const row = facts.table?.find((member) => sameAddress(member.address, address));
   const queried = facts.members.find((member) => sameAddress(member.address, address));
   return row?.name ?? (queried?.name || address);
 }
 
-/** Whether a machine takes part: it answered, whatever it is. */
+/** Whether the member sent any response, including a rejection. */
 export function isResponding({ response }: MemberFacts): boolean {
   return (
     response.kind === 'report' || response.kind === 'no-report' || response.kind === 'forbidden'
   );
 }
 
-/** Whether the machine of a node answers. */
+/** Whether the member at a node's address responds. */
 export function isUp(facts: Facts, { address }: { readonly address: string }): boolean {
   return facts.members.some(
     (member) => sameAddress(member.address, address) && isResponding(member),
@@ -50,7 +50,7 @@ export function isUp(facts: Facts, { address }: { readonly address: string }): b
 
 type Node = MemberReport['nodes'][number];
 
-/** Who has a vote, as far as anybody knows, and how many must answer; undefined when nobody could tell. */
+/** The voters in the best known configuration, and the size of a quorum; `undefined` if no configuration is known. */
 export function quorumStatus(facts: Facts):
   | {
       readonly voters: readonly Node[];
@@ -70,12 +70,12 @@ export function quorumStatus(facts: Facts):
   };
 }
 
-/** The `microctl` command with which the operator works on this state directory. */
+/** A `microctl` command line for this state directory. */
 export function microctl(facts: Pick<Facts, 'stateDir'>, command: string): string {
   return `microctl --state-dir ${shellWord(facts.stateDir)} ${command}`;
 }
 
-/** `a, b and c` */
+/** Formats names as `a, b and c`. */
 export function formatList(names: readonly string[]): string {
   const [last = '', ...rest] = names.toReversed();
   return rest.length === 0 ? last : `${rest.toReversed().join(', ')} and ${last}`;

@@ -1,55 +1,56 @@
-/** All that the doctor's judgement depends on. */
+/** The input of the doctor's checks. */
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { InsecurePath } from '../../state/insecure-paths.js';
 import type { MemberReport } from './report.js';
 
-/** Roles by address, names and answers; collected once, judged by a pure function. */
+/** Collected once, then evaluated by pure functions. */
 export interface Facts {
-  /** Absolute path of the state directory of the member that asks. */
+  /** The absolute path of the local state directory. */
   readonly stateDir: string;
-  /** The asking machine's clock. */
+  /** The local clock. */
   readonly now: Date;
-  /** Name and address of the asking member as its files tell them; undefined when it belongs to no cluster. */
+  /** The local member's name and address; `undefined` if it is not in a cluster. */
   readonly self: { readonly name: string; readonly address: string } | undefined;
-  /** Why the local daemon did not answer on its control socket; undefined when it did. */
+  /** Why the request to the local control socket failed; `undefined` if it succeeded. */
   readonly daemonError: string | undefined;
-  /** The release whose schema updates failed at the last start on this machine, if they did. */
+  /** The release whose migrations failed at the local member's last start, if any. */
   readonly failedUpdates: SchemaVersions | undefined;
-  /** The member table, from the first member that could read it; undefined when nobody could. */
+  /** The member table, from the first member that could read it; `undefined` if none could. */
   readonly table: readonly ClusterMember[] | undefined;
-  /** Who voted when this machine's database last knew, for when no leader tells; empty when its files do not say. */
+  /**
+   * The last Raft configuration that the local member stored, for use when there is no leader. Empty if unavailable.
+   */
   readonly lastNodes: MemberReport['nodes'];
-  /** Every machine that any record names, the asking one included. */
+  /** Every member that any record mentions, including the local one. */
   readonly members: readonly MemberFacts[];
-  /** Files of the state directory that others than their owner may read although they hold a key. */
+  /** Local key files that users other than the owner can access. */
   readonly exposedKeys: readonly string[];
-  /** Keys of this machine that others could read once, for when its daemon does not tell. */
+  /** Local keys that were exposed in the past, for use when the local daemon gives no report. */
   readonly recordedKeys: MemberReport['exposed_keys'];
-  /** Directories and files of the state that more accounts may write to than may control the daemon. */
+  /** Local paths that are writable by accounts that are not allowed to control the daemon. */
   readonly insecurePaths: readonly InsecurePath[];
 }
 
-/** One machine. */
 export interface MemberFacts {
   readonly name: string;
   readonly address: string;
   readonly response: MemberResponse;
 }
 
-/** What came of asking a machine. */
+/** The result of requesting a member's report. */
 export type MemberResponse =
   | {
       readonly kind: 'report';
       readonly report: MemberReport;
-      /** Its clock minus ours, milliseconds; wrong by at most `uncertaintyMs`. */
+      /** The member's clock minus the local clock, accurate to within `uncertaintyMs`. */
       readonly skewMs: number;
       readonly uncertaintyMs: number;
     }
-  /** It answers, but gives no reports, as members in Go. */
+  /** The member responds but has no report endpoint, like a Go member. */
   | { readonly kind: 'no-report'; readonly version: string }
-  /** It answers that it does not trust us. */
+  /** The member responds, but does not trust the local member. */
   | { readonly kind: 'forbidden'; readonly reason: string }
   | { readonly kind: 'unreachable'; readonly reason: string }
-  /** It was not asked, because we may not read the key that a member asks with. */
+  /** No request was sent, because the doctor cannot read the local member's key. */
   | { readonly kind: 'skipped'; readonly reason: string };

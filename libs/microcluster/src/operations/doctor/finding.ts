@@ -1,9 +1,13 @@
-/** What the doctor says. */
+/** The doctor's output. */
 
-/** `critical`: something does not work. `warning`: it will not, or a failure more would break it. `info`: worth knowing. */
+/**
+ * - `critical`: something does not work.
+ * - `warning`: something will stop working, or one more failure would break it.
+ * - `info`: worth knowing.
+ */
 export type Severity = 'critical' | 'warning' | 'info';
 
-/** What a finding is about. */
+/** The subject of a finding. */
 export type Check =
   | 'daemon'
   | 'database'
@@ -16,9 +20,9 @@ export type Check =
   | 'disk'
   | 'engine';
 
-/** A repair that changes nothing that the records do not already agree on. */
+/** An automatic repair. It only enforces what the member table and the Raft configuration agree on. */
 export type Fix =
-  /** The member at `at` shall trust a member that the member table and the database both have. */
+  /** Makes the member at `at` trust a member that is in both the member table and the Raft configuration. */
   | {
       readonly kind: 'trust-add';
       readonly at: string;
@@ -28,28 +32,28 @@ export type Fix =
         readonly certificate: string;
       };
     }
-  /** The member at `at` shall no longer trust `name`, which neither the member table nor the database has. */
+  /** Makes the member at `at` stop trusting `name`, which is in neither the member table nor the Raft configuration. */
   | { readonly kind: 'trust-remove'; readonly at: string; readonly name: string }
-  /** Only the owner shall read a private key. */
+  /** Makes a private key readable only by its owner. */
   | { readonly kind: 'restrict-key'; readonly path: string };
 
-/** One thing that is not as it should be. */
+/** One problem that the doctor found. */
 export interface Finding {
   readonly severity: Severity;
   readonly check: Check;
-  /** Name of the member that it is about; empty: the whole cluster. */
+  /** The name of the affected member; empty if the finding concerns the whole cluster. */
   readonly member: string;
-  /** One sentence. */
+  /** A short description, without a final period. */
   readonly problem: string;
-  /** What to do, with the command where there is one. */
+  /** What to do, including the command if there is one. */
   readonly repair: string;
-  /** Present when `doctor --fix` can repair it. */
+  /** Present if `doctor --fix` can repair the problem. */
   readonly fix?: Fix;
 }
 
 const ORDER: readonly Severity[] = ['critical', 'warning', 'info'];
 
-/** The most severe first, then by member. */
+/** Sorts by descending severity, then by member name. */
 export function bySeverity(a: Finding, b: Finding): number {
   return (
     ORDER.indexOf(a.severity) - ORDER.indexOf(b.severity) ||

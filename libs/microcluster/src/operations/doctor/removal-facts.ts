@@ -1,13 +1,13 @@
-/** From the doctor's facts to the plan of a removal. */
+/** Builds a removal plan from the doctor's facts. */
 import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import { planRemoval, type PlannedMember, type RemovalPlan } from './removal-plan.js';
 import { isResponding, nodesOf, reportersOf } from './fact-queries.js';
 
 /**
- * Predicts what the removal of the member called `name` would do.
+ * Predicts the effects of removing the member `name`.
  *
- * @throws Error when the member table cannot be read, or has no such member
+ * @throws Error if the member table cannot be read or has no such member
  */
 export function planRemovalFromFacts(facts: Facts, name: string): RemovalPlan {
   if (facts.table === undefined) {
@@ -25,7 +25,7 @@ export function planRemovalFromFacts(facts: Facts, name: string): RemovalPlan {
     return {
       name: row.name,
       address: row.address,
-      // The table has the roles of the last round, the database those of now.
+      // Prefer the Raft configuration, because the table's roles date from the last heartbeat round.
       role: nodes?.find(({ address }) => sameAddress(address, row.address))?.role ?? row.role,
       isOnline: wasQueried ? isResponding(queried) : row.status === 'ONLINE',
     };

@@ -1,6 +1,6 @@
-/** What the removal of a member would do to quorum and roles. Pure. */
+/** Predicts how removing a member would affect the quorum and the roles. Pure. */
 
-/** A member as the table and the database show it. */
+/** A member, according to the member table and the Raft configuration. */
 export interface PlannedMember {
   readonly name: string;
   readonly address: string;
@@ -9,20 +9,20 @@ export interface PlannedMember {
   readonly isOnline: boolean;
 }
 
-/** Roles that a cluster is kept at. */
+/** The number of voters that the cluster maintains. */
 const WANTED_VOTERS = 3;
 
 /** The consequences of a removal. */
 export interface RemovalPlan {
   /** Sentences for the operator, in the order of events. */
   readonly steps: readonly string[];
-  /** What may go wrong; empty when nothing stands against it. */
+  /** What may go wrong. Empty if the removal is safe. */
   readonly warnings: readonly string[];
   readonly before: Quorum;
   readonly after: Quorum;
 }
 
-/** How many votes there are, how many of them answer, and how many it takes. */
+/** The number of members, of voters, of online voters, and of voters needed for a quorum. */
 export interface Quorum {
   readonly members: number;
   readonly voters: number;
@@ -33,8 +33,8 @@ export interface Quorum {
 /**
  * Predicts a removal.
  *
- * @param leader address of the leader, where it is known
- * @throws Error when nobody is called `name`
+ * @param leader the leader's address, if known
+ * @throws Error if no member is called `name`
  */
 export function planRemoval(
   members: readonly PlannedMember[],
@@ -103,7 +103,7 @@ function warningsOf(
   return warnings;
 }
 
-/** Who gets a vote: those that answer, stand-bys first. A cluster of two keeps one voter. */
+/** The members to promote: online ones, stand-bys first. A two-member cluster keeps a single voter. */
 function promotions(rest: readonly PlannedMember[], missing: number): PlannedMember[] {
   const hasVoter = rest.some(({ role }) => role === 'voter');
   const wanted = rest.length === 2 && hasVoter ? 0 : missing;
@@ -114,7 +114,7 @@ function promotions(rest: readonly PlannedMember[], missing: number): PlannedMem
     .slice(0, Math.max(0, wanted));
 }
 
-/** Of two voters that are left alone, one gives up its vote: not the leader, and not the only one that answers. */
+/** If only two voters remain, one is demoted. It is never the leader or the only online voter. */
 function demotion(
   rest: readonly PlannedMember[],
   leader: string | undefined,

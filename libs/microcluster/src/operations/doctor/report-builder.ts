@@ -1,4 +1,4 @@
-/** Writes this member's report: everything in it is read now, and what cannot be read is left empty. */
+/** Builds this member's report for the doctor. Nothing is cached, and fields that cannot be read are left empty. */
 import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import path from 'node:path';
@@ -18,10 +18,9 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { MemberReport } from './report.js';
 
-/** The database gets this long to name its leader and nodes, milliseconds. */
+/** The timeout of each database query for the report. */
 const DATABASE_TIMEOUT_MS = 3_000;
 
-/** Knows where each part of the report is found. */
 export class ReportBuilder {
   constructor(
     private readonly args: ParsedDaemonArgs,
@@ -34,7 +33,7 @@ export class ReportBuilder {
     private readonly records: Pick<ClusterRecords, 'read'>,
   ) {}
 
-  /** The report of this moment. @param signal ends the questions to the database */
+  /** @param signal aborts the database queries */
   async build(signal: AbortSignal): Promise<MemberReport> {
     const [disk, database, exposed] = await Promise.all([
       this.disk(),
@@ -95,10 +94,10 @@ export class ReportBuilder {
     };
   }
 
-  /** What the files of this member say, and what the cluster knows of the keys that this member uses. */
+  /** The exposures of this member's keys, from its local record and from the cluster's table. */
   private async exposedKeys(signal: AbortSignal): Promise<MemberReport['exposed_keys']> {
     const { state, args, identity } = this;
-    // Somebody may close a file that is open now, and with that the doctor's eyes.
+    // Record readable keys now, or fixing a file's mode would hide the exposure from the doctor.
     await recordReadableKeys(state.path, args.logger);
     const inFiles = await exposedKeys(state.path).catch(() => []);
     const deadline = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
@@ -109,7 +108,7 @@ export class ReportBuilder {
       : [];
     const own = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
     if (identity.hasCluster) own.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
-    // All members have the cluster's.
+    // If the server key is also the cluster key, every member has it.
     const isShared = identity.hasCluster && own.size === 1;
     const shared = isShared ? [{ name: 'server', file: path.join(state.path, 'cluster.key') }] : [];
     return [

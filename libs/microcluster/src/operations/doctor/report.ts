@@ -1,4 +1,4 @@
-/** What one member knows of itself and of the cluster, as it is asked for by the doctor. */
+/** The report in which a member describes its view of itself and the cluster to the doctor. */
 import { z } from 'zod';
 import { goObject } from '../../protocol/go-object.js';
 import {
@@ -10,7 +10,7 @@ import {
   timeSchema,
 } from '../../protocol/scalars.js';
 
-/** Where a member answers it. Members in Go do not know the path and answer 404. */
+/** The report's endpoint. Go members respond with 404. */
 export const REPORT_PATH = '/core/internal/report';
 
 const nodeSchema = goObject({
@@ -26,7 +26,7 @@ const nodeSchema = goObject({
 const certificateSchema = goObject({
   /** `server` (the member's identity), `cluster`, or an additional server's name. */
   name: textSchema,
-  /** Lower-case hex SHA-256; empty when the certificate cannot be read. */
+  /** The lower-case hex SHA-256; empty if the certificate cannot be read. */
   fingerprint: textSchema,
   not_before: timeSchema,
   not_after: timeSchema,
@@ -37,7 +37,7 @@ const exposedKeySchema = goObject({
   name: textSchema,
   /** `file`, `table`, `removed` or `left`, see `Exposure`. */
   how: textSchema,
-  /** The file, or the member. */
+  /** The file path or the member's name, depending on `how`. */
   detail: textSchema,
 });
 
@@ -45,19 +45,19 @@ const databaseProcessSchema = goObject({
   /** For example `libdqlite 1.18.7 (pinned)`. */
   library: textSchema,
   data_loss_risks: z.array(textSchema),
-  /** How long it has not responded; 0 while it does. */
+  /** How long the process has been unresponsive; 0 while it responds. */
   unresponsive_seconds: countSchema,
-  /** How often it was restarted because it did not respond, and how long ago the last time. */
+  /** The number of restarts after a stall, and the time since the last one. */
   stall_restarts: countSchema,
   seconds_since_stall_restart: countSchema,
 });
 
-/** One member's own view. */
+/** One member's view. */
 export const memberReportSchema = goObject({
   name: textSchema,
   address: addressSchema,
   version: textSchema,
-  /** The member's clock while it answered. */
+  /** The member's clock when it built the report. */
   time: timeSchema,
   /** Whether the database is open, with the status text of protocol.md, "Database states". */
   database_open: flagSchema,
@@ -71,14 +71,14 @@ export const memberReportSchema = goObject({
   extensions: extensionsSchema,
   /** The trust store. */
   trusted: z.array(goObject({ name: textSchema, address: addressSchema, fingerprint: textSchema })),
-  /** Address of the leader as this member's own node knows it; empty: none, or not known. */
+  /** The leader's address according to this member's node; empty if there is no known leader. */
   leader: addressSchema,
-  /** The Raft configuration; empty when there was no leader to ask. */
+  /** The Raft configuration; empty if no leader could provide it. */
   nodes: z.array(nodeSchema),
   certificates: z.array(certificateSchema),
-  /** Keys in use that others may have. Earlier releases say nothing of them. */
+  /** Keys in use that may be compromised. Earlier releases omit this field. */
   exposed_keys: z.array(exposedKeySchema).default([]),
-  /** The file system of the state directory, bytes. */
+  /** The free and total bytes of the state directory's file system. */
   disk_free: countSchema,
   disk_total: countSchema,
 });

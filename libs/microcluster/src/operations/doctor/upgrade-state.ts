@@ -14,8 +14,8 @@ export interface Release {
 }
 
 /**
- * What a member does. `starting` includes the trial of its schema updates, and `failed` means that they cannot be
- * applied. A member that responds without a report, as one in Go does, is `unknown`.
+ * A member's state during an upgrade. `starting` includes the migration dry run, and `failed` means that a migration
+ * cannot be applied. A member that responds without a report, such as a Go member, is `unknown`.
  */
 type Activity = 'serving' | 'starting' | 'waiting' | 'failed' | 'down' | 'unknown';
 
@@ -42,7 +42,7 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
   if (target === undefined) return undefined;
   const upgraded = members.filter(({ release }) => compare(release, target) === 0);
   const behind = members.filter(({ release }) => compare(release, target) < 0);
-  // A member serves only after the database has its schema.
+  // A member serves requests only after its migrations have been applied.
   if (upgraded.some(({ activity }) => activity === 'serving')) return undefined;
   const isInProgress = upgraded.some(({ activity }) =>
     behind.length > 0 ? activity !== 'down' : activity === 'waiting' || activity === 'failed',
@@ -58,7 +58,7 @@ export function isBlockedByUpgrade(facts: Facts, address: string): boolean {
   );
 }
 
-/** A member's report is more recent than its row, which it updates only after the trial of its schema updates. */
+/** Prefers the member's report to its row, because a member updates the row only after its migration dry run. */
 function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undefined {
   const { name, address, response } = member;
   const row = facts.table?.find((one) => sameAddress(one.address, address));
@@ -100,7 +100,9 @@ function releaseOf(member: Versioned): Release {
   };
 }
 
-/** The record of a failure has schema versions only. Other members with those versions have the same release. */
+/**
+ * The failure record has only schema versions, so take the extension count from another member with the same versions.
+ */
 function extensionsAt(facts: Facts, versions: Omit<Release, 'extensions'>): number {
   const reports = facts.members.flatMap(({ response }) =>
     response.kind === 'report' ? [response.report] : [],

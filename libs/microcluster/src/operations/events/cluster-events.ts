@@ -1,4 +1,4 @@
-/** What happens to the cluster, for the providers of an application. */
+/** Cluster events for an application's providers. */
 import type { LoggerService } from '@nestjs/common';
 import { filter, Observable, Subject } from 'rxjs';
 import type {
@@ -8,26 +8,26 @@ import type {
 } from '../../protocol/cluster-events.js';
 import type { EventLog } from './event-log.js';
 
-/** Called with an event; what it throws or rejects with is logged. */
+/** Called with each event. If it throws or rejects, the error is logged. */
 export type ClusterEventListener<Type extends ClusterEventType> = (
   event: ClusterEventOf<Type>,
 ) => unknown;
 
 /**
- * The events of the cluster as this member notices them; every member notices for itself. Injectable
- * everywhere in an application that imports `MicroclusterModule`.
+ * The cluster events that this member observes. Each member observes them independently. Injectable anywhere in an
+ * application that imports `MicroclusterModule`.
  *
  * @example
  * constructor(events: ClusterEvents) {
- *   events.on('leader-changed', ({ to }) => this.logger.log(`${to} leads`));
+ *   events.on('leader-changed', ({ to }) => this.logger.log(`${to} is the leader`));
  * }
  */
 export class ClusterEvents {
   private readonly subject = new Subject<ClusterEvent>();
 
   /**
-   * Every event from the subscription on, and no earlier one. Completes when the application shuts down.
-   * A subscriber that throws is treated as RxJS treats it everywhere: the error is uncaught.
+   * Emits every event after the subscription, without replaying earlier ones. Completes when the application shuts
+   * down. As usual in RxJS, an error thrown by a subscriber becomes an uncaught exception.
    */
   readonly stream: Observable<ClusterEvent> = this.subject.asObservable();
 
@@ -40,7 +40,7 @@ export class ClusterEvents {
     });
   }
 
-  /** The events of some kinds, as {@link stream}. */
+  /** Like {@link stream}, but only for the given event types. */
   of<Type extends ClusterEventType>(...types: readonly Type[]): Observable<ClusterEventOf<Type>> {
     return this.stream.pipe(
       filter((event): event is ClusterEventOf<Type> => isOneOf(types, event)),
@@ -48,9 +48,9 @@ export class ClusterEvents {
   }
 
   /**
-   * Calls `listener` with each event of one kind.
+   * Calls `listener` with each event of one type.
    *
-   * @returns a function that ends this
+   * @returns a function that unsubscribes
    */
   on<Type extends ClusterEventType>(type: Type, listener: ClusterEventListener<Type>): () => void {
     const subscription = this.of(type).subscribe((event) => {

@@ -1,4 +1,4 @@
-/** Looks at the cluster from this member and reports what has changed since the last look. */
+/** Polls the cluster's state from this member, and reports what has changed since the previous poll. */
 import { performance } from 'node:perf_hooks';
 import { inRootContext } from '@microcluster/dqlite/root-context';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -7,23 +7,22 @@ import type { LoggerService } from '@nestjs/common';
 import { decideEvents, type ClusterView, type ObservedRow } from './decide-events.js';
 import type { EventLog } from './event-log.js';
 
-/** How soon the first look follows the opening of the database, milliseconds. */
+/** The maximum delay between the database opening and the first poll. */
 const FIRST_POLL_MS = 1_000;
 
-/** What the leader says about the replication. */
+/** The Raft state according to the leader. */
 export interface ReplicationView {
-  /** Address of the leader; `undefined` when there is none. */
+  /** The leader's address; `undefined` if there is no leader. */
   readonly leader: string | undefined;
   readonly members: readonly { readonly address: string; readonly role: string }[];
 }
 
-/** What an observer looks at. */
 export interface ObserverDeps {
-  /** Time between two rounds of heartbeats, milliseconds. */
+  /** The heartbeat interval. */
   readonly intervalMs: number;
   /** Name of this member. */
   readonly self: () => string;
-  /** `closed`: no database that could be read; `forgotten`: this daemon belongs to no cluster. */
+  /** `closed` means that the database cannot be read now. `uninitialized` means that the daemon is not in a cluster. */
   readonly memberStatus: () => 'open' | 'closed' | 'uninitialized';
   readonly replication: (signal: AbortSignal) => Promise<ReplicationView>;
   readonly rows: () => Promise<readonly ObservedRow[]>;
@@ -33,9 +32,9 @@ export interface ObserverDeps {
 }
 
 /**
- * Whoever notices that something may have changed (a round of heartbeats, a change of the trust store, a hook)
- * calls {@link poll}; what is reported comes from the look alone, so that a notice too many reports nothing
- * and one too few reports later. Looks run one after the other: an older one never follows a newer one.
+ * Heartbeat rounds, trust store changes and hooks call {@link poll} when something may have changed. Events come only
+ * from comparing polls, so an extra call reports nothing and a missed call only delays an event. Polls never overlap,
+ * so an older result cannot follow a newer one.
  */
 export class ClusterObserver {
   private view: ClusterView | undefined;
@@ -48,8 +47,8 @@ export class ClusterObserver {
   constructor(private readonly deps: ObserverDeps) {}
 
   /**
-   * Begins to look by itself: soon after the database has opened, and whenever nobody has noticed anything for
-   * an interval, since the loss of the leader is noticed by nobody.
+   * Starts polling on a timer: soon after the database opens, and whenever a heartbeat interval passes without a poll.
+   * The timer is needed because nothing else triggers a poll when the leader is lost.
    */
   start(): void {
     const { intervalMs } = this.deps;
@@ -62,7 +61,7 @@ export class ClusterObserver {
     ).unref();
   }
 
-  /** Looks soon: now, or once more after the look that is running. */
+  /** Polls now, or once more after the poll in progress. */
   poll(): void {
     if (this.closing.signal.aborted) return;
     this.isPollRequested = true;
@@ -71,12 +70,12 @@ export class ClusterObserver {
     });
   }
 
-  /** Resolves when no look is running or wanted. */
+  /** Resolves when no poll is running or requested. */
   async settled(): Promise<void> {
     while (this.running !== undefined) await this.running;
   }
 
-  /** Ends a running look and begins no more. */
+  /** Aborts the poll in progress and stops polling. */
   async close(): Promise<void> {
     clearInterval(this.timer);
     this.closing.abort();
@@ -89,7 +88,7 @@ export class ClusterObserver {
       try {
         await this.pollOnce();
       } catch (error) {
-        // Not seeing anything is no event; the next look tries again.
+        // A failed poll is not an event. The next poll catches up.
         this.deps.logger.debug?.({ event: 'cluster-not-observed', error });
       }
     }
@@ -105,7 +104,7 @@ export class ClusterObserver {
     const signal = AbortSignal.any([this.closing.signal, timeLimit(timeoutMs)]);
     const { leader, members } = await deps.replication(signal);
     const rows = leader === undefined ? undefined : await deps.rows();
-    // What a closing database answered may be half of the truth.
+    // Results from a database that was closing may be incomplete.
     if (signal.aborted || deps.memberStatus() !== 'open') return;
     const { view, events } = decideEvents(this.view, {
       time: deps.now(),

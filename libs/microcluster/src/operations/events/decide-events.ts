@@ -1,28 +1,28 @@
-/** What happened between two looks at the cluster. Pure: no I/O and no clock. */
+/** Derives events from two consecutive observations of the cluster. Pure: no I/O and no clock. */
 import { PENDING, type MemberRow } from '../../database/tables/members-table.js';
 import { canonicalAddress } from '../../protocol/address.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { EventDraft } from './event-log.js';
 
-/** After this many rounds of heartbeats that a member has not answered, it is offline. */
+/** A member is offline after it misses this many heartbeat rounds. */
 const MISSED_ROUNDS = 2;
 
-/** One look at the cluster. */
+/** The result of one poll. */
 export interface Observation {
   readonly time: Date;
-  /** Name of this member, which reports what happens to itself where it knows better than the table. */
+  /** This member's name. It reports some of its own changes directly, without reading them from the table. */
   readonly self: string;
-  /** Time between two rounds of heartbeats, milliseconds. */
+  /** The heartbeat interval. */
   readonly intervalMs: number;
-  /** Address of the leader; `undefined` when there is none. */
+  /** The leader's address; `undefined` if there is no leader. */
   readonly leader: string | undefined;
-  /** Roles by address, as the leader knows them; `undefined` when nobody could tell. */
+  /** Roles by address, according to the leader; `undefined` if unknown. */
   readonly roles: ReadonlyMap<string, string> | undefined;
-  /** The member table; `undefined` when it could not be read. */
+  /** The member table; `undefined` if it could not be read. */
   readonly rows: readonly ObservedRow[] | undefined;
 }
 
-/** What is looked at in a row of the member table. */
+/** The columns of the member table that events depend on. */
 export interface ObservedRow extends Pick<
   MemberRow,
   'id' | 'name' | 'address' | 'role' | 'heartbeat' | 'schemaInternal' | 'schemaExternal'
@@ -31,38 +31,38 @@ export interface ObservedRow extends Pick<
   readonly fingerprint: string;
 }
 
-/** A member as the last look left it. */
+/** A member's state after the last observation. */
 export interface KnownMember extends ObservedRow {
   readonly online: boolean;
-  /** Rounds since it answered last. */
+  /** The number of heartbeat rounds since it last responded. */
   readonly missed: number;
 }
 
-/** Who leads, under the name by which it was reported. */
+/** The leader, with the name that was used in its event. */
 export interface KnownLeader {
   readonly address: string;
-  /** Its address where the table had no such member; it may also have left the table since. */
+  /** Falls back to the address if the table had no such member. The member may have left the table since. */
   readonly name: string;
 }
 
-/** What is known after a look. */
+/** The state carried from one observation to the next. */
 export interface ClusterView {
   readonly leader: KnownLeader | undefined;
   readonly members: ReadonlyMap<string, KnownMember>;
 }
 
-/** What a look adds up to. */
+/** The new state, and the events that led to it. */
 export interface Outcome {
   readonly view: ClusterView | undefined;
   readonly events: readonly EventDraft[];
 }
 
 /**
- * Compares a look with what was known. The first one that could read the member table is where a member
- * begins to report, and yields nothing.
+ * Compares an observation with the previous state. The first observation that includes the member table sets the
+ * baseline and produces no events.
  *
- * Whether a member is offline is counted in rounds, by the leader's own row: a clock that differs between
- * two leaders, or a time without any leader, takes nobody offline.
+ * Missed heartbeats are counted in rounds, using the leader's own row. Clock skew between leaders, or a period without
+ * a leader, therefore never marks a member as offline.
  */
 export function decideEvents(before: ClusterView | undefined, observation: Observation): Outcome {
   if (before === undefined) return { view: initialView(observation), events: [] };
@@ -85,7 +85,7 @@ function initialView(observation: Observation): ClusterView | undefined {
   const latest = Math.max(...rows.map((row) => row.heartbeat.getTime()));
   const round = leaderRow(observation, rows)?.heartbeat.getTime() ?? latest;
   const members = rows.map((row): [string, KnownMember] => {
-    // There is no history to count rounds in, so here alone the times are compared.
+    // There are no earlier rounds to count, so this is the only place that compares timestamps.
     const online = round - row.heartbeat.getTime() < MISSED_ROUNDS * observation.intervalMs;
     return [row.name, { ...row, online, missed: online ? 0 : MISSED_ROUNDS }];
   });
@@ -93,7 +93,7 @@ function initialView(observation: Observation): ClusterView | undefined {
   return { leader: leaderOf(observation, undefined, byName), members: byName };
 }
 
-/** Compares the tables; adds to `events`. */
+/** Compares the member tables, and appends the differences to `events`. */
 function diffMembers(
   before: ClusterView,
   observation: Observation,
@@ -125,7 +125,7 @@ function diffMember(
   events: EventDraft[],
 ): KnownMember {
   const member = row.name;
-  // A role that is not known now is no change of it.
+  // An unknown role is not a role change.
   const role = row.role === '' ? known.role : row.role;
   if (role !== known.role && known.role !== '') {
     events.push({ type: 'role-changed', time, member, from: known.role, to: role });
@@ -153,7 +153,7 @@ function missedRounds(known: KnownMember, row: ObservedRow, isNewRound: boolean)
   return isNewRound ? known.missed + 1 : known.missed;
 }
 
-/** The leader stamps its own row in every round, in the same transaction as those of all who answered. */
+/** In each round the leader updates its own row, in the same transaction as the rows of the members that responded. */
 function roundHasPassed(
   before: ClusterView,
   observation: Observation,
@@ -166,9 +166,9 @@ function roundHasPassed(
 }
 
 /**
- * The rows of members that have joined, with the roles of now. One that is still joining is in the table,
- * but has neither a role from a round nor shown a sign of life; its join may yet be undone. This member itself
- * looks around only once it belongs to the cluster, also before the first round after its bootstrap.
+ * The rows of members that have finished joining, with their current roles. A joining member has a row, but no role or
+ * heartbeat yet, and its join may still be rolled back. This member is always included: it polls only after it has
+ * joined, but may do so before the first round after a bootstrap.
  */
 function joinedRows({ self, rows, roles }: Observation): ObservedRow[] | undefined {
   const roleAt = new Map(

@@ -1,45 +1,44 @@
-/** The last events of this process, numbered, for everybody who follows them at a pace of his own. */
+/** A numbered buffer of this process's recent events. Each subscriber reads it at its own pace. */
 import { randomBytes } from 'node:crypto';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ClusterEvent, StreamedEvent } from '../../protocol/cluster-events.js';
 
-/** So many events are kept for those who come back. */
+/** The number of events retained for clients that reconnect. */
 const CAPACITY = 1_000;
 
 type WithoutId<Event> = Event extends ClusterEvent ? Omit<Event, 'id'> : never;
 
-/** An event before the log has given it its id. */
+/** An event before the log assigns its ID. */
 export type EventDraft = WithoutId<ClusterEvent>;
 
-/** How a follower wants its events. */
 export interface FollowOptions {
-  /** Go on after the event with this id; default: with what happens from now on. */
+  /** Resume after the event with this ID. Default: only new events. */
   readonly after?: string | undefined;
-  /** Yield `idle` when nothing has happened for this long, milliseconds. */
+  /** Yield `idle` after this long without an event. */
   readonly idleMs: number;
   /** Ends the sequence. */
   readonly signal: AbortSignal;
 }
 
-/** What a follower gets: events, first of all a gap where there is one, and signs of life in between. */
+/** An event, a `gap` notice (only as the first item), or `idle`, which prompts a keep-alive. */
 export type StreamItem = StreamedEvent | 'idle';
 
 /**
- * A ring: what followers cost is a position in it, however slow they are. Ids begin with a number that is
- * another one in each process, so that an id from before a restart is not taken for one of ours.
+ * A ring buffer. A subscriber costs only its position, however slow it is. IDs start with a random per-process prefix,
+ * so an ID from before a restart is never mistaken for a current one.
  */
 export class EventLog {
   private readonly epoch = randomBytes(4).toString('hex');
   private events: ClusterEvent[] = [];
-  /** Number of the first event in the ring. */
+  /** The sequence number of the oldest retained event. */
   private first = 1;
   private readonly followers = new Set<() => void>();
   private readonly listeners = new Set<(event: ClusterEvent) => void>();
 
   constructor(private readonly capacity: number = CAPACITY) {}
 
-  /** Numbers an event and tells everybody. */
+  /** Assigns an ID to the event and notifies all subscribers. */
   append(draft: EventDraft): ClusterEvent {
     const event: ClusterEvent = { ...draft, id: `${this.epoch}-${this.next}` };
     this.events.push(event);
@@ -52,19 +51,18 @@ export class EventLog {
     return event;
   }
 
-  /** Calls `listener` with each event. @returns a function that ends this */
+  /** Calls `listener` with each event. @returns a function that unsubscribes */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
   }
 
   /**
-   * The events from a position on, until the signal aborts.
+   * Yields events from a position until the signal aborts. The position is fixed when this method is called.
    *
-   * Where the ring no longer has what the follower asks for, or never had it, a gap comes first and then all
-   * that the ring has. The position is taken when this is called.
+   * If `after` is unknown or no longer retained, yields a `gap` and then all retained events.
    *
-   * @throws MicroclusterError `EVENTS_TOO_SLOW` once the ring has overtaken the follower
+   * @throws MicroclusterError `EVENTS_TOO_SLOW` if the buffer drops an event that the subscriber has not read
    */
   follow(options: FollowOptions): AsyncGenerator<StreamItem, void, void> {
     const { after } = options;
@@ -94,12 +92,12 @@ export class EventLog {
     }
   }
 
-  /** Number that the next event will get. */
+  /** The sequence number of the next event. */
   private get next(): number {
     return this.first + this.events.length;
   }
 
-  /** `undefined` when the ring does not reach back to what follows that event. */
+  /** Returns `undefined` if the ID is unknown, or if the events after it are no longer retained. */
   private positionAfter(id: string): number | undefined {
     const [epoch, number] = id.split('-', 2);
     const position = Number(number) + 1;
@@ -107,7 +105,7 @@ export class EventLog {
     return isKnown && position >= this.first && position <= this.next ? position : undefined;
   }
 
-  /** Resolves with whether something did, after `timeoutMs` at the latest. */
+  /** Resolves with `true` when an event is appended, or with `false` on timeout or abort. */
   private waitForEvent(timeoutMs: number, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const settle = (happened: boolean) => {

@@ -1,40 +1,40 @@
-/** The streams of events that this daemon serves: how many, how they stay alive, and how they end. */
+/** Serves event streams to clients, with a connection limit, keep-alives and backpressure. */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-events.js';
 import { encodeBody } from '../../protocol/parse-body.js';
 import type { EventLog, StreamItem } from './event-log.js';
 
-/** So many clients may follow at once. */
+/** The maximum number of concurrent streams. */
 const MAX_STREAMS = 256;
-/** A quiet stream says this often that it is alive, milliseconds. */
+/** The keep-alive interval of an idle stream. */
 export const KEEP_ALIVE_MS = 15_000;
-/** A client that takes nothing for this long is cut, milliseconds. */
+/** A client that reads nothing for this long is disconnected. */
 const STALL_TIMEOUT_MS = 30_000;
 
-/** The way to one client. */
+/** The connection to one client. */
 export interface EventSink {
-  /** Sends; resolves once there is room for more, which is what makes a slow client wait. */
+  /** Sends an item. Resolves when the connection can accept more, which provides backpressure. */
   send(item: StreamItem): Promise<void>;
-  /** Ends in good order. */
+  /** Closes the connection gracefully. */
   end(): void;
-  /** Ends at once. */
+  /** Closes the connection immediately. */
   destroy(): void;
 }
 
-/** An event as JSON on one line: what a sink sends. */
+/** Serializes an event as one line of JSON. */
 export function serializeEvent(event: StreamedEvent): string {
   return encodeBody(streamedEventSchema, event);
 }
 
-/** Limits, for tests. */
+/** Overrides for tests. */
 export interface EventStreamLimits {
   readonly maxStreams?: number;
   readonly keepAliveMs?: number;
   readonly stallTimeoutMs?: number;
 }
 
-/** Moves events from the log to clients, each at its own pace. */
+/** Streams events from the log to each client at that client's pace. */
 export class EventStreams {
   private count = 0;
   private readonly limits: Required<EventStreamLimits>;
@@ -42,7 +42,7 @@ export class EventStreams {
   constructor(
     private readonly log: EventLog,
     limits: EventStreamLimits = {},
-    /** Aborts when the daemon begins to stop; its streams end then, before any listener closes. */
+    /** Aborts when the daemon starts to shut down, so that streams end before any listener closes. */
     private readonly stopping?: AbortSignal,
   ) {
     this.limits = {
@@ -53,7 +53,7 @@ export class EventStreams {
     };
   }
 
-  /** @throws MicroclusterError `TOO_MANY_EVENT_STREAMS` when no further client can be served */
+  /** @throws MicroclusterError `TOO_MANY_EVENT_STREAMS` if the stream limit is reached */
   requireCapacity(): void {
     const { maxStreams } = this.limits;
     if (this.count >= maxStreams) {
@@ -62,10 +62,10 @@ export class EventStreams {
   }
 
   /**
-   * Sends to one client, from this moment on, until the signal aborts, the daemon stops or the client is cut.
+   * Streams events to one client until it disconnects, it falls too far behind, or the daemon shuts down.
    *
-   * @param after id of the last event that the client has
-   * @param leaving aborts when the client has gone or its listener closes
+   * @param after the ID of the last event that the client received
+   * @param disconnected aborts when the client disconnects or its listener closes
    */
   async serve(
     after: string | undefined,
@@ -81,14 +81,14 @@ export class EventStreams {
       }
       sink.end();
     } catch {
-      // Too slow, stalled, or gone: its connection is all that there is to end.
+      // The client is too slow, stalled or disconnected. Only its connection needs cleaning up.
       sink.destroy();
     } finally {
       this.count -= 1;
     }
   }
 
-  /** Waits for room, but not for ever. */
+  /** Waits for `sent`, and rejects after the stall timeout. */
   private waitForDrain(sent: Promise<void>, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const settle = (failure?: unknown) => {

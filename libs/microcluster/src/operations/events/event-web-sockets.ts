@@ -1,15 +1,15 @@
-/** Events as messages of a WebSocket: one event, in JSON, is one text message. */
+/** Streams events over a WebSocket, as one JSON text message per event. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { serializeEvent, type EventSink } from './event-streams.js';
 
-/** Status of a close because the daemon or its listener goes away (RFC 6455, 7.4.1). */
+/** The close code for a daemon or listener that is shutting down (RFC 6455, 7.4.1). */
 const GOING_AWAY = 1001;
-/** Nobody has anything to say here. */
+/** Clients are not expected to send messages. */
 const MAX_MESSAGE_BYTES = 1024;
 
-/** Speaks WebSocket on sockets whose request was admitted already. */
+/** Upgrades requests that have already passed the access checks. */
 export class EventWebSockets {
   private readonly server = new WebSocketServer({
     noServer: true,
@@ -19,9 +19,9 @@ export class EventWebSockets {
   });
 
   /**
-   * Answers the handshake; a request that is no valid one is answered 400 or 426.
+   * Completes the handshake. An invalid handshake gets a 400 or 426 response.
    *
-   * @param onOpen called with what sends to the client, and a signal that aborts when it has gone
+   * @param onOpen called with the client's sink, and a signal that aborts when the client disconnects
    */
   accept(
     request: IncomingMessage,
@@ -50,7 +50,7 @@ function sinkOf(client: WebSocket): EventSink {
   return {
     async send(item) {
       if (item !== 'idle') return send(serializeEvent(item));
-      // A client that left the last ping unanswered has gone without saying so.
+      // A client that did not respond to the last ping has disconnected without closing the socket.
       if (!isAlive) throw new Error('The client does not answer pings');
       isAlive = false;
       client.ping();

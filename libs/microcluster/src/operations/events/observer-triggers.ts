@@ -1,4 +1,4 @@
-/** Says when to look for events of the cluster. */
+/** Connects the cluster observer to the application's lifecycle and hooks. */
 import {
   Injectable,
   type BeforeApplicationShutdown,
@@ -9,7 +9,7 @@ import { OnNewMember, OnPostRemove } from '../../cluster/hooks/hook-decorators.j
 import { ClusterEvents } from './cluster-events.js';
 import { ClusterObserver } from './cluster-observer.js';
 
-/** Looks while the daemon runs, and at once when a hook says that something has happened. */
+/** Runs the observer while the daemon runs, and polls immediately when a member joins or is removed. */
 @Injectable()
 export class ObserverTriggers
   implements OnApplicationBootstrap, BeforeApplicationShutdown, OnApplicationShutdown

@@ -1,4 +1,4 @@
-/** Events as server-sent events (the `text/event-stream` of the HTML standard). */
+/** Streams events as server-sent events (`text/event-stream` in the HTML standard). */
 import { once } from 'node:events';
 import { PassThrough, type Readable } from 'node:stream';
 import type { StreamItem } from './event-log.js';
@@ -7,14 +7,14 @@ import { serializeEvent, type EventSink } from './event-streams.js';
 export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   'Content-Type': 'text/event-stream',
   'Cache-Control': 'no-store',
-  // A proxy in between shall not wait until it has collected some.
+  // Stops a reverse proxy from buffering the stream.
   'X-Accel-Buffering': 'no',
 };
 
-/** Makes the body of an answer, and what writes into it. */
+/** Creates a response body and the sink that writes to it. */
 export function serverSentEvents(): { readonly body: Readable; readonly sink: EventSink } {
   const body = new PassThrough();
-  // The client learns at once that it is connected; an answer without a body has no head either.
+  // Headers are sent only with the first chunk, so write a comment to confirm the connection immediately.
   body.write(': connected\n\n');
   const sink: EventSink = {
     async send(item) {

@@ -1,32 +1,32 @@
-/** Which checks pass, as pure functions of what was found. */
+/** The liveness and readiness checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
 import type { HealthCheck } from './health-report.js';
 
-/** What a question came to. */
+/** The result of one probe. */
 export type Outcome<T> =
   | { readonly kind: 'succeeded'; readonly value: T }
   | { readonly kind: 'failed'; readonly reason: string }
-  /** It was not asked, because it is not open. */
+  /** The probe did not run, because the database is not open. */
   | { readonly kind: 'skipped' };
 
-/** What liveness depends on: only what a restart of the daemon would repair. */
+/** The input of the liveness checks. It covers only problems that restarting the daemon would fix. */
 export interface LiveFacts {
   /** `undefined` while the daemon has no open database. */
   readonly databaseProcess: NodeStatus | undefined;
   readonly stalls?: StallReport | undefined;
-  /** How late the event loop was last, and how late it may be, milliseconds. */
+  /** The latest event loop delay, and the maximum allowed. */
   readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
 }
 
-/** What readiness depends on. */
+/** The input of the readiness checks. */
 export interface ReadyFacts {
   readonly isShuttingDown: boolean;
   /** Whether the start sequence has finished. */
   readonly hasStarted: boolean;
   readonly database: { readonly open: boolean; readonly text: string };
-  /** Address of the leader; empty when the members have none. */
+  /** The leader's address; empty if there is no leader. */
   readonly leader: Outcome<string>;
-  /** How long a statement took, milliseconds. */
+  /** The duration of a test query, in milliseconds. */
   readonly query: Outcome<number>;
   /** Whether the listener at the member's address accepts connections. */
   readonly isListening: boolean;
@@ -35,8 +35,8 @@ export interface ReadyFacts {
 }
 
 /**
- * Whether the daemon works, or should be restarted. A database process that is being restarted by its
- * supervisor, a lost leader or a lost majority are nothing that a restart of the daemon would repair.
+ * Decides whether the daemon works or should be restarted. A restart would not fix a lost leader, a lost quorum, or a
+ * database process that its supervisor is already restarting, so these do not fail.
  */
 export function decideLive(facts: LiveFacts): HealthCheck[] {
   return [
@@ -46,7 +46,7 @@ export function decideLive(facts: LiveFacts): HealthCheck[] {
   ];
 }
 
-/** Whether the daemon can serve requests that use the database. */
+/** Decides whether the daemon can serve requests that use the database. */
 export function decideReady(facts: ReadyFacts): HealthCheck[] {
   return [
     daemonCheck(facts),
@@ -62,7 +62,9 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
   ];
 }
 
-/** A large transaction can occupy the process for many seconds, so a stall fails only after half of its limit. */
+/**
+ * A large transaction can occupy the process for many seconds, so a stall fails only after half of the stall timeout.
+ */
 function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthCheck {
   const name = 'database-process';
   if (databaseProcess === undefined) return ok(name, 'no database is open');

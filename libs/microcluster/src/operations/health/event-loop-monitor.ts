@@ -1,18 +1,18 @@
-/** Notices that the event loop stands still; for as long, this process answers nobody. */
+/** Detects a blocked event loop. While it is blocked, the process cannot respond to any request. */
 import { clearInterval, performance, setInterval } from '@microcluster/dqlite/timers';
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 
-/** Standing still for this long is a defect, milliseconds: probes, heartbeats and clients have given up long before. */
+/** A longer delay fails the liveness check. Probes, heartbeats and clients time out well before it. */
 export const MAX_EVENT_LOOP_DELAY_MS = 5_000;
 
-/** Looks ten times within the limit whether the loop comes on time. Keeps no process alive. */
+/** Samples the event loop delay ten times per `limitMs`. Its timer does not keep the process alive. */
 export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
   private readonly intervalMs: number;
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
   private lastDelayMs = 0;
 
-  /** @param limitMs how late the loop may be, milliseconds; see {@link MAX_EVENT_LOOP_DELAY_MS} */
+  /** @param limitMs the maximum allowed delay; see {@link MAX_EVENT_LOOP_DELAY_MS} */
   constructor(readonly limitMs: number) {
     this.intervalMs = limitMs / 10;
   }
@@ -29,8 +29,8 @@ export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
   }
 
   /**
-   * How late the loop came to the last look, or is to the next one, milliseconds from 0. Who waited for the
-   * loop is answered before the look after that, and therefore told why it waited.
+   * The delay of the last sample, or of the overdue next one; never negative. A probe that waited for a blocked loop is
+   * handled before the following sample, so its response reports the delay.
    */
   get delayMs(): number {
     return Math.max(this.lastDelayMs, performance.now() - this.dueAt, 0);

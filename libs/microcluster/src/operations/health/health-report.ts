@@ -1,25 +1,25 @@
-/** What a daemon says of its health: named checks, each with a reason that an operator can read. */
+/** A daemon's health report: named checks, each with a reason for the operator. */
 import { z } from 'zod';
 
 /** The outcome of one check. */
 export interface HealthCheck {
   /**
-   * Stable, for alerts: `daemon`, `database`, `leader`, `query`, `listener`, `certificates`, `database-process`,
-   * `event-loop`.
+   * A stable name for use in alerts: `daemon`, `database`, `leader`, `query`, `listener`, `certificates`,
+   * `database-process` or `event-loop`.
    */
   readonly name: string;
   readonly status: 'ok' | 'failed';
-  /** One sentence: why it failed, or what was found. */
+  /** One sentence that says why the check failed, or what it found. */
   readonly reason: string;
 }
 
-/** All checks of one question; it fails when one of them does. */
+/** All checks of one probe. The report fails if any check fails. */
 export interface HealthReport {
   readonly status: 'ok' | 'failed';
   readonly checks: readonly HealthCheck[];
 }
 
-/** A {@link HealthReport} as it is answered. */
+/** The schema of a {@link HealthReport} in a response. */
 export const healthReportSchema = z.object({
   status: z.enum(['ok', 'failed']),
   checks: z.array(
@@ -27,7 +27,7 @@ export const healthReportSchema = z.object({
   ),
 });
 
-/** Puts checks together. */
+/** Combines checks into a report. */
 export function healthReport(checks: readonly HealthCheck[]): HealthReport {
   return {
     status: checks.every(({ status }) => status === 'ok') ? 'ok' : 'failed',
@@ -35,7 +35,7 @@ export function healthReport(checks: readonly HealthCheck[]): HealthReport {
   };
 }
 
-/** The failed checks of a report in one sentence; empty when there are none. */
+/** Summarizes the failed checks in one line. Returns `''` if none failed. */
 export function failuresOf({ checks }: HealthReport): string {
   return checks
     .filter(({ status }) => status === 'failed')

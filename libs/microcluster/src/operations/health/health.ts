@@ -1,4 +1,4 @@
-/** Finds out how this daemon is: for `livez` and `readyz`, for the service manager, and for applications. */
+/** Checks the daemon's health for `livez`, `readyz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
@@ -7,10 +7,9 @@ import { errorMessage } from '../../errors/causes.js';
 import { decideLive, decideReady, type Outcome } from './decide-health.js';
 import { healthReport, type HealthReport } from './health-report.js';
 
-/** An answer serves everybody who asks within this time, milliseconds: strangers may ask, as often as they like. */
+/** How long a readiness report is reused. The endpoint is unauthenticated, so its cost must be bounded. */
 const CACHE_TTL_MS = 500;
 
-/** What the service needs of the daemon. */
 export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
   readonly runtime: {
@@ -19,21 +18,21 @@ export interface HealthDeps {
   };
   readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
   readonly isListening: () => boolean;
-  /** The certificates that this member shows, with their end. */
+  /** The certificates that this member presents, with their expiry times. */
   readonly certificates: () => Promise<
     readonly { readonly name: string; readonly expires: Date }[]
   >;
-  /** How long each question to the database may take, milliseconds. */
+  /** The timeout of each database probe, in milliseconds. */
   readonly limitMs: number;
 }
 
-/** Injectable; `MicroclusterHealthIndicator` of `@microcluster/nest/terminus` is the way to it for `@nestjs/terminus`. */
+/** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
 export class Health {
   private cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
 
   constructor(private readonly deps: HealthDeps) {}
 
-  /** Whether the daemon works; what fails here, a restart of the daemon may repair. */
+  /** Reports whether the daemon works. A failure means that restarting the daemon may help. */
   live(): HealthReport {
     const { runtime, eventLoop } = this.deps;
     return healthReport(
@@ -45,7 +44,10 @@ export class Health {
     );
   }
 
-  /** Whether the daemon can serve requests that use the database; at most half a second old. Never rejects. */
+  /**
+   * Reports whether the daemon can serve requests that use the database. The result is cached for half a second. Never
+   * rejects.
+   */
   ready(): Promise<HealthReport> {
     const now = performance.now();
     if (this.cached === undefined || now - this.cached.at > CACHE_TTL_MS) {

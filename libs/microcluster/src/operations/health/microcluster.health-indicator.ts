@@ -1,14 +1,15 @@
-/** The health of this member for applications that use `@nestjs/terminus` 12, an optional peer dependency. */
+/** A health indicator for applications that use `@nestjs/terminus` 12, which is an optional peer dependency. */
 import { Injectable } from '@nestjs/common';
 import { HealthIndicatorService, type HealthIndicatorResult } from '@nestjs/terminus';
 import { failuresOf, type HealthReport } from './health-report.js';
 import { Health } from './health.js';
 
 /**
- * Put it among the providers of the module that imports `TerminusModule`.
+ * Add this to the providers of the module that imports `TerminusModule`.
  *
  * @example
- * \@Get('healthz') \@HealthCheck()
+ * \@Get('healthz')
+ * \@HealthCheck()
  * check() {
  *   return this.health.check([() => this.member.isReady('cluster')]);
  * }
@@ -21,16 +22,16 @@ export class MicroclusterHealthIndicator {
   ) {}
 
   /**
-   * Up when this member can serve requests that use the database.
+   * Reports `up` if this member can serve requests that use the database.
    *
-   * @param key name of the indicator in the result; default `microcluster`
-   * @returns the indicator with the reason of every check, by its name; `message` says what failed
+   * @param key the indicator's name in the result; default `microcluster`
+   * @returns a result with each check's reason by name; on failure, `message` lists the failed checks
    */
   async isReady(key = 'microcluster'): Promise<HealthIndicatorResult> {
     return this.indicate(key, await this.health.ready());
   }
 
-  /** Up when the daemon works; as {@link isReady}. */
+  /** Reports `up` if the daemon works. The parameter and the result are the same as for {@link isReady}. */
   async isLive(key = 'microcluster'): Promise<HealthIndicatorResult> {
     return this.indicate(key, this.health.live());
   }

@@ -10,7 +10,7 @@ import { importConflict, listNames } from './import-plan.js';
 /** The two databases of an import. */
 export interface ImportConnections {
   readonly file: AnyConnection;
-  /** In the transaction of the import. */
+  /** Runs inside the import's transaction. */
   readonly cluster: AnyConnection;
   readonly limits: CallOptions;
 }
@@ -66,7 +66,7 @@ function matchColumns(table: string, from: TableShape, to: TableShape): ColumnPa
 
 type Affinity = 'text' | 'numeric' | 'real' | 'none';
 
-/** SQLite's rules, in its order. INTEGER stores values as NUMERIC does. */
+/** Applies SQLite's affinity rules in their documented order. INTEGER stores values the same way as NUMERIC. */
 function affinityOf({ type }: TableColumn): Affinity {
   if (/INT/i.test(type)) return 'numeric';
   if (/CHAR|CLOB|TEXT/i.test(type)) return 'text';
@@ -74,12 +74,12 @@ function affinityOf({ type }: TableColumn): Affinity {
   return /REAL|FLOA|DOUB/i.test(type) ? 'real' : 'numeric';
 }
 
-/** The condition that a column of this affinity converts `cell` in a way that cannot be undone. */
+/** A SQL condition that is true if a column with this affinity would convert `cell` irreversibly. */
 function lossCondition(affinity: Exclude<Affinity, 'none'>, cell: string): string {
   if (affinity === 'text') {
     return `typeof(${cell}) = 'real' AND CAST(CAST(${cell} AS TEXT) AS REAL) <> ${cell}`;
   }
-  // The comparison converts its left side exactly if the column would.
+  // The comparison converts its left operand if and only if the column would.
   const number = `CAST(${cell} AS NUMERIC)`;
   const isNumber = `+${cell} = ${number}`;
   const losesSpelling = `typeof(${cell}) = 'text' AND CAST(${number} AS TEXT) <> ${cell}`;

@@ -1,11 +1,11 @@
-/** Counts that tell whether an import has lost a row or broken a reference. */
+/** Counts rows and orphans, to detect an import that lost a row or broke a reference. */
 import type { SchemaObject } from '../../database/schema/contents.js';
 import { isVirtualTable, shadowTablesOf } from '../../database/schema/virtual-tables.js';
 import type { AnyConnection, CallOptions } from '../../database/sql/any-connection.js';
 import { quoteName } from '../../database/sql/sql-literals.js';
 import { importConflict } from './import-plan.js';
 
-/** The shadow tables with one row per entry come first. The others are at least empty when the table is new. */
+/** In order of preference. The first ones have one row per entry. The others are at least empty for a new table. */
 const COUNTED_SHADOWS = ['_content', '_docsize', '_rowid', '_idx', '_segdir'];
 
 /** Counts a virtual table through a shadow table, because a contentless one cannot be scanned. */
@@ -24,7 +24,7 @@ export async function countRows(
   return Number((await connection.run(sql, [], limits)).rows[0]?.[0]);
 }
 
-/** How many rows lack their parent row, by a description of the foreign key. */
+/** The number of rows without a parent row, keyed by a description of the foreign key. */
 export type Orphans = ReadonlyMap<string, number>;
 
 export async function countOrphans(

@@ -18,7 +18,7 @@ import {
   type ImportedSql,
 } from './import-protocol.js';
 
-/** How far an import is. It uploads its input first, and then applies its statements or rows. */
+/** An import's progress. It first uploads its input, and then applies the statements or rows. */
 export type ImportProgress =
   | { readonly phase: 'upload'; readonly bytes: number }
   | { readonly phase: 'apply'; readonly done: number; readonly total: number };
@@ -27,7 +27,7 @@ export type ImportProgress =
 export interface ImportOptions {
   /** Aborts the import. The daemon rolls back what it has not committed. */
   readonly signal?: AbortSignal;
-  /** Limit of the import, in milliseconds. Default 0, which is none. */
+  /** The timeout of the import, in milliseconds. Default 0, which disables it. */
   readonly timeoutMs?: number;
   readonly onProgress?: (progress: ImportProgress) => void;
 }
@@ -38,7 +38,7 @@ export interface ImportSqlOptions extends ImportOptions {
 }
 
 export interface ImportDatabaseOptions extends ImportOptions {
-  /** Delete the rows that the imported tables have in the cluster. Default `false`: such rows fail the import. */
+  /** Delete existing rows in the imported tables. Default `false`, which makes the import fail if there are any. */
   readonly replace?: boolean;
   /** Tables and views to leave out. */
   readonly exclude?: readonly string[];
@@ -56,13 +56,13 @@ export async function sendSql(
   return importedSqlSchema.parse(await send(client, SQL_IMPORT_PATH, query, script, options));
 }
 
-/** Sends the database with its write-ahead log and journal, and only reads them. */
+/** Uploads the database with its write-ahead log and journal. The files are never modified. */
 export async function sendDatabase(
   client: MicroclusterClient,
   file: string,
   options: ImportDatabaseOptions,
 ): Promise<ImportedDatabase> {
-  // SQLite keeps the other files beside the target of a link.
+  // SQLite keeps the log and the journal next to the target of a link.
   const files = await inspect(await realpath(file).catch(() => file));
   const query = {
     ...Object.fromEntries(files.map(({ parameter, size }) => [parameter, String(size)])),
@@ -99,7 +99,10 @@ function inspect(database: string): Promise<DatabaseFile[]> {
   );
 }
 
-/** Fails before its end if a file has changed meanwhile, because the copy could then mix two states. */
+/**
+ * Throws before the last chunk completes the upload if a file changed while it was read, because the copy could be
+ * inconsistent.
+ */
 async function* contentsOf(files: readonly DatabaseFile[]): AsyncGenerator<Uint8Array> {
   for (const { path, size } of files) {
     if (size > 0) yield* createReadStream(path, { end: size - 1, highWaterMark: CHUNK_BYTES });
@@ -119,7 +122,7 @@ async function send(
   { signal, timeoutMs = 0, onProgress }: ImportOptions,
 ): Promise<unknown> {
   const limits = { timeoutMs, ...(signal && { signal }) };
-  // A daemon that cannot import says so before any input is consumed.
+  // Detect a daemon without import support before consuming any input.
   await client.request('GET', IMPORTS_PATH, limits);
   const id = randomUUID();
   let inputError: unknown;
@@ -151,7 +154,7 @@ async function send(
   }
 }
 
-/** Runs until `signal` aborts. A failed poll only leaves the progress as it was. */
+/** Runs until `signal` aborts. A failed poll is ignored. */
 async function pollProgress(
   client: MicroclusterClient,
   id: string,

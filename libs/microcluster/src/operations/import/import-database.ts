@@ -27,7 +27,7 @@ import { openSourceDatabase } from './source-database.js';
 import { sqliteReason } from './sqlite-reason.js';
 
 export interface DatabaseImportRun extends ImportRun {
-  /** Delete the rows that the imported tables have in the cluster. Default `false`: such rows fail the import. */
+  /** Delete existing rows in the imported tables. Default `false`, which makes the import fail if there are any. */
   readonly replace?: boolean;
   /** Tables and views to leave out. */
   readonly exclude?: readonly string[];
@@ -129,7 +129,7 @@ class DatabaseImport {
     }
   }
 
-  /** An id that either database has ever assigned is not assigned again. */
+  /** Raises the AUTOINCREMENT counter, so that no ID that either database has assigned is reused. */
   private async raiseCounter(table: string): Promise<void> {
     const { file, cluster, limits } = this.connections;
     const counters = [

@@ -122,7 +122,10 @@ function excludedObjects(file: readonly SchemaObject[], names: readonly string[]
   });
 }
 
-/** In the database of a cluster these are the framework's tables. In any other they hold the application's data. */
+/**
+ * In a cluster's database, tables with reserved names are the framework's and are skipped. In any other database they
+ * hold application data, so the import is rejected.
+ */
 function reservedTables(objects: readonly SchemaObject[]): SchemaObject[] {
   const reserved = objects.filter(
     ({ type, name }) => type === 'table' && TABLE_REGISTRY.isFrameworkTable(name),

@@ -1,4 +1,4 @@
-/** The paths and replies of the import endpoints (protocol.md, "Imports"). */
+/** The paths and response schemas of the import endpoints (protocol.md, "Imports"). */
 import { z } from 'zod';
 
 export const IMPORTS_PATH = '/core/control/imports';
@@ -27,18 +27,18 @@ export const importedSqlSchema = z.object({
 export const importedDatabaseSchema = z.object({
   tables: z.number(),
   rows: z.number(),
-  /** One sentence for each thing that was created, skipped or replaced. */
+  /** One sentence for each object that was created, skipped or replaced. */
   notes: z.array(z.string()),
 });
 
-/** What the import of a SQL script has done. */
+/** The result of importing a SQL script. */
 export type ImportedSql = z.output<typeof importedSqlSchema>;
-/** What the import of a SQLite database has done. */
+/** The result of importing a SQLite database. */
 export type ImportedDatabase = z.output<typeof importedDatabaseSchema>;
 
-/** How an import runs in the daemon. */
+/** Options for running an import in the daemon. */
 export interface ImportRun {
   readonly signal: AbortSignal;
-  /** Called with the statements or rows that are done, and their total. */
+  /** Called with the number of completed statements or rows, and the total. */
   readonly onProgress?: (done: number, total: number) => void;
 }

@@ -17,9 +17,9 @@ export interface SqlImportRun extends ImportRun {
 }
 
 /**
- * Checks the whole script, and then runs it by the rules of `POST /core/control/sql`.
+ * Validates the whole script, and then runs it with the same rules as `POST /core/control/sql`.
  *
- * @throws InvalidValueError before any statement has run; otherwise as {@link BatchRun}
+ * @throws InvalidValueError if validation fails, before any statement has run; otherwise the errors of {@link BatchRun}
  */
 export async function importSql(
   engine: ConnectionSource,
@@ -59,7 +59,7 @@ async function checkScript(file: string, signal: AbortSignal): Promise<number> {
   return count;
 }
 
-/** The dump of a cluster would add its members and join tokens to this one. */
+/** Importing another cluster's dump would add its members and join tokens to this cluster. */
 function rejectClusterDump({ sql, line }: ScriptStatement): void {
   const table = /^CREATE TABLE (?:IF NOT EXISTS )?"?(\w+)"? /.exec(sql)?.[1];
   if (table === undefined || !TABLE_REGISTRY.isFrameworkTable(table)) return;

@@ -16,14 +16,14 @@ export interface UploadPart {
 /** Where an upload is stored. */
 export interface UploadSpace {
   readonly directory: string;
-  /** Bytes of its file system that stay free for the database. */
+  /** The disk space that must stay free for the database. */
   readonly minimumFreeBytes: number;
 }
 
 /**
- * Distributes `body` over `parts`, in order. An empty part gets no file, except for the first.
+ * Splits `body` into the files in `parts`, in order. No file is created for an empty part, except for the first.
  *
- * @throws InvalidValueError if the body has another length; MicroclusterError `DISK_FULL`; the error of the stream
+ * @throws InvalidValueError if the body's length does not match; MicroclusterError `DISK_FULL`; any error of the stream
  */
 export async function receiveUpload(
   body: Readable,

@@ -7,7 +7,7 @@ import { isSqliteBackup as startsAsSqliteDatabase } from '../backup/sqlite-backu
 import { sqliteReason } from './sqlite-reason.js';
 
 /**
- * Opens `file` for writing, so that SQLite applies the write-ahead log or rolls back the journal beside it.
+ * Opens `file` for writing, so that SQLite applies its write-ahead log or rolls back its journal.
  *
  * @throws InvalidValueError if it is not an intact SQLite database in UTF-8
  */
@@ -37,7 +37,7 @@ async function requireReadable(connection: AnyConnection, limits: CallOptions): 
     String((await connection.run(`PRAGMA ${name}`, [], limits)).rows[0]?.[0]);
   const problem = await pragma('quick_check(1)');
   if (problem !== 'ok') throw unreadable(problem.replaceAll('\n', ' '));
-  // Texts are copied as bytes.
+  // Text values are copied as bytes, so the encodings must match.
   const encoding = await pragma('encoding');
   if (encoding === 'UTF-8') return;
   throw new InvalidValueError(

@@ -1,4 +1,4 @@
-/** What SQLite said, without the address or path that the engine adds. */
+/** SQLite's own error message, without the address or path that the engine adds. */
 import type { DqliteError } from '@microcluster/dqlite';
 
 export function sqliteReason(error: DqliteError): string {

@@ -1,10 +1,10 @@
-/** A histogram whose series are found once and then filled by a few additions: for what happens with every request. */
+/** A histogram for hot paths. The caller looks up each series once, and an observation then costs a few additions. */
 import { Histogram } from 'prom-client';
 import type { MetricDefinition } from './metric-catalog.js';
 
-/** One series: durations of one combination of labels. */
+/** The series for one combination of labels. */
 export class Durations {
-  /** How many fell between two bounds; the last above all. */
+  /** The non-cumulative count of each bucket. The last bucket is `+Inf`. */
   readonly counts: number[];
   sum = 0;
 
@@ -15,12 +15,11 @@ export class Durations {
     this.counts = Array.from({ length: bounds.length + 1 }, () => 0);
   }
 
-  /** Counts a duration, milliseconds. */
   observe(milliseconds: number): void {
     const { bounds, counts } = this;
     const seconds = milliseconds / 1000;
     let at = 0;
-    // Past the end, nothing compares as smaller.
+    // The loop always stops at the `+Inf` bucket.
     while (seconds > (bounds[at] ?? Infinity)) at += 1;
     counts[at] = (counts[at] ?? 0) + 1;
     this.sum += seconds;
@@ -29,11 +28,11 @@ export class Durations {
 
 type Exposition = ReturnType<Histogram['get']>;
 
-/** prom-client's own `observe` looks its series up by a text of all labels, which costs more than all else. */
+/** Replaces prom-client's `observe`, whose cost is dominated by building a lookup key from all labels. */
 export class DurationHistogram extends Histogram {
   private readonly series: Durations[] = [];
   private readonly bounds: readonly number[];
-  /** Knows how prom-client describes a histogram. */
+  /** Provides the metric's metadata in prom-client's format. */
   private readonly empty: Histogram;
 
   constructor(
@@ -45,7 +44,7 @@ export class DurationHistogram extends Histogram {
     this.empty = new Histogram({ ...configuration, registers: [] });
   }
 
-  /** A new series. Each combination of labels may be asked for once. */
+  /** Adds a series. Call this at most once for each combination of labels. */
   add(labels: Readonly<Record<string, string>>): Durations {
     const added = new Durations(labels, this.bounds);
     this.series.push(added);
@@ -57,7 +56,7 @@ export class DurationHistogram extends Histogram {
     return { ...(await this.empty.get()), values };
   }
 
-  /** What the registry asks for, where it exists. */
+  /** The registry calls this method instead of `get` if it exists. */
   getForPromString(): Exposition {
     return this.get();
   }

@@ -1,9 +1,9 @@
-/** Makes the instruments of prom-client that belong to the catalogue. */
+/** Creates the prom-client instruments for the metric catalog. */
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { DurationHistogram } from './duration-histogram.js';
 import { METRICS, type MetricDefinition } from './metric-catalog.js';
 
-/** Those that are set when somebody asks, by their key in the catalogue. */
+/** The instruments, with the same keys as the catalog. */
 export interface Instruments {
   readonly info: Gauge;
   readonly engineInfo: Gauge;
@@ -27,7 +27,7 @@ export interface Instruments {
   readonly databaseDisk: Gauge;
 }
 
-/** Registers every metric of the catalogue in `registry`. */
+/** Registers every metric in the catalog with `registry`. */
 export function createInstruments(registry: Registry): Instruments {
   const settings = ({ name, help, labels }: MetricDefinition) => ({
     name,

@@ -1,4 +1,4 @@
-/** Remembers what the rounds of the replication say: who leads, how often that changed, and everybody's role. */
+/** Tracks the leader, the number of leader changes and the members' roles, from the engine's rounds. */
 import type { EngineRound } from '../../database/engine/engine-runtime.js';
 
 export class LeadershipTracker {
@@ -6,7 +6,7 @@ export class LeadershipTracker {
   private changes = 0;
   private roles: ReadonlyMap<string, string> = new Map();
 
-  /** Changes of the leader that were noticed; the first leader is none. */
+  /** The number of observed leader changes. The first leader does not count. */
   get leaderChanges(): number {
     return this.changes;
   }
@@ -16,13 +16,12 @@ export class LeadershipTracker {
     return this.roles;
   }
 
-  /** Notes a round. */
   recordRound(round: EngineRound): void {
     this.roles = new Map(round.members.map(({ address, role }) => [address, role]));
     this.recordLeader(round.leader);
   }
 
-  /** Notes who leads now; without a leader nothing has changed yet. */
+  /** Records the current leader. An empty address, meaning no leader, is ignored. */
   recordLeader(address: string): void {
     if (address === '' || address === this.lastLeader) return;
     if (this.lastLeader !== '') this.changes += 1;

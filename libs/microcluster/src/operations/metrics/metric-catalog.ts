@@ -1,13 +1,13 @@
-/** Every metric of a daemon: the one source of its name, its documentation and its exposition. */
+/** The catalog of the daemon's metrics: the single source of their names, help texts and documentation. */
 
 /** One metric. */
 export interface MetricDefinition {
   readonly type: 'gauge' | 'counter' | 'histogram';
   readonly name: string;
-  /** One sentence without a full stop. */
+  /** The help text, without a final period. */
   readonly help: string;
   readonly labels: readonly string[];
-  /** Upper bounds of a histogram's buckets, seconds. */
+  /** The upper bounds of a histogram's buckets, in seconds. */
   readonly buckets?: readonly number[];
 }
 
@@ -24,7 +24,7 @@ const gauge = define('gauge');
 const counter = define('counter');
 const histogram = define('histogram');
 
-/** From a statement answered by a leader on the same machine to the default deadline of a call. */
+/** The range spans from a statement on a local leader to a call that runs for many seconds. */
 const TRANSACTION_BUCKETS = [
   0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
@@ -113,7 +113,7 @@ export const METRICS = {
   ),
 } as const satisfies Record<string, MetricDefinition>;
 
-/** The catalogue as rows of a Markdown table, as the reference shows it. */
+/** The catalog as a Markdown table, as it appears in the manual. */
 export function metricsTable(): string {
   const rows = Object.values<MetricDefinition>(METRICS).map(
     ({ name, type, labels, help }) =>

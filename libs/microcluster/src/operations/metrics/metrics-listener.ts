@@ -1,4 +1,4 @@
-/** A plain HTTP listener that serves the metrics and nothing else, to everybody who reaches its address. */
+/** A plain HTTP listener that serves only the metrics, without authentication. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import type { LoggerService, OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
@@ -8,21 +8,21 @@ import type { InheritedSockets } from '../../http/listeners/inherited-sockets.js
 import { Address } from '../../protocol/address.js';
 import type { Metrics } from './metrics.js';
 
-/** What its socket is called among inherited ones. */
+/** The name of this listener's socket among the inherited sockets. */
 const NAME = 'metrics';
-/** Where Prometheus looks by default. */
+/** Prometheus's default scrape path. */
 const PATH = '/metrics';
-/** Scrapers are few; whoever holds connections open must not use up the daemon's. */
+/** There are few scrapers. The limit stops a client from exhausting the daemon's file descriptors. */
 const MAX_CONNECTIONS = 64;
 const REQUEST_TIMEOUT_MS = 10_000;
 
-/** Open from before the start of the daemon, whose start it lets one watch, to the very end. */
+/** Opens before the daemon starts, so that startup can be monitored, and closes last. */
 export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
   private server: Server | undefined;
 
   /**
-   * @param address `ip:port`; `undefined`: no such listener
-   * @param inherited listening sockets that exist already, of which one may be bound to the address
+   * @param address `ip:port`, or `undefined` to disable the listener
+   * @param inherited existing listening sockets, one of which may already be bound to the address
    */
   constructor(
     private readonly address: string | undefined,
@@ -31,7 +31,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
     private readonly logger: LoggerService,
   ) {}
 
-  /** The address that the system bound; `undefined` while it is closed. */
+  /** The bound address; `undefined` while the listener is closed. */
   get boundAddress(): string | undefined {
     const bound = this.server?.address();
     if (bound === null || bound === undefined || typeof bound === 'string') return undefined;
@@ -66,7 +66,7 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
       );
     }
     server.on('error', () => {
-      // Failing to accept one connection (no file descriptors left) must not end the others.
+      // A failure to accept one connection, for example without free file descriptors, must not affect the others.
     });
     this.server = server;
     this.logger.log({ event: 'metrics-listener-opened', address: this.boundAddress });
@@ -112,6 +112,6 @@ function end(response: ServerResponse, status: number, text: string, type = 'tex
     'Content-Length': Buffer.byteLength(text),
     'X-Content-Type-Options': 'nosniff',
   });
-  // Node leaves the body out of the answer to a HEAD.
+  // Node omits the body in the response to a HEAD request.
   response.end(text);
 }

@@ -1,34 +1,34 @@
-/** The metrics of a daemon: two histograms that are filled as things happen, and everything else read when asked for. */
+/** The daemon's metrics. Two histograms are updated as events happen, and everything else is read at scrape time. */
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { createInstruments } from './instruments.js';
 import { requestObserver, transactionObserver } from './observers.js';
 import { updateInstruments } from './update-instruments.js';
 import type { MemberSnapshot } from './snapshot.js';
 
-/** Injectable. Applications may register metrics of their own in {@link registry}; they are shown with ours. */
+/** Injectable. Register your application's metrics in {@link registry} to expose them with the framework's. */
 export class Metrics {
-  /** Everything that is shown; apart from prom-client's default registry, which is the application's. */
+  /** All exposed metrics. This is separate from prom-client's default registry, which belongs to the application. */
   readonly registry = new Registry();
   private readonly instruments = createInstruments(this.registry);
-  /** Counts a request that is over. */
+  /** Records a finished request. */
   readonly observeRequest = requestObserver(this.instruments.requestDuration);
-  /** Counts a transaction that is over. */
+  /** Records a finished transaction. */
   readonly observeTransaction = transactionObserver(this.instruments.transactionDuration);
   private running: Promise<string> | undefined;
   private hasDefaults = false;
 
-  /** @param runCollectors calls its argument, which runs the collectors that the application has registered */
+  /** @param runCollectors wraps the call that runs the collectors, including those that the application registered */
   constructor(
     private readonly snapshot: () => Promise<MemberSnapshot>,
     private readonly runCollectors = (collect: () => Promise<string>): Promise<string> => collect(),
   ) {}
 
-  /** Content-Type of {@link text}. */
+  /** The `Content-Type` of {@link text}. */
   get contentType(): string {
     return this.registry.contentType;
   }
 
-  /** All metrics in Prometheus' text format. Those who ask at the same time share one answer. */
+  /** All metrics in the Prometheus text format. Concurrent calls share one collection. */
   text(): Promise<string> {
     this.running ??= this.collect().finally(() => {
       this.running = undefined;
@@ -39,7 +39,7 @@ export class Metrics {
   private async collect(): Promise<string> {
     if (!this.hasDefaults) {
       this.hasDefaults = true;
-      // Measuring garbage collection and the event loop costs a little; a daemon that nobody scrapes does not pay.
+      // Monitoring garbage collection and the event loop has a small cost, so it starts only at the first scrape.
       collectDefaultMetrics({ register: this.registry });
     }
     updateInstruments(this.instruments, await this.snapshot());

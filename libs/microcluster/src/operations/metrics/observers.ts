@@ -1,13 +1,16 @@
-/** What fills the histograms: called with every request and every transaction, so every step here counts. */
+/** Feeds the histograms. This code runs for every request and transaction, so it must stay cheap. */
 import type { TransactionObserver } from '@microcluster/dqlite/internal';
 import type { RequestObserver } from '../../http/listeners/request-observer.js';
 import type { DurationHistogram, Durations } from './duration-histogram.js';
 
-/** Methods that get a label of their own; a client may send others. */
+/** Any other method is labeled `other`, which bounds the number of series. */
 const METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']);
 const STATUS_CLASSES = ['aborted', '1xx', '2xx', '3xx', '4xx', '5xx'];
 
-/** Finds a series by two texts, the first of which is the same object each time. */
+/**
+ * Finds a series by two strings without concatenating them. The first is always the same string instance, so its hash
+ * is cached.
+ */
 class SeriesTable {
   private readonly rows = new Map<string, Map<string, Durations>>();
 
@@ -22,7 +25,7 @@ class SeriesTable {
   }
 }
 
-/** Counts requests that are over. */
+/** Records finished requests. */
 export function requestObserver(histogram: DurationHistogram): RequestObserver {
   const tables = new Map<string, SeriesTable[]>();
   const tablesOf = (listener: string): SeriesTable[] => {
@@ -40,7 +43,7 @@ export function requestObserver(histogram: DurationHistogram): RequestObserver {
   };
 }
 
-/** Counts transactions that are over. */
+/** Records finished transactions. */
 export function transactionObserver(histogram: DurationHistogram): TransactionObserver {
   const table = new SeriesTable((kind, outcome) => histogram.add({ kind, outcome }));
   return ({ kind, outcome, durationMs }) => {

@@ -1,4 +1,4 @@
-/** What is read of a member when somebody asks for its metrics. */
+/** Reads a member's state for one scrape. */
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -6,13 +6,13 @@ import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
 import type { LeadershipTracker } from './leadership-tracker.js';
 
-/** The database gets this long for each question, milliseconds; what it does not answer is left out. */
+/** The timeout of each database query. A value that is not available in time is omitted. */
 const QUERY_TIMEOUT_MS = 1_000;
-/** SQLite's own count of its pages. */
+/** The size according to SQLite's page count. */
 const DATABASE_SIZE =
   'SELECT page_count * page_size AS size FROM pragma_page_count(), pragma_page_size()';
 
-/** One moment of a member's life. `undefined`: not known now. */
+/** A member's state at one moment. `undefined` means that a value is currently unknown. */
 export interface MemberSnapshot {
   readonly name: string;
   readonly version: string;
@@ -20,7 +20,7 @@ export interface MemberSnapshot {
   readonly certificates: readonly { readonly name: string; readonly expires: Date }[];
   readonly heartbeatAgeSeconds: number | undefined;
   readonly leaderChanges: number;
-  /** What there is only while this machine is a member. */
+  /** Present only while the database engine is open. */
   readonly database:
     | {
         readonly engine: string;
@@ -28,7 +28,7 @@ export interface MemberSnapshot {
         readonly stallRestarts: number;
         readonly hasLeader: boolean;
         readonly isLeader: boolean;
-        /** Own role; `undefined` before the first round. */
+        /** This member's role; `undefined` before the first round. */
         readonly role: string | undefined;
         readonly members: readonly string[];
         readonly stats: SqlEngineStats;
@@ -38,7 +38,6 @@ export interface MemberSnapshot {
     | undefined;
 }
 
-/** Where it is read. */
 export interface SnapshotSources {
   readonly identity: { readonly name: string; readonly address: string };
   readonly version: string;
@@ -50,16 +49,18 @@ export interface SnapshotSources {
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
   readonly certificates: () => Promise<MemberSnapshot['certificates']>;
-  /** Directory of the database's files. */
+  /** The database directory. */
   readonly databasePath: string;
 }
 
-/** Reads everything; never rejects for what cannot be read, and takes little more than a second. */
+/**
+ * Reads all values, and omits those that cannot be read instead of rejecting. Takes little more than a second at most.
+ */
 export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnapshot> {
   const { identity, heartbeats, watch } = sources;
   const [database, certificates] = await Promise.all([
     readDatabase(sources),
-    // Files that do not fit together are what `readyz` tells; the other metrics are still wanted.
+    // `readyz` reports invalid certificate files. They must not prevent the other metrics from being served.
     sources.certificates().catch(() => []),
   ]);
   const ageMs = heartbeats.heartbeatAgeMs;
@@ -113,7 +114,7 @@ async function directorySize(directory: string): Promise<number> {
   const sizes = await Promise.all(
     entries
       .filter((entry) => entry.isFile())
-      // Snapshots and log segments come and go.
+      // Snapshots and log segments can be deleted at any time.
       .map((entry) => stat(path.join(entry.parentPath, entry.name)).catch(() => undefined)),
   );
   return sizes.reduce((sum, found) => sum + (found?.size ?? 0), 0);

@@ -1,12 +1,12 @@
-/** Sets the instruments to what a snapshot says. */
+/** Copies a snapshot's values into the instruments. */
 import type { Counter } from 'prom-client';
 import type { Instruments } from './instruments.js';
 import type { MemberSnapshot } from './snapshot.js';
 
-/** Roles that are always shown, so that a missing one is 0 and not absent. */
+/** These roles are always exposed, so a role without members reports 0 instead of being absent. */
 const ROLES = ['voter', 'stand-by', 'spare'];
 
-/** What is not known any more disappears, rather than staying at its last value. */
+/** A value that is no longer known is removed, so that it does not go stale. */
 export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): void {
   const { name, version, database, certificates } = snapshot;
   clearInstruments(to);
@@ -36,7 +36,7 @@ function updateDatabaseInstruments(
     to.role.set({ role }, Number(role === database.role));
     to.members.set({ role }, database.members.filter((other) => other === role).length);
   }
-  // Both count since the engine was opened; a reset of a counter is nothing new to Prometheus.
+  // Both counters restart at 0 when the engine reopens. Prometheus handles counter resets.
   to.transactionRetries.reset();
   to.transactionRetries.inc({ cause: 'busy' }, stats.busy);
   to.transactionRetries.inc({ cause: 'leader' }, stats.retries - stats.busy);
@@ -56,7 +56,7 @@ function clearInstruments(to: Instruments): void {
     labeled.reset();
   }
   to.engineInfo.reset();
-  // Without labels, a reset would be a 0.
+  // Resetting a gauge without labels would set it to 0 instead of removing it.
   const { heartbeatAge, poolSize, databaseSize, databaseDisk } = to;
   for (const single of [heartbeatAge, poolSize, databaseSize, databaseDisk]) single.remove({});
 }

@@ -1,27 +1,27 @@
-/** Decides which entries of a recovery archive become files of the database directory. */
+/** Decides which entries of a recovery archive to extract into the database directory. */
 import { isRaftFile } from '@microcluster/dqlite/internal';
 
-/** What an archive says about an entry. */
+/** An entry's metadata. */
 export interface ArchiveEntry {
   readonly path: string;
-  /** As `tar` calls it: `File`, `Directory`, `SymbolicLink`, ... */
+  /** The type name that the `tar` package uses, such as `File`, `Directory` or `SymbolicLink`. */
   readonly type: string;
 }
 
-/** Files beside those of Raft that travel (protocol.md, "Recovery"). */
+/** The files that an archive contains in addition to the Raft files (protocol.md, "Recovery"). */
 export const ARCHIVED_METADATA_FILES: readonly string[] = ['cluster.yaml', 'recovery.yaml'];
 
 /**
- * - `keep`: a file that belongs to the database;
- * - `skip`: harmless, and not needed: the directory itself, or a file of another release;
- * - `reject`: no archive of a recovery holds such a thing.
+ * - `keep`: a file that belongs to the database.
+ * - `skip`: harmless and unnecessary, such as the directory itself or a file from another release.
+ * - `reject`: something that a genuine recovery archive never contains.
  */
 export type EntryDecision =
   | { readonly kind: 'keep'; readonly name: string }
   | { readonly kind: 'skip' }
   | { readonly kind: 'reject'; readonly reason: string };
 
-/** The decision on one entry. The database directory is flat, so that a name with a folder in it is foreign. */
+/** The database directory is flat, so any entry in a subdirectory is rejected. */
 export function decideEntry({ path, type }: ArchiveEntry): EntryDecision {
   if (path.includes('..')) return reject(`its entry "${path}" leaves the directory`);
   if (path.startsWith('/') || path.includes('\\') || path.includes('\0')) {

@@ -1,4 +1,4 @@
-/** The archives of a recovery: the backup that the operator keeps, and the data that the other members load. */
+/** Creates and unpacks a recovery's archives: the operator's backup, and the data that the other members load. */
 import { createHash } from 'node:crypto';
 import { open, mkdir, readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,7 +14,7 @@ import { decideEntry, ARCHIVED_METADATA_FILES } from './archive-entries.js';
 
 const PRIVATE_FILE = 0o600;
 
-/** The name of a backup made at `time`, in local time: `db_backup.2026-01-31T235959Z.tar.gz`. */
+/** The file name of a backup taken at `time`, in local time, such as `db_backup.2026-01-31T235959Z.tar.gz`. */
 export function backupName(time: Date): string {
   const two = (value: number) => String(Math.trunc(value)).padStart(2, '0');
   const offset = -time.getTimezoneOffset();
@@ -27,13 +27,13 @@ export function backupName(time: Date): string {
   return fileNameOf(STATE_LAYOUT.recoveryBackup, `${date}T${clock}${zone}`);
 }
 
-/** What a recovery changes; the member is as it was before when they are back. */
+/** The entries that a recovery changes. Restoring them returns the member to its previous state. */
 const BACKED_UP_ENTRIES = ['daemon.yaml', 'database', 'truststore'];
 
 /**
- * Keeps in an archive what a recovery changes.
+ * Archives the entries that a recovery changes.
  *
- * @returns its path
+ * @returns the archive's path
  */
 export async function backUpDatabase(stateDir: string, now: Date): Promise<string> {
   const file = path.join(stateDir, backupName(now));
@@ -44,7 +44,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
       gzip: true,
       cwd: stateDir,
       strict: true,
-      // The database may be on another disk, and a link says nothing about what was there.
+      // The database directory may be a link to another disk, and the backup needs its contents.
       follow: true,
       filter: (entry) => isDatabaseFile(path.basename(entry)),
     },
@@ -54,7 +54,7 @@ export async function backUpDatabase(stateDir: string, now: Date): Promise<strin
   return file;
 }
 
-/** Packs what the other members need of the database directory: everything but who its owner is. */
+/** Packs the database files that the other members need. This member's identity is left out. */
 export async function packDatabase(databasePath: string, file: string): Promise<void> {
   const names = (await readdir(databasePath))
     .filter((name) => ARCHIVED_METADATA_FILES.includes(name) || isRaftFile(name))
@@ -65,10 +65,10 @@ export async function packDatabase(databasePath: string, file: string): Promise<
 }
 
 /**
- * Unpacks such an archive into `directory`, which is made anew, and returns when the files are on the disk.
+ * Unpacks a recovery archive into `directory`, replacing it, and resolves once the files are durable.
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` when it is damaged or holds what does not belong there;
- *   nothing is left of it then
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` if the archive is corrupt or has a forbidden entry; `directory` is
+ * removed in that case
  */
 export async function unpackDatabase(file: string, directory: string): Promise<void> {
   await rm(directory, { recursive: true, force: true });
@@ -96,7 +96,7 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
   }
 }
 
-/** Reads the whole archive before anything of it is written. */
+/** Checks the whole archive before anything is extracted. */
 async function validateEntries(file: string): Promise<void> {
   const problems: string[] = [];
   const names = new Set<string>();
@@ -119,9 +119,9 @@ async function validateEntries(file: string): Promise<void> {
 }
 
 /**
- * Tells by its files which archive it is, however often it was packed anew.
+ * Identifies an archive by its files, so repacking or decompressing it does not change the digest.
  *
- * @returns SHA-256 as lower-case hex; the empty text where it cannot be read, which loading it will say
+ * @returns the lower-case hex SHA-256, or `''` if the archive is unreadable; loading it then reports the error
  */
 export async function digestOfContents(file: string): Promise<string> {
   const files: string[] = [];
@@ -143,7 +143,7 @@ export async function digestOfContents(file: string): Promise<string> {
   return createHash('sha256').update(files.toSorted().join('')).digest('hex');
 }
 
-/** Has a file of the database on the disk, for its owner alone. */
+/** Makes a database file private and durable. */
 export async function syncFile(file: string): Promise<void> {
   const handle = await open(file, 'r+');
   try {

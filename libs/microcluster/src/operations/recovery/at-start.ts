@@ -1,4 +1,4 @@
-/** What a daemon does about recoveries before anything else at its start: completes an interrupted one, loads a waiting one. */
+/** The first step of the daemon's startup: completes an interrupted recovery, and loads a pending recovery archive. */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
@@ -10,21 +10,21 @@ import {
 import { readPlan, runSteps, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { readLocalNodeId, rewriteSteps } from './rewrite.js';
 
-/** Where it is said what was done; a Nest logger fits. */
+/** Receives the log events of a recovery. A Nest logger satisfies this interface. */
 export interface RecoveryLog {
   warn(message: unknown): void;
 }
 
-/** The steps that carry a plan out. */
+/** The steps that execute a plan. */
 export function stepsOf(stateDir: string, plan: RecoveryPlan): readonly RecoveryStep[] {
   return plan.kind === 'rewrite' ? rewriteSteps(stateDir, plan) : loadSteps(stateDir, plan);
 }
 
 /**
- * Completes a recovery that was interrupted.
+ * Completes an interrupted recovery, if there is one.
  *
- * @returns what was completed
- * @throws MicroclusterError or DqliteError when a step fails; it is tried again the next time
+ * @returns the completed plan
+ * @throws MicroclusterError or DqliteError if a step fails; the next call retries it
  */
 export async function completeInterrupted(stateDir: string): Promise<RecoveryPlan | undefined> {
   const plan = await readPlan(stateDir);
@@ -33,9 +33,9 @@ export async function completeInterrupted(stateDir: string): Promise<RecoveryPla
 }
 
 /**
- * Brings a state directory, held by the caller, to where no recovery is under way.
+ * Completes any interrupted recovery and loads any pending archive. The caller must hold the state directory's lock.
  *
- * @throws MicroclusterError when a waiting archive cannot be loaded; nothing of the member has changed then
+ * @throws MicroclusterError if a pending archive cannot be loaded; the member's state is unchanged in that case
  */
 export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promise<void> {
   const completed = await completeInterrupted(stateDir);

@@ -1,16 +1,16 @@
-/** Decides whether an edited list of members can be what the cluster consists of from now on (protocol.md, "Recovery"). */
+/** Validates an edited member list for a recovery (protocol.md, "Recovery"). */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { parseMemberAddress } from '../../protocol/member-address.js';
 import type { DqliteMember, RecoveredMember } from './member-records.js';
 
 /**
- * Only addresses and roles may change; a list without changes is valid.
+ * Only addresses and roles may change. An unchanged list is valid.
  *
- * @param current the members as the files tell them
- * @param edited what they are to be, in any order
- * @returns `edited` with canonical addresses, and identifiers in full
- * @throws MicroclusterError `BAD_REQUEST` with the text of the protocol
+ * @param current the members according to the state directory
+ * @param edited the new members, in any order
+ * @returns `edited` with canonical addresses and exact IDs
+ * @throws MicroclusterError `BAD_REQUEST` with the message that the protocol specifies
  */
 export function checkEdit(
   current: readonly DqliteMember[],
@@ -24,7 +24,7 @@ export function checkEdit(
   const seen = new Set<string>();
   const members = identified.map((member): RecoveredMember => {
     const isKept = current.some(({ address }) => address === member.address);
-    // One that a member has had all along is no reason to refuse the recovery.
+    // An unchanged address is exempt from the stricter rules for new ones, so that it cannot block the recovery.
     const parse = isKept ? Address.parse : parseMemberAddress;
     const address = parse(member.address).toString();
     if (seen.has(address)) throw invalidEdit(`Duplicate address "${member.address}"`);
@@ -38,8 +38,8 @@ export function checkEdit(
 }
 
 /**
- * The identifier of a member as the files tell it. Tools that keep every number in 53 bits, `jq` among them, round it; the
- * name still says who is meant.
+ * Returns the member's exact ID. Tools that store numbers as doubles, such as `jq`, round IDs, so a rounded ID is
+ * accepted if the name matches.
  */
 function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): bigint {
   const ids = current.filter((member) => member.name === name).map((member) => member.id);
@@ -48,7 +48,7 @@ function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): 
   return known;
 }
 
-/** Ignores case. @throws MicroclusterError `BAD_REQUEST` when there is no such role */
+/** Ignores case. @throws MicroclusterError `BAD_REQUEST` for an unknown role */
 export function checkedRole(given: string): RecoveredMember['role'] {
   const role = given.toLowerCase();
   if (role === 'voter' || role === 'stand-by' || role === 'spare') return role;

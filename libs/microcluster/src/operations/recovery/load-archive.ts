@@ -1,4 +1,4 @@
-/** Loads the recovery archive of a stopped member on request, instead of at the daemon's next start. */
+/** Loads a stopped member's recovery archive on demand, instead of at the daemon's next start. */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -12,9 +12,9 @@ import { runSteps } from './plan.js';
 import { withOfflineLock } from './offline-lock.js';
 
 /**
- * - `loaded`: the archive replaced the member's database;
- * - `resumed`: an interrupted load was completed;
- * - `unchanged`: the member made this archive, or has loaded it before.
+ * - `loaded`: the archive replaced the member's database.
+ * - `resumed`: an interrupted load was completed.
+ * - `unchanged`: the member created this archive, or has already loaded it.
  */
 export type LoadOutcome =
   | {
@@ -31,7 +31,8 @@ export type LoadOutcome =
  * checks, the next call or the next start completes it.
  *
  * @throws MicroclusterError `RECOVERY_ARCHIVE_STALE` or `RECOVERY_ARCHIVE_DIVERGED` if the member has data that the
- *   archive lacks, and other codes if the archive is missing, damaged or from another cluster. Nothing has changed then.
+ * archive lacks, and other codes if the archive is missing, corrupt or from another cluster. Nothing is changed in
+ * these cases.
  */
 export async function loadRecoveryArchive(
   stateDir: string,

@@ -1,4 +1,4 @@
-/** The steps on a member that takes over the data of the recovered one at its start (protocol.md, "Recovery"). */
+/** The steps by which a member loads the recovered member's data (protocol.md, "Recovery"). */
 import { randomUUID } from 'node:crypto';
 import { copyFile, readdir, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -26,7 +26,7 @@ const STAGING = STATE_LAYOUT.recoveryStaging.name;
 export interface LoadOptions {
   /** Load the archive even if this member has data that it lacks. The backup keeps that data. Default `false`. */
   readonly discardNewerData?: boolean;
-  /** Aborts the load while nothing has been changed. After that, the load runs to its end. */
+  /** Aborts the load if it has not changed anything yet. After that point, the load runs to completion. */
   readonly signal?: AbortSignal;
 }
 
@@ -39,10 +39,10 @@ export interface PreparedLoad {
 }
 
 /**
- * Checks and unpacks the archive, keeps a backup of the present database, and writes the plan; until then
- * nothing of the member has changed.
+ * Validates and unpacks the archive, backs up the current database, and writes the plan. The member's state does not
+ * change until the plan runs.
  *
- * @throws MicroclusterError when the archive is damaged, is from another cluster, or lacks data that this member has
+ * @throws MicroclusterError if the archive is corrupt, is from another cluster, or lacks data that this member has
  */
 export async function prepareLoad(
   stateDir: string,
@@ -50,7 +50,7 @@ export async function prepareLoad(
   options: LoadOptions = {},
 ): Promise<PreparedLoad> {
   const prepared = await unpackForLoad(stateDir, now, options);
-  // From here on the unpacked data belong to the plan, which may be on the disk although writing it failed.
+  // Keep the unpacked data even if this fails, because the plan may have reached the disk.
   await writePlan(stateDir, prepared.plan);
   return prepared;
 }
@@ -89,7 +89,7 @@ async function unpackForLoad(
   }
 }
 
-/** The founders of all clusters have one identifier; those who joined have identifiers of their own. */
+/** The first member of every cluster has the same ID, so only a match on another member's ID is evidence. */
 function isSameCluster(
   known: readonly { readonly id: bigint }[],
   members: readonly { readonly id: bigint }[],
@@ -98,7 +98,7 @@ function isSameCluster(
   return members.some(({ id }) => id !== self && known.some((node) => node.id === id));
 }
 
-/** The steps of a `load`. The plan and the unpacked data must be on the disk. */
+/** The steps of a `load`. The plan and the unpacked data must already be durable. */
 export function loadSteps(
   stateDir: string,
   { self, members, archive }: RecoveryPlan,
@@ -137,11 +137,11 @@ export function loadSteps(
   ];
 }
 
-/** Puts the unpacked directory in the place of the old one; nothing is left to do where that happened. */
+/** Replaces the database with the unpacked directory. Does nothing if that has already happened. */
 async function replaceDatabase(stateDir: string, staging: string, database: string): Promise<void> {
   if (!(await isPresent(staging))) return;
   if (await isPresent(database)) {
-    // A database process that is still on its way out must not write into the new files.
+    // A database process that is still exiting must not write to the new files.
     const lock = DirectoryLock.acquire(database);
     try {
       await withScratchDirectory(stateDir, randomUUID(), async (scratch) => {
@@ -152,7 +152,7 @@ async function replaceDatabase(stateDir: string, staging: string, database: stri
     }
   }
   if (await isPresent(database)) {
-    // On another disk: until all is there, this is repeated from the beginning.
+    // The database is on another disk, so copy the files. An interrupted copy restarts from the beginning.
     for (const name of await readdir(staging)) {
       await copyFile(path.join(staging, name), path.join(database, name));
       await syncFile(path.join(database, name));

@@ -1,4 +1,4 @@
-/** Brings what a member keeps outside of its database to the new addresses: `daemon.yaml`, the trust store, the member table. */
+/** Applies a recovery's new addresses to `daemon.yaml`, the trust store and, through a patch, the member table. */
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
@@ -19,14 +19,16 @@ const PATCH_FILE = STATE_LAYOUT.patch.name;
 const MEMBER_UPDATES =
   /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
 
-/** Writes this member's own address into `daemon.yaml`; everything else there stays. */
+/** Updates this member's address in `daemon.yaml`, and keeps the other settings. */
 export async function writeLocalAddress(stateDir: string, self: RecoveredMember): Promise<void> {
   const file = path.join(stateDir, 'daemon.yaml');
   const config = (await readDaemonConfigFile(file)) ?? { name: self.name, servers: {} };
   await writeDaemonConfigFile(file, { ...config, address: self.address });
 }
 
-/** Writes the members' addresses into the trust store, and trusts the lost ones no more; entries of others stay. */
+/**
+ * Updates the members' addresses in the trust store, and replaces the certificates of lost members. Other entries stay.
+ */
 export async function writeTrustedMembers(
   stateDir: string,
   members: readonly RecoveredMember[],
@@ -44,7 +46,7 @@ export async function writeTrustedMembers(
   }
 }
 
-/** Has the member table changed at the next start, after what an operator left there for it. */
+/** Appends statements to `patch.global.sql` that update the member table at the next start. */
 export async function patchMemberTable(
   stateDir: string,
   members: readonly RecoveredMember[],
@@ -60,7 +62,7 @@ export async function patchMemberTable(
   const before = (await readWithoutLossIfPresent(file)) ?? '';
   if (before.endsWith(patch)) return;
   const separator = before === '' || before.endsWith('\n') ? '' : '\n';
-  // What an operator has closed to others stays so.
+  // Keep the mode of an operator's file, which may be private.
   const mode = before === '' ? STATE_LAYOUT.patch.mode : (await stat(file)).mode & 0o777;
   await writeFileAtomic(file, `${before}${separator}${patch}`, mode);
 }

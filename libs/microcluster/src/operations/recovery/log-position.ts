@@ -1,4 +1,4 @@
-/** Reads how far the Raft log of a member or of an unpacked archive reaches. */
+/** Reads the Raft log position of a member or of an unpacked archive. */
 import path from 'node:path';
 import { readLogHistory, type LogHistory } from '@microcluster/dqlite/internal';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
@@ -17,10 +17,10 @@ export interface MemberLogPosition {
 }
 
 /**
- * Reads the log position from the files of a state directory, whether or not its daemon runs. The entry that a recovery
- * appends does not count.
+ * Reads the log position from the files in a state directory, whether or not its daemon is running. Entries that a
+ * recovery appended are ignored.
  *
- * @returns `undefined` if the directory holds no member, or a member with the `sqlite` engine, which has no Raft log
+ * @returns `undefined` if the directory has no member, or the member uses the `sqlite` engine, which has no Raft log
  * @throws MicroclusterError `STATE_FILE_UNREADABLE` if the log cannot be read
  */
 export async function readLogPosition(stateDir: string): Promise<MemberLogPosition | undefined> {

@@ -1,4 +1,4 @@
-/** The members as a recovery sees them, and their YAML: what is edited, and what travels as `recovery.yaml`. */
+/** The member list of a recovery, and the YAML format that the operator edits and `recovery.yaml` uses. */
 import type { NodeInfo } from '@microcluster/dqlite';
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { stringify } from 'yaml';
@@ -6,26 +6,26 @@ import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { yamlFault } from '../../protocol/operator-input/yaml-fault.js';
 
-/** One member of the Raft configuration, with the name by which the trust store knows it. */
+/** A member of the Raft configuration, with its name from the trust store. */
 export interface DqliteMember {
-  /** Identifier of the member's database node; exceeds 2^53. */
+  /** The ID of the member's database node. It can exceed 2^53. */
   readonly id: bigint;
   /** `ip:port`. */
   readonly address: string;
-  /** `voter`, `stand-by` or `spare`; a text of a person may hold anything until it is checked. */
+  /** `voter`, `stand-by` or `spare`. In an edited list it can be any string until the list is validated. */
   readonly role: string;
   readonly name: string;
 }
 
-/** A member whose role was checked. */
+/** A member whose role has been validated. */
 export interface RecoveredMember extends DqliteMember {
   readonly role: NodeInfo['role'];
 }
 
-/** Of what an error says about a text; it may quote a key or a line of any length. */
+/** Error details are truncated, because they can quote a YAML key or a line of any length. */
 const MAX_DETAIL_LENGTH = 200;
 
-/** Some tools can keep an identifier whole only as a text. */
+/** Also accepts a string, because some tools can preserve a 64-bit ID only in that form. */
 const identifier = z.union(
   [
     z.bigint(),
@@ -47,7 +47,7 @@ const memberList = z.array(
     id: identifier,
     address: z.string({ error: 'address must be a text' }),
     role: z.string({ error: 'role must be a text' }),
-    // One such as 12 is a number to YAML.
+    // YAML parses a name such as 12 as a number.
     name: z
       .union([z.string(), z.bigint(), z.number(), z.boolean()], { error: 'name must be a text' })
       .transform(String),
@@ -59,10 +59,10 @@ const memberList = z.array(
 );
 
 /**
- * Reads a list of members (protocol.md, "Recovery").
+ * Parses a member list (protocol.md, "Recovery").
  *
- * @param source names the text in errors
- * @throws MicroclusterError `BAD_REQUEST` saying what is wrong with it, and where
+ * @param source how error messages refer to the text
+ * @throws MicroclusterError `BAD_REQUEST` with the problem and its location
  */
 export function parseMembers(text: string, source: string): DqliteMember[] {
   let content: unknown;
@@ -84,7 +84,7 @@ export function parseMembers(text: string, source: string): DqliteMember[] {
   );
 }
 
-/** The text of a list, with the keys in the order of the protocol. */
+/** Formats a member list as YAML, with the keys in the protocol's order. */
 export function formatMembers(members: readonly DqliteMember[]): string {
   return stringify(
     members.map(({ id, address, role, name }) => ({ id, address, role, name })),

@@ -34,7 +34,7 @@ export async function findNewerData(
   };
 }
 
-/** The error with which the member `name` refuses the archive. */
+/** The error with which the member `name` rejects the archive. */
 export function newerDataError(stateDir: string, name: string, data: NewerData): MicroclusterError {
   const code = data.hasDiverged ? 'RECOVERY_ARCHIVE_DIVERGED' : 'RECOVERY_ARCHIVE_STALE';
   return new MicroclusterError(code, {

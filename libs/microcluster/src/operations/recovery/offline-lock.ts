@@ -1,4 +1,4 @@
-/** Makes sure that no daemon works in the state directory, and that none starts meanwhile. */
+/** Ensures that no daemon is using a state directory, and that none can start during an offline operation. */
 import { connect } from 'node:net';
 import path from 'node:path';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
@@ -8,14 +8,14 @@ import { isSystemError } from '../../errors/system-error.js';
 import { restoreOwnership } from '../../state/restore-ownership.js';
 import { acquireStateLock, type StateLock } from '../../state/state-lock.js';
 
-/** How long a process behind the socket may take to accept, milliseconds. */
+/** The timeout for connecting to the control socket. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
 /**
- * Takes the state directory for an offline change. The socket that a crashed daemon left does not stand in
- * the way; one that somebody listens on does, also where it is another program's daemon that knows no lock.
+ * Locks the state directory for an offline operation. A stale socket from a crashed daemon is ignored. A socket with a
+ * listener is a conflict even if the lock is free, because a Go daemon does not take the lock.
  *
- * @throws MicroclusterError `CONFLICT` when a daemon is running
+ * @throws MicroclusterError `CONFLICT` if a daemon is running
  */
 export async function acquireOfflineLock(stateDir: string): Promise<StateLock> {
   const socketPath = path.join(stateDir, 'control.socket');
@@ -28,8 +28,8 @@ export async function acquireOfflineLock(stateDir: string): Promise<StateLock> {
 }
 
 /**
- * Does offline work in the state directory, as {@link acquireOfflineLock} allows it. Who repairs a member at night is often
- * root; its files stay those of the daemon's account.
+ * Runs `work` under {@link acquireOfflineLock}. Operators often run offline commands as root, so the files are given
+ * back to the daemon's account afterwards.
  */
 export async function withOfflineLock<T>(stateDir: string, work: () => Promise<T>): Promise<T> {
   const held = await acquireOfflineLock(stateDir);
@@ -40,7 +40,7 @@ export async function withOfflineLock<T>(stateDir: string, work: () => Promise<T
   }
 }
 
-/** Whether somebody accepts connections; whatever else cannot be told counts as yes. */
+/** Whether a process accepts connections on the socket. An inconclusive result counts as yes. */
 function hasListener(socketPath: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ path: socketPath });

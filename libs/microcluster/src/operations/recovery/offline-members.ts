@@ -1,4 +1,4 @@
-/** The members as the files of a state directory tell them: the Raft configuration joined with the trust store. */
+/** Reads the member list from a state directory, by joining the Raft configuration with the trust store. */
 import { readFile, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
@@ -19,10 +19,10 @@ const raftConfiguration = z.array(
 const trusted = z.object({ name: z.coerce.string(), address: z.string() });
 
 /**
- * Reads the members that both files know (protocol.md, "Recovery"); others are left out. While a recovery is
- * interrupted, it is the members that it is to end with.
+ * Reads the members that are in both the Raft configuration and the trust store (protocol.md, "Recovery"). If a
+ * recovery was interrupted, returns the members in its plan.
  *
- * @throws MicroclusterError when the directory holds no member, or a file that cannot be read, which it names
+ * @throws MicroclusterError if the directory has no member, or a file cannot be read
  */
 export async function readOfflineMembers(stateDir: string): Promise<DqliteMember[]> {
   const interrupted = await readPlan(stateDir);

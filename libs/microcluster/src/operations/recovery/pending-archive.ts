@@ -1,4 +1,7 @@
-/** Whose the archive with recovered data is: its maker must not load it again over what it has done since. */
+/**
+ * Tracks which recovery archive this member has created or loaded. Loading that archive again would discard all later
+ * writes.
+ */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
@@ -10,23 +13,25 @@ import { STATE_LAYOUT } from '../../state/layout.js';
 import { StateFile, textFormat } from '../../state/state-file.js';
 import { digestOfContents } from './archives.js';
 
-/** Where the daemon looks for recovered data at its start (protocol.md, "Recovery"). */
+/** The archive that the daemon loads at startup (protocol.md, "Recovery"). */
 export const RECOVERY_ARCHIVE = STATE_LAYOUT.recoveryArchive.name;
-/** Tells the archive whose data this member has: the one that it has made, or loaded. */
+/** The digest of the last archive that this member created or loaded. */
 const digestFile = new StateFile({
   entry: STATE_LAYOUT.recoveryArchiveDigest,
   format: textFormat(z.string()),
   onCorrupt: { action: 'ignore' },
 });
-/** Where such an archive is kept at the next start, for members that it was not copied to yet. */
+/** A known archive is renamed to this at startup, and kept for members that still need a copy. */
 export const APPLIED_RECOVERY_ARCHIVE = STATE_LAYOUT.appliedRecoveryArchive.name;
 
-/** Has the member know the archive in `file` as one whose data it has, so that it never loads it over what it has done since. */
+/** Records that this member has the data in the archive `file`, so that it never loads that archive. */
 export async function recordArchiveDigest(stateDir: string, file: string): Promise<void> {
   await digestFile.write(stateDir, await digestOfContents(file));
 }
 
-/** Whether an archive waits in the state directory, and whether its data is other than what the member has. */
+/**
+ * Whether the state directory has an archive, and whether the member already has its data (`own`) or not (`foreign`).
+ */
 export async function pendingArchiveStatus(stateDir: string): Promise<'foreign' | 'own' | 'none'> {
   const file = path.join(stateDir, RECOVERY_ARCHIVE);
   if (!(await isPresent(file))) return 'none';
@@ -36,14 +41,14 @@ export async function pendingArchiveStatus(stateDir: string): Promise<'foreign' 
   return isOwn ? 'own' : 'foreign';
 }
 
-/** What release 0.1.0 has noted. */
+/** Release 0.1.0 recorded the digest of the archive file rather than of its contents. */
 async function legacyDigestOf(file: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(file)) hash.update(chunk);
   return hash.digest('hex');
 }
 
-/** As {@link pendingArchiveStatus}; one that the member knows is put aside, however often somebody copies it there. */
+/** Like {@link pendingArchiveStatus}, but also renames a known archive, each time it is copied into the directory. */
 export async function setAsideKnownArchive(stateDir: string): Promise<'foreign' | 'own' | 'none'> {
   const waiting = await pendingArchiveStatus(stateDir);
   if (waiting === 'own') {

@@ -1,4 +1,6 @@
-/** What a recovery has decided to do, on disk before it is done, so that a crash at any point leaves it to be completed. */
+/**
+ * The recovery plan. It is journaled before it runs, so that a recovery can be completed after a crash at any point.
+ */
 import { z } from 'zod';
 import { Journal } from '../../state/journal.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
@@ -6,31 +8,31 @@ import { checkedRole, checkEdit } from './check-edit.js';
 import type { RecoveredMember } from './member-records.js';
 
 /**
- * - `rewrite`: this member's data becomes the cluster's, with new addresses and roles;
- * - `load`: this member takes over the data that another one has rewritten, which waits in `recovery_db/`.
+ * - `rewrite`: this member's data becomes the cluster's data, with new addresses and roles.
+ * - `load`: this member adopts the data that another member rewrote, which is unpacked in `recovery_db/`.
  */
 export interface RecoveryPlan {
   readonly kind: 'rewrite' | 'load';
-  /** Identifier of this member. */
+  /** This member's ID. */
   readonly self: bigint;
-  /** All members as they will be, this one included. */
+  /** The new member list, including this member. */
   readonly members: readonly RecoveredMember[];
-  /** Those of them that are lost for good. */
+  /** The members that are permanently lost. */
   readonly lost?: readonly LostMember[] | undefined;
-  /** The digest of the archive that a `load` has unpacked. Plans of earlier releases have none. */
+  /** The digest of the archive that a `load` has unpacked. Earlier releases did not record it. */
   readonly archive?: string | undefined;
 }
 
-/** A member that is a stranger from now on: its certificate is replaced by one to which nobody has the key. */
+/** A member that is no longer trusted. Its certificate is replaced by one whose private key was discarded. */
 export interface LostMember {
   readonly name: string;
   /** PEM. */
   readonly certificate: string;
 }
 
-/** One step of a plan; after a crash it is run again from its beginning, as all are until the plan is gone. */
+/** One step of a plan. It must be idempotent, because all steps run again after a crash until the plan is removed. */
 export interface RecoveryStep {
-  /** What it does, for logs and tests. */
+  /** A description for logs and tests. */
   readonly name: string;
   run(): Promise<void>;
 }
@@ -72,26 +74,26 @@ function formatPlan(plan: RecoveryPlan): string {
   return `${JSON.stringify({ kind, self: String(self), members, lost, archive }, null, 2)}\n`;
 }
 
-/** Writes the plan; from now on it will be carried out. */
+/** Commits to the plan. Once it is written, the recovery will be completed even after a crash. */
 export async function writePlan(stateDir: string, plan: RecoveryPlan): Promise<void> {
   await journal.begin(stateDir, plan);
 }
 
 /**
- * The plan that is being carried out, if there is one.
+ * The plan in progress, if there is one.
  *
- * @throws MicroclusterError `STATE_FILE_UNREADABLE` when it is damaged
+ * @throws MicroclusterError `STATE_FILE_UNREADABLE` if it is corrupt
  */
 export async function readPlan(stateDir: string): Promise<RecoveryPlan | undefined> {
   return journal.pending(stateDir);
 }
 
-/** The plan was carried out. */
+/** Marks the recovery as complete. */
 export async function removePlan(stateDir: string): Promise<void> {
   await journal.end(stateDir);
 }
 
-/** Carries out a plan that is on the disk. The last of its steps removes it. */
+/** Runs the steps of a plan that has been written. The last step removes the plan. */
 export async function runSteps(steps: readonly RecoveryStep[]): Promise<void> {
   for (const step of steps) await step.run();
 }

@@ -1,4 +1,4 @@
-/** Recovery after the loss of a majority, on the one member whose data the cluster goes on with (protocol.md, "Recovery"). */
+/** Recovers from quorum loss, on the member whose data the cluster keeps (protocol.md, "Recovery"). */
 import path from 'node:path';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
@@ -16,40 +16,40 @@ import { readLocalNodeId, removeLeftovers } from './rewrite.js';
 import { withOfflineLock } from './offline-lock.js';
 import { RECOVERY_ARCHIVE, pendingArchiveStatus } from './pending-archive.js';
 
-/** What a recovery leaves for the operator. */
+/** The files that a recovery creates for the operator. */
 export interface RecoveryOutcome {
-  /** The archive that every other member needs, at the same place in its state directory, before any is started. */
+  /** The recovery archive. Copy it into every other member's state directory before you start any member. */
   readonly tarball: string;
-  /** The database directory as it was before. */
+  /** A backup of the database directory from before the recovery. */
   readonly backup: string;
 }
 
 export interface RecoveryOptions {
   /**
-   * Names of members that are lost for good. Nobody trusts them any more, so that those that come back all the same
-   * cannot outvote the others with what they remember.
+   * The names of members that are permanently lost. They are no longer trusted, so if they do come back, they cannot
+   * form a quorum with their stale data.
    */
   readonly lost?: readonly string[];
-  /** Gives up while nothing has been changed yet; the rewrite itself is carried through. */
+  /** Aborts the recovery if it has not changed anything yet. Once the rewrite has begun, it runs to completion. */
   readonly signal?: AbortSignal;
-  /** How long all members together are asked whether they are running, milliseconds. Default 10,000. */
+  /** The timeout for checking that no member is running, in milliseconds. Default 10,000. */
   readonly contactLimitMs?: number;
 }
 
 /**
- * Gives the cluster a new list of members: the same ones, at other addresses or with other roles. The daemon
- * must be stopped here and on all of them. A recovery that an earlier call began is completed first.
+ * Rewrites the cluster's member list with new addresses or roles. Members cannot be added or removed. The daemon must
+ * be stopped on every member. An interrupted earlier recovery is completed first.
  *
- * @param members the list of {@link readOfflineMembers}, edited
- * @throws MicroclusterError with the text of the protocol; nothing has changed then. Once the rewrite
- *   has begun, whatever interrupts it, the next start or call completes it.
+ * @param members an edited copy of the list from {@link readOfflineMembers}
+ * @throws MicroclusterError with the protocol's message if a check fails; nothing is changed in that case. If the
+ * rewrite itself is interrupted, the next start or call completes it.
  */
 export async function recoverFromQuorumLoss(
   stateDir: string,
   members: readonly DqliteMember[],
   options: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
-  // Reads only, so that a mistyped path is not made into a state directory by the lock.
+  // Fails on a mistyped path before the lock creates a file there.
   await readOfflineMembers(stateDir);
   return withOfflineLock(stateDir, async () => {
     await rejectEmbeddedEngine(stateDir);
@@ -84,7 +84,7 @@ export async function recoverFromQuorumLoss(
   });
 }
 
-/** @throws MicroclusterError `BAD_REQUEST` when one is not among the members, or is this one */
+/** @throws MicroclusterError `BAD_REQUEST` if a name is unknown or is this member's */
 async function resolveLostMembers(
   members: readonly DqliteMember[],
   self: bigint | undefined,
@@ -113,7 +113,7 @@ async function requireLocalNodeId(stateDir: string): Promise<bigint> {
   });
 }
 
-/** The archive of another member would be lost, and with it the newer data, perhaps. */
+/** The recovery would overwrite another member's archive, which may contain newer data. */
 async function rejectPendingArchive(stateDir: string): Promise<void> {
   if ((await pendingArchiveStatus(stateDir)) !== 'foreign') return;
   const reason = `${path.join(stateDir, RECOVERY_ARCHIVE)} waits to be loaded at the next start, and would be written over; start the daemon to load it, or delete it to recover from this member instead`;

@@ -1,4 +1,4 @@
-/** The steps on the member whose data the cluster goes on with (protocol.md, "Recovery"). */
+/** The recovery steps on the member whose data the cluster keeps (protocol.md, "Recovery"). */
 import { rm, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { DqliteProcess, rewriteMembership } from '@microcluster/dqlite';
@@ -16,10 +16,10 @@ import { patchMemberTable, writeLocalAddress, writeTrustedMembers } from './loca
 import { removePlan, type RecoveryPlan, type RecoveryStep } from './plan.js';
 import { recordArchiveDigest, RECOVERY_ARCHIVE } from './pending-archive.js';
 
-/** Travels with the data: the list of members, which also says that the Raft configuration was rewritten. */
+/** The member list inside the archive. Its presence also shows that the Raft configuration was rewritten. */
 const LIST_FILE = 'recovery.yaml';
 
-/** The steps of a `rewrite`. The plan must be on the disk. */
+/** The steps of a `rewrite`. The plan must already be durable. */
 export function rewriteSteps(
   stateDir: string,
   { self, members, lost }: RecoveryPlan,
@@ -43,7 +43,8 @@ export function rewriteSteps(
       async run() {
         const packed = path.join(stateDir, STATE_LAYOUT.newRecoveryArchive.name);
         await packDatabase(database, packed);
-        // Known as our own before it is there: this member must never take it for another one's.
+        // Record the digest before the archive gets its final name, so that this member never mistakes it for another
+        // member's.
         await recordArchiveDigest(stateDir, packed);
         await rename(packed, tarball);
         await syncDirectory(stateDir);
@@ -69,12 +70,12 @@ export function rewriteSteps(
   ];
 }
 
-/** The identifier of the member whose database directory it is; undefined where there is none. */
+/** The node ID in the state directory's database; `undefined` if there is none. */
 export async function readLocalNodeId(stateDir: string): Promise<bigint | undefined> {
   return (await new NodeDirectory(path.join(stateDir, 'database')).readInfo())?.id;
 }
 
-/** Removes what an earlier recovery may have left. */
+/** Removes temporary files that an earlier recovery may have left. */
 export async function removeLeftovers(stateDir: string): Promise<void> {
   for (const name of [STATE_LAYOUT.newRecoveryArchive.name, path.join('database', LIST_FILE)]) {
     await rm(path.join(stateDir, name), { force: true }).catch((error: unknown) => {

@@ -1,17 +1,17 @@
-/** Makes sure that no member of the cluster is running: a new Raft configuration beside a living one splits the cluster. */
+/** Checks that no member is running. A new Raft configuration alongside a live one would split the cluster. */
 import { readMemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { DqliteMember } from './member-records.js';
 
-/** How long all members together are asked, milliseconds. */
+/** The timeout for contacting the members, which are all contacted concurrently. */
 export const CONTACT_TIMEOUT_MS = 10_000;
 
 /**
- * Asks every member who it is.
+ * Requests the server information of every member.
  *
- * @throws MicroclusterError `CONFLICT` when one answers, whatever it says
+ * @throws MicroclusterError `CONFLICT` if any member responds, even with an error
  */
 export async function rejectRunningMembers(
   stateDir: string,
@@ -40,7 +40,7 @@ export async function rejectRunningMembers(
   throw specificError('DAEMON_RUNNING', message);
 }
 
-/** Somebody with the cluster's certificate took the question; what became of it does not matter. */
+/** Whether a server with the cluster certificate accepted the request, regardless of the outcome. */
 function isResponse(error: unknown): boolean {
   if (!isClientError(error)) return false;
   return error.code === 'REPLIED' || error.code === 'BAD_REPLY' || error.code === 'DISCONNECTED';

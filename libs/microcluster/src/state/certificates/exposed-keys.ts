@@ -1,4 +1,7 @@
-/** Private keys that others than the daemon's account can read: noticed, and remembered until they are replaced, since a copy stays a copy. */
+/**
+ * Detects private keys that other users can read. An exposed key stays on record until it is rotated, because fixing
+ * the file's mode does not revoke copies.
+ */
 import { createPrivateKey } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
@@ -26,9 +29,9 @@ const recordsSchema = z.array(
   z.object({
     /** `server`, `cluster`, or an additional server's name. */
     name: z.string(),
-    /** Which key of that name it was. */
+    /** Identifies the key; see `publicKeyIdOf`. */
     key: z.string(),
-    /** Where it could be read. */
+    /** The file that exposed it. */
     file: z.string(),
   }),
 );
@@ -42,18 +45,17 @@ const exposedKeysFile = new StateFile({
   onCorrupt: { action: 'ignore', includeReadErrors: true },
 });
 
-/** A key that is in use although others may have it. */
+/** A key that is still in use although other users may have a copy. */
 export interface ExposedKey {
   /** `server`, `cluster`, or an additional server's name. */
   readonly name: string;
-  /** The file in which others could read it. */
+  /** The file that exposed it. */
   readonly file: string;
 }
 
 /**
- * Logs each key in the state directory whose mode lets others read or change it, with the way out; also one that
- * is in the file of a certificate, which is for everybody, and out of which it is taken. Remembers those that others
- * could read.
+ * Logs a warning, with a fix, for each key file that other users can read or write, and records the readable ones. Also
+ * detects a private key inside a certificate file, which is public, and removes it from that file if possible.
  */
 export async function warnAboutReadableKeys(stateDir: string, logger: Log): Promise<void> {
   await recordReadableKeys(stateDir, logger);
@@ -63,7 +65,7 @@ export async function warnAboutReadableKeys(stateDir: string, logger: Log): Prom
   }
 }
 
-/** Remembers the keys that others can read now, before somebody closes the files. Never rejects. */
+/** Records the keys that other users can read now. Call this before fixing file modes. Never rejects. */
 export async function recordReadableKeys(stateDir: string, logger: Log): Promise<void> {
   try {
     for (const file of await filesIn(stateDir)) {
@@ -71,22 +73,21 @@ export async function recordReadableKeys(stateDir: string, logger: Log): Promise
       await recordKeyFile(stateDir, file, await readFile(file, 'utf8'));
     }
   } catch (error) {
-    // A full disk, say, which is no reason not to start or to answer.
+    // A failure here, such as a full disk, must not fail the startup or the request.
     logger.warn({ event: 'exposed-key-not-remembered', error });
   }
 }
 
-/** The remembered keys that have not been replaced. */
+/** The recorded keys that have not been rotated yet. */
 export async function exposedKeys(stateDir: string): Promise<ExposedKey[]> {
   const records = await stillInUse(stateDir, await readRecords(stateDir));
   return records.map(({ name, file }) => ({ name, file }));
 }
 
 /**
- * Remembers that others could read `file`, which has the private key of `name`. One that cannot be parsed is nobody's
- * key.
+ * Records that `file` exposed the private key of `name`. Does nothing if `pem` cannot be parsed.
  *
- * @param pem a text with the key or its certificate
+ * @param pem the key or its certificate
  */
 async function recordExposedKey(
   stateDir: string,
@@ -97,12 +98,13 @@ async function recordExposedKey(
   const records = await readRecords(stateDir);
   if (key === undefined || records.some((one) => one.key === key && one.file === file)) return;
   const current = await stillInUse(stateDir, records);
-  // The doctor may be root's, who must not leave a file behind that the daemon cannot read. That has made the database.
+  // The doctor may run as root, and must leave a file that the daemon can read. The database directory has the daemon's
+  // account as its owner.
   const { uid, gid } = await stat(path.join(stateDir, 'database')).catch(() => stat(stateDir));
   await exposedKeysFile.write(stateDir, [...current, { name, key, file }], { uid, gid });
 }
 
-/** Told by the certificates, which every account that may ask can read. */
+/** Filters by certificate rather than by key, because any account that runs the doctor can read certificates. */
 async function stillInUse(stateDir: string, records: ExposureRecords): Promise<ExposureRecords> {
   const found: ExposureRecords = [];
   for (const one of records) {
@@ -118,7 +120,7 @@ async function readRecords(stateDir: string): Promise<ExposureRecords> {
   return (await exposedKeysFile.read(stateDir)) ?? [];
 }
 
-/** Without links to what is not there. */
+/** The entries of both key directories, without dangling links. */
 async function filesIn(stateDir: string): Promise<string[]> {
   const directories = [stateDir, path.join(stateDir, 'certificates')];
   const names = await Promise.all(directories.map((directory) => readdir(directory)));
@@ -141,8 +143,8 @@ async function checkMode(file: string, logger: Log): Promise<void> {
 }
 
 /**
- * Only a key that is in its own file as well is taken out: of another, this may be the only copy. What a link leads to
- * belongs to whoever renews it there.
+ * Removes a private key from a certificate file, but only if the `.key` file holds the same key. Otherwise this could
+ * be the only copy. The target of a link is never changed, because another program manages it.
  */
 async function removeEmbeddedKey(stateDir: string, file: string, logger: Log): Promise<void> {
   const text = decodeText(await readFile(file));
@@ -156,14 +158,16 @@ async function removeEmbeddedKey(stateDir: string, file: string, logger: Log): P
   }
   const key = (await readIfPresent(file.replace(/\.(crt|ca)$/, '.key'))) ?? '';
   const isCopy = certificateBlocks(text).length > 0 && isSameKey(text, key);
-  // Also where nobody could read the file: members sent each other its text, and the member table had it.
+  // The key is exposed even if the file was private: members exchanged its text, and the member table stored it.
   if (isCopy) await recordKeyFile(stateDir, file, key);
   const wasRemoved = isCopy && (await replaceIfPossible(file, certificatesIn(text), mode & 0o777));
   const todo = hintFor(wasRemoved ? 'KEY_REMOVED_FROM_CERTIFICATE' : 'KEY_IN_CERTIFICATE');
   logger.warn({ event: 'private-key-exposed', file, mode: (mode & 0o777).toString(8), todo });
 }
 
-/** What a container mounts may be read-only, which is no reason not to start. */
+/**
+ * Returns `false` for a read-only or mounted file, as in a container. That must not prevent the daemon from starting.
+ */
 async function replaceIfPossible(file: string, text: string, mode: number): Promise<boolean> {
   try {
     await writeFileAtomic(file, text, mode);

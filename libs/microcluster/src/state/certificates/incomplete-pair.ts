@@ -1,19 +1,19 @@
-/** Says why files that somebody has put there are no key pair: one is missing, or has a name that is not read. */
+/** Explains why an operator's files do not form a key pair: a file is missing or has an unexpected name. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { originalName } from '../../protocol/operator-input/original-name.js';
 import { isLink, isPresent } from '../file-presence.js';
 
-/** What follows the name of a pair where other programs and systems have named its files. */
+/** Suffixes that other tools give to certificate and key files. */
 const ALTERNATIVE_SUFFIXES =
   /^(?:\.(?:crt|cer|cert|der|pem|key|p12|pfx)|[-_.](?:crt|cert|key|fullchain|chain|privkey)\.pem)$/;
-/** What certbot, Kubernetes and others call the files of every pair. */
+/** Generic file names that certbot, Kubernetes and other tools use for every key pair. */
 const GENERIC_NAME = /^(?:fullchain|chain|cert|privkey|tls|server)\d*\.(?:pem|crt|key)$/;
 
 /**
- * Looks for a part of a pair, under its own name or another.
+ * Describes an incomplete or misnamed key pair, and how to fix it.
  *
- * @returns undefined where the pair is complete, or nothing of it is there
+ * @returns `undefined` if the pair is complete or entirely absent
  */
 export async function describeIncompletePair(
   directory: string,
@@ -39,7 +39,7 @@ export async function describeIncompletePair(
   return `the ${subject} missing beside ${existing} in ${directory}: ${todo}`;
 }
 
-/** Programs that renew certificates keep them elsewhere, which may not be mounted yet. */
+/** Certificate renewal tools keep the real files elsewhere, possibly on a volume that is not mounted yet. */
 async function danglingLinks(
   directory: string,
   files: readonly string[],
@@ -60,9 +60,9 @@ function isPartOf(file: string, name: string): boolean {
 }
 
 /**
- * Looks for files that may be the pair of any server, for one that has none.
+ * Describes generically named files that may be intended for the server `name`, which has no key pair.
  *
- * @returns undefined where there are none
+ * @returns `undefined` if there are none
  */
 export async function describeGenericPair(
   directory: string,

@@ -1,4 +1,4 @@
-/** Reading certificates: DER, fingerprint, names, validity, and whether a key belongs to one. */
+/** Inspects certificates: DER, fingerprint, names, validity period, and whether a private key matches. */
 import {
   createHash,
   createPrivateKey,
@@ -11,28 +11,30 @@ import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { certificateBlocks, labelsIn, privateKeyIn } from '../../protocol/pem.js';
 
 /**
- * The DER bytes of the first certificate in a PEM text.
+ * The DER bytes of the first certificate in `pem`.
  *
- * @throws InvalidValueError when there is none
+ * @throws InvalidValueError if there is no certificate
  */
 export function certificateDer(pem: string): Buffer {
   return parseCertificate(pem).raw;
 }
 
-/** Lower-case hex SHA-256 of the DER, the name of a certificate everywhere (protocol.md, "TLS"). */
+/**
+ * The lower-case hex SHA-256 of the DER, which identifies a certificate throughout the protocol (protocol.md, "TLS").
+ */
 export function fingerprintOf(certificate: string | Buffer): string {
   const der = typeof certificate === 'string' ? certificateDer(certificate) : certificate;
   return createHash('sha256').update(der).digest('hex');
 }
 
-/** Whether two PEM texts begin with the same certificate, whatever else they hold and however it is written. */
+/** Whether two PEM strings start with the same certificate, ignoring formatting and any other blocks. */
 export function isSameCertificate(one: string, other: string): boolean {
   return fingerprintOf(one) === fingerprintOf(other);
 }
 
 /**
- * Names a key pair, whichever part of it a PEM text holds: the lower-case hex SHA-256 of its public key. A new certificate
- * with the old key has the same. `undefined` when the text holds neither a key nor a certificate.
+ * Identifies a key pair by the lower-case hex SHA-256 of its public key, given either its certificate or its private
+ * key. A renewed certificate with the same key has the same ID. Returns `undefined` if `pem` contains neither.
  */
 export function publicKeyIdOf(pem: string): string | undefined {
   try {
@@ -49,14 +51,14 @@ export function subjectOf(pem: string): readonly string[] {
   return parseCertificate(pem).subject.split('\n');
 }
 
-/** The DNS names of the subject alternative name extension, in their order. */
+/** The DNS names in the subject alternative name extension, in order. */
 export function dnsNamesOf(pem: string): string[] {
   return splitAlternativeNames(parseCertificate(pem).subjectAltName ?? '').flatMap((entry) =>
     entry.startsWith('DNS:') ? [unquote(entry.slice('DNS:'.length))] : [],
   );
 }
 
-/** Whether `now` lies within the certificate's dates, both inclusive. */
+/** Whether `now` is within the certificate's validity period, including both ends. */
 export function isWithinValidity(certificate: string | Buffer, now: Date = currentDate()): boolean {
   const parsed = parseCertificate(certificate);
   return (
@@ -64,15 +66,15 @@ export function isWithinValidity(certificate: string | Buffer, now: Date = curre
   );
 }
 
-/** When the certificate ends. */
+/** The certificate's expiry time. */
 export function expiryOf(pem: string): Date {
   return new Date(parseCertificate(pem).validTo);
 }
 
 /**
- * Why a certificate and a private key cannot be used together.
+ * Describes why a certificate and a private key cannot be used together.
  *
- * @returns undefined when they can
+ * @returns `undefined` if they match
  */
 export function keyPairProblem(pair: {
   readonly certificate: string;
@@ -92,7 +94,7 @@ export function keyPairProblem(pair: {
   try {
     key = createPrivateKey(pair.privateKey);
   } catch {
-    // The parser's own text may quote the key.
+    // Do not pass on the parser's message, which may quote the key.
     return pair.privateKey.includes('ENCRYPTED')
       ? 'the private key is encrypted; take its passphrase away with openssl pkey'
       : 'the private key is not a key in PEM';
@@ -128,7 +130,7 @@ function parseCertificate(certificate: string | Buffer): X509Certificate {
   }
 }
 
-/** Splits Node's `DNS:a, IP Address:b` text; names with odd characters come as JSON strings. */
+/** Splits Node's `DNS:a, IP Address:b` format. Node writes names with special characters as JSON strings. */
 function splitAlternativeNames(text: string): string[] {
   return text.match(/(?:[^,"]|"(?:[^"\\]|\\.)*")+/g)?.map((entry) => entry.trim()) ?? [];
 }

@@ -1,4 +1,4 @@
-/** Key pairs as files: `<name>.crt`, `<name>.key` and optionally `<name>.ca`, replaced together or not at all. */
+/** Stores a key pair as `<name>.crt`, `<name>.key` and optionally `<name>.ca`. The files are replaced as a unit. */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
@@ -30,10 +30,10 @@ function journalOf(name: string): Journal<z.output<typeof storedPairSchema>> {
 }
 
 /**
- * Writes a pair. The pair is first written as a whole to a plan file; {@link loadKeyPair} finishes a plan that
- * a crash interrupted, so that a key never meets the certificate of another. Without `ca`, an old one stays.
+ * Writes a key pair through a journal. {@link loadKeyPair} completes an interrupted write, so a key is never paired
+ * with the wrong certificate. If `pair` has no `ca`, an existing `.ca` file is kept.
  *
- * @throws MicroclusterError `INVALID_KEY_PAIR` when key and certificate do not fit; no file is changed then
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if the key does not match the certificate; no file is changed
  */
 export async function writeKeyPair(directory: string, name: string, pair: KeyPair): Promise<void> {
   const reason = keyPairProblem(pair);
@@ -43,10 +43,10 @@ export async function writeKeyPair(directory: string, name: string, pair: KeyPai
 }
 
 /**
- * Reads a pair.
+ * Reads a key pair, after completing any interrupted write.
  *
- * @returns undefined when the certificate or the key is missing
- * @throws MicroclusterError `INVALID_KEY_PAIR` when the files do not fit together, naming the directory
+ * @returns `undefined` if the certificate or the key is missing
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if the key does not match the certificate
  */
 export async function loadKeyPair(directory: string, name: string): Promise<KeyPair | undefined> {
   await journalOf(name).resume(directory, (pair) =>
@@ -68,9 +68,9 @@ export async function loadKeyPair(directory: string, name: string): Promise<KeyP
 }
 
 /**
- * Reads a pair, or makes one where there is none (protocol.md, "TLS").
+ * Reads a key pair, or generates one if none exists (protocol.md, "TLS").
  *
- * @throws MicroclusterError `INVALID_KEY_PAIR` when a part of one is there, which a new one would replace
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if part of a pair exists, because generating one would overwrite it
  */
 export async function loadOrGenerateKeyPair(
   directory: string,
@@ -96,8 +96,8 @@ async function writePairFiles(directory: string, name: string, pair: KeyPair): P
 }
 
 /**
- * The pair, with certificates alone where certificates belong: those files are for everybody. Earlier releases took a
- * private key for an authority, which must not travel on.
+ * Strips everything but certificates from the public parts of a pair. Earlier releases accepted a private key as the
+ * CA, and such a CA is dropped so that it is never sent to another member.
  */
 function asKeyPair(pair: z.output<typeof storedPairSchema>): KeyPair {
   const { ca } = pair;
@@ -114,11 +114,11 @@ function asKeyPair(pair: z.output<typeof storedPairSchema>): KeyPair {
 const CERTIFICATE = '.crt';
 
 /**
- * Reads every complete pair in a directory, by name; a name may contain dots. Those of additional servers are there, which
- * every member shows alike (protocol.md, "State directory").
+ * Reads the key pairs of the additional servers, which are the same on every member (protocol.md, "State directory").
+ * Incomplete pairs are skipped. A name may contain dots.
  *
- * @param unusable what to do about files that do not fit together
- * @throws MicroclusterError `INVALID_KEY_PAIR` for these, unless they are to be left out
+ * @param onInvalid what to do if a key does not match its certificate
+ * @throws MicroclusterError `INVALID_KEY_PAIR` for such a pair, unless `onInvalid` is `skip`
  */
 export async function loadAdditionalKeyPairs(
   directory: string,

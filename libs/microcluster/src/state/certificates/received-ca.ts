@@ -1,15 +1,15 @@
-/** The certificate of an authority as the reply to a joiner carries it (protocol.md, "Members in Go"). */
+/** Parses the CA certificate in a join response (protocol.md, "Members in Go"). */
 import { pemOfCertificate } from './inspect.js';
 
 /**
- * Reads it from PEM or from DER bytes. Leaders in Go send the bytes as a JSON text, whose encoder replaces
- * those that are no UTF-8: such a certificate is lost on the way, and a member is better off without it.
+ * Accepts PEM or DER. A Go leader sends the DER bytes as a JSON string, and its encoder replaces bytes that are not
+ * valid UTF-8. Such a certificate is corrupted in transit, so it is dropped.
  *
- * @returns PEM; `undefined` where nothing of use was received
+ * @returns PEM, or `undefined` if the response has no usable certificate
  */
 export function parseReceivedCa(text: string): string | undefined {
   if (text.includes('-----BEGIN CERTIFICATE-----')) return text;
-  // One character for each byte, or the bytes were encoded in some other way.
+  // DER arrives as one character per byte. A higher code point means that the bytes were re-encoded.
   const isBytes = [...text].every((character) => (character.codePointAt(0) ?? 0) < 256);
   try {
     return isBytes && text !== '' ? pemOfCertificate(Buffer.from(text, 'latin1')) : undefined;

@@ -1,21 +1,20 @@
-/** Certificates that members are about to use, or have just ceased to use: believed beside those of the trust store. */
+/** Certificates that are trusted temporarily during a rotation, in addition to those in the trust store. */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 
-/** One certificate that counts as that of a member for a while. */
 interface Announced {
   readonly name: string;
   readonly certificate: string;
   readonly timer: NodeJS.Timeout;
 }
 
-/** Kept in memory alone: after a restart the member table decides. */
+/** Kept in memory only. After a restart, the member table is authoritative. */
 export class AnnouncedCertificates {
   readonly #byFingerprint = new Map<string, Announced>();
 
-  /** @param onChange called when a certificate begins or ceases to count */
+  /** @param onChange called when a certificate is added or expires */
   constructor(private readonly onChange: () => void) {}
 
-  /** Lets `certificate` count as that of the member called `name` for `ttlMs` from now, milliseconds. */
+  /** Trusts `certificate` as the member `name` for the next `ttlMs` milliseconds. */
   add(name: string, certificate: string, fingerprint: string, ttlMs: number): void {
     clearTimeout(this.#byFingerprint.get(fingerprint)?.timer);
     const timer = setTimeout(() => {
@@ -26,19 +25,18 @@ export class AnnouncedCertificates {
     this.onChange();
   }
 
-  /** Whose certificate this is, by its fingerprint. */
   find(fingerprint: string): { readonly name: string; readonly certificate: string } | undefined {
     return this.#byFingerprint.get(fingerprint);
   }
 
-  /** All of them, of members called one of `names`. */
+  /** The announced certificates of the members in `names`. */
   certificatesOf(names: ReadonlySet<string>): string[] {
     return [...this.#byFingerprint.values()]
       .filter(({ name }) => names.has(name))
       .map(({ certificate }) => certificate);
   }
 
-  /** Forgets all, without a word. */
+  /** Removes all certificates without calling `onChange`. */
   clear(): void {
     for (const { timer } of this.#byFingerprint.values()) clearTimeout(timer);
     this.#byFingerprint.clear();

@@ -1,16 +1,16 @@
-/** Tells that something in a directory changed, once per burst of changes. */
+/** Reports changes in a directory, debounced. */
 import { statSync, watch, type FSWatcher } from 'node:fs';
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '@microcluster/dqlite/timers';
 
-/** An editor's save is several events; this is how long, in milliseconds, they are gathered. */
+/** Saving a file in an editor causes several events. Events within this period are reported once. */
 const DEBOUNCE_MS = 50;
-/** How often to look, in milliseconds, where the kernel has no watch left to give. */
+/** The polling interval if the directory cannot be watched, for example when inotify watches are exhausted. */
 const POLL_MS = 5_000;
 
-/** Watches one directory, not its subdirectories, also after another one has taken its place. */
+/** Watches one directory, without its subdirectories. Keeps working if the directory is replaced. */
 export class DirectoryWatcher {
   #watcher: FSWatcher | undefined;
-  /** The inode that is watched: the kernel follows it, and not the path. */
+  /** The kernel watches an inode rather than a path, so a replaced directory needs a new watch. */
   #watchedInode: bigint | undefined;
   #debounceTimer: NodeJS.Timeout | undefined;
   #pollTimer: NodeJS.Timeout | undefined;

@@ -1,6 +1,6 @@
 /**
- * A member that a recovery has given up. Its machine may come back, and still answers with the cluster's certificate, which
- * all members share; so the trust store has a certificate for it to which nobody has the key, and which says why.
+ * A lost member is one that a recovery has excluded permanently. Its machine may come back and still present the shared
+ * cluster certificate. The trust store therefore gives it a marker certificate whose private key was discarded.
  */
 import { generateKeyPair } from '../certificates/generate.js';
 import { subjectOf } from '../certificates/inspect.js';
@@ -8,7 +8,7 @@ import type { TrustedMember } from './trusted-member.js';
 
 const ORGANIZATION = 'Lost member';
 
-/** The certificate, PEM, that a lost member gets in the place of its own. */
+/** Generates the marker certificate, in PEM, that replaces a lost member's certificate. */
 export async function generateLostMemberCertificate(name: string): Promise<string> {
   const subject = { organization: ORGANIZATION, commonName: name };
   return (await generateKeyPair({ commonName: name, subject })).certificate;

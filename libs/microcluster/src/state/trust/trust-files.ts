@@ -1,4 +1,4 @@
-/** The trust store's directory: reading it tolerantly, replacing it as a whole (protocol.md, "Trust store"). */
+/** Reads and writes the trust store's files (protocol.md, "Trust store"). */
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
@@ -28,20 +28,19 @@ const journal = new Journal({
   onCorrupt: { action: 'delete' },
 });
 
-/** What the directory holds. */
+/** The contents of the trust store directory. */
 export interface TrustFiles {
   /** Valid entries by file name. */
   readonly entries: ReadonlyMap<string, TrustEntry>;
-  /** Why a file is not valid, by file name. */
+  /** The error of each invalid file, by file name. */
   readonly invalidFiles: ReadonlyMap<string, Error>;
 }
 
-/** The file of a member. */
 export function trustFileName(name: string): string {
   return fileNameOf(STATE_LAYOUT.trustEntry, name);
 }
 
-/** Reads every regular file that ends in `.yaml`; other files are somebody else's. */
+/** Reads every regular file that ends in `.yaml`, and ignores all others. */
 export async function readTrustFiles(directory: string): Promise<TrustFiles> {
   const entries = new Map<string, TrustEntry>();
   const invalidFiles = new Map<string, Error>();
@@ -72,9 +71,8 @@ export async function deleteTrustFiles(directory: string, files: Iterable<string
 }
 
 /**
- * Makes the directory hold exactly `entries`. The list is first written as a whole to a plan file;
- * {@link finishReplacement} executes a plan that a crash interrupted, so that the directory is found with
- * either all old entries or all new ones.
+ * Replaces the directory's entries with `entries`, through a journal. After a crash and {@link finishReplacement}, the
+ * directory has either all of the old entries or all of the new ones.
  */
 export async function replaceTrustFiles(
   directory: string,
@@ -84,9 +82,9 @@ export async function replaceTrustFiles(
 }
 
 /**
- * Executes a plan that a crash interrupted; without one, does nothing.
+ * Completes an interrupted replacement, if there is one.
  *
- * @returns the fault of a plan that cannot be read and was dropped
+ * @returns the parse error, if the journal was corrupt and has been deleted
  */
 export async function finishReplacement(directory: string): Promise<Error | undefined> {
   let parseError: Error | undefined;
@@ -113,7 +111,6 @@ async function applyReplacement(directory: string, entries: readonly TrustEntry[
   if (obsolete.length > 0) await deleteTrustFiles(directory, obsolete);
 }
 
-/** Whether two entries say the same. */
 export function sameEntry(a: TrustEntry, b: TrustEntry): boolean {
   return a.name === b.name && a.address === b.address && a.fingerprint === b.fingerprint;
 }

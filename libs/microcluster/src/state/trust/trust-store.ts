@@ -1,4 +1,4 @@
-/** The members whose certificates are trusted: an index in memory over one file per member (protocol.md, "Trust store"). */
+/** The trusted members: an in-memory index over one file per member (protocol.md, "Trust store"). */
 import path from 'node:path';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
@@ -17,36 +17,38 @@ import {
 } from './trust-files.js';
 import { trustEntry, type TrustEntry, type TrustedMember } from './trusted-member.js';
 
-/** Where the store says what an operator should know; a Nest logger fits. */
+/** Receives warnings for the operator. A Nest logger satisfies this interface. */
 export interface TrustLogger {
   warn(message: unknown): void;
 }
 
 export interface TrustStoreOptions {
-  /** Default: silence. */
+  /** Default: no logging. */
   readonly logger?: TrustLogger;
 }
 
 export interface ReplaceOptions {
-  /** Names that the new list must contain, such as our own and the sender's; without them it is refused. */
+  /**
+   * Names that the new list must contain, such as this member's and the sender's. A list that lacks one is rejected.
+   */
   readonly required?: readonly string[];
 }
 
 /**
- * Follows its directory: files edited by hand take effect at once. A file that does not parse keeps its last
- * good entry, and a directory found empty does not empty the store.
+ * Watches its directory, so manual edits take effect immediately. If a file becomes invalid, its last valid entry is
+ * kept. If the directory becomes empty, all entries are kept.
  */
 export class TrustStore {
   readonly #directory: string;
   readonly #logger: TrustLogger;
   readonly #listeners = new Set<(members: readonly TrustEntry[]) => void>();
-  /** The last good entry of each file. */
+  /** The last valid entry of each file. */
   #files: ReadonlyMap<string, TrustEntry> = new Map();
   #byName: ReadonlyMap<string, TrustEntry> = new Map();
   #byAddress: ReadonlyMap<string, TrustEntry> = new Map();
   #byFingerprint: ReadonlyMap<string, TrustEntry> = new Map();
   readonly #announced = new AnnouncedCertificates(() => this.#notifyListeners());
-  /** Faults that were logged already, so that each is logged once. */
+  /** The last logged error of each invalid file, so that each error is logged once. */
   #loggedErrors: ReadonlyMap<string, string> = new Map();
   #watcher: DirectoryWatcher | undefined;
   #queue: Promise<unknown> = Promise.resolve();
@@ -57,10 +59,10 @@ export class TrustStore {
     this.#logger = options.logger ?? { warn: () => undefined };
   }
 
-  /** Opens an existing directory: completes a replacement that a crash interrupted, loads, and starts to watch. */
+  /** Opens an existing directory. Completes an interrupted replacement, loads the files and starts watching. */
   static async open(directory: string, options: TrustStoreOptions = {}): Promise<TrustStore> {
     const store = new TrustStore(directory, options);
-    // Watching first: what changes during the load is seen afterwards.
+    // Start watching before loading, so that no change in between is missed.
     store.#watcher = new DirectoryWatcher(
       directory,
       () =>
@@ -87,7 +89,7 @@ export class TrustStore {
     return this.#byName.get(name);
   }
 
-  /** @param address in any spelling */
+  /** @param address need not be in canonical form */
   byAddress(address: string): TrustEntry | undefined {
     return this.#byAddress.get(Address.tryParse(address)?.toString() ?? address);
   }
@@ -102,7 +104,7 @@ export class TrustStore {
     return { ...member, certificate: announced.certificate, fingerprint };
   }
 
-  /** Every certificate, PEM, by which a member is believed: those of {@link list}, and those that were announced. */
+  /** All trusted certificates, in PEM: those in {@link list}, and the announced ones. */
   certificates(): string[] {
     const own = this.list().map(({ certificate }) => certificate);
     const announced = this.#announced.certificatesOf(new Set(this.#byName.keys()));
@@ -110,10 +112,10 @@ export class TrustStore {
   }
 
   /**
-   * Believes a member by `certificate`, PEM, as well as by its present one, for as long as `ttlMs`: it is
-   * about to replace it. Nothing is written; who leaves the store is believed by neither.
+   * Trusts both the member's current certificate and `certificate` (PEM) for `ttlMs`, because the member is about to
+   * rotate. Nothing is written to disk. If the member is removed from the store, neither certificate is trusted.
    *
-   * @throws MicroclusterError `RECORD_NOT_FOUND` when nobody called `name` is trusted
+   * @throws MicroclusterError `RECORD_NOT_FOUND` if `name` is not in the store
    */
   announce(name: string, certificate: string, ttlMs: number): void {
     const member = this.#byName.get(name);
@@ -124,7 +126,7 @@ export class TrustStore {
     this.#announced.add(name, certificate, fingerprintOf(certificate), ttlMs);
   }
 
-  /** Calls `listener` after each change, whoever made it. @returns a function that ends this */
+  /** Calls `listener` after each change, including manual edits. @returns a function that unsubscribes */
   onChange(listener: (members: readonly TrustEntry[]) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -133,7 +135,7 @@ export class TrustStore {
   /**
    * Adds a member.
    *
-   * @throws MicroclusterError `CONFLICT` when its name is taken; InvalidValueError when it is not valid
+   * @throws MicroclusterError `CONFLICT` if the name is taken; InvalidValueError if the member is invalid
    */
   async add(member: TrustedMember): Promise<void> {
     const entry = trustEntry(member);
@@ -152,11 +154,10 @@ export class TrustStore {
   }
 
   /**
-   * Replaces all members at once: after a crash, either all old ones or all new ones are found. Does not touch
-   * the disk when nothing changes.
+   * Replaces all members atomically. Does not write to disk if nothing changes.
    *
-   * @throws MicroclusterError `BAD_REQUEST` when the list is empty, names a member twice or lacks a required
-   *   one; InvalidValueError when an entry is not valid. The store is as before then.
+   * @throws MicroclusterError `BAD_REQUEST` if the list is empty, has a duplicate name or lacks a required one;
+   * InvalidValueError if an entry is invalid. The store is unchanged in these cases.
    */
   async replace(members: readonly TrustedMember[], options: ReplaceOptions = {}): Promise<void> {
     const entries = members.map(trustEntry);
@@ -180,8 +181,8 @@ export class TrustStore {
   /**
    * Removes a member.
    *
-   * @returns whether it was there
-   * @throws MicroclusterError `BAD_REQUEST` when it is the last one
+   * @returns whether the member was in the store
+   * @throws MicroclusterError `BAD_REQUEST` if it is the last member
    */
   async remove(name: string): Promise<boolean> {
     return this.#exclusive(async () => {
@@ -201,7 +202,7 @@ export class TrustStore {
     await this.#exclusive(async () => this.#applyFiles(await this.#read()));
   }
 
-  /** Forgets what is in memory and takes what the directory holds, also nothing: for use after a wipe. */
+  /** Discards the in-memory entries and reloads, even if the directory is empty. Call this after a wipe. */
   async reset(): Promise<void> {
     await this.#exclusive(async () => {
       this.#announced.clear();
@@ -210,7 +211,7 @@ export class TrustStore {
     });
   }
 
-  /** Stops watching and waits for a change in progress; lookups go on working. Idempotent. */
+  /** Stops watching and waits for any change in progress. Lookups keep working. Idempotent. */
   async close(): Promise<void> {
     this.#watcher?.close();
     this.#closed = true;
@@ -227,7 +228,7 @@ export class TrustStore {
     return readTrustFiles(this.#directory);
   }
 
-  /** Takes over what was read; where a file is not valid, its last good entry stays. */
+  /** Updates the index from the files. An invalid file keeps its last valid entry. */
   #applyFiles(read: TrustFiles): void {
     this.#logInvalidFiles(read.invalidFiles);
     const files = new Map(read.entries);
@@ -247,7 +248,7 @@ export class TrustStore {
     this.#files = files;
     if (!changed) return;
     const entries = [...files].toSorted(([a], [b]) => (a < b ? -1 : 1));
-    // Of two files with one name, the one that is named after it counts.
+    // If two files declare the same member name, the file that is named after the member wins.
     const named = entries.toSorted(
       ([a, x], [b, y]) => Number(a === trustFileName(x.name)) - Number(b === trustFileName(y.name)),
     );
@@ -290,7 +291,7 @@ export class TrustStore {
     this.#logger.warn({ event, ...fields });
   }
 
-  /** Runs changes one after the other. */
+  /** Serializes changes. */
   #exclusive<T>(change: () => Promise<T>): Promise<T> {
     const run = this.#queue.then(() => {
       if (this.#closed) {

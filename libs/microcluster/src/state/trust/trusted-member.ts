@@ -1,4 +1,4 @@
-/** One entry of the trust store, in memory and as the text of its file (protocol.md, "Trust store"). */
+/** Validates, parses and formats a trust store entry (protocol.md, "Trust store"). */
 import { parseYaml } from '@microcluster/dqlite/parse-yaml';
 import { stringify } from 'yaml';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
@@ -9,7 +9,7 @@ import { parseValue } from '../../protocol/parse-body.js';
 import { clusterMemberLocalSchema } from '../../protocol/schemas.js';
 import { fingerprintOf } from '../certificates/inspect.js';
 
-/** Its file has five characters more, and file systems allow 255. */
+/** File systems allow 255 characters, and the file name adds `.yaml`. */
 const MAX_NAME_LENGTH = 250;
 
 /** A member whose certificate is trusted. */
@@ -27,9 +27,9 @@ export interface TrustEntry extends TrustedMember {
 }
 
 /**
- * Checks a member and brings address and certificate into their canonical form.
+ * Validates a member, and converts its address and certificate to canonical form.
  *
- * @throws InvalidValueError when name, address or certificate is not valid
+ * @throws InvalidValueError if the name, address or certificate is invalid
  */
 export function trustEntry(member: TrustedMember): TrustEntry {
   const parsed = parseValue(clusterMemberLocalSchema, member, 'trust store entry');
@@ -50,11 +50,11 @@ export function trustEntry(member: TrustedMember): TrustEntry {
   };
 }
 
-/** Reads the text of a file. @throws InvalidValueError when it is no complete entry */
+/** @throws InvalidValueError if `text` is not a complete, valid entry */
 export function parseTrustFile(text: string): TrustEntry {
   let content: unknown;
   try {
-    // Without types: a name such as 1e3 is a text here, not a number.
+    // The failsafe schema reads every scalar as a string, so a name such as 1e3 does not become a number.
     content = parseYaml(text, { schema: 'failsafe' });
   } catch (cause) {
     const reason = yamlFault(cause, text);
@@ -63,7 +63,6 @@ export function parseTrustFile(text: string): TrustEntry {
   return trustEntry(parseValue(clusterMemberLocalSchema, content, 'trust store entry'));
 }
 
-/** The text of an entry's file. */
 export function formatTrustFile({ name, address, certificate }: TrustedMember): string {
   return stringify(
     { name, address, certificate },

@@ -1,4 +1,7 @@
-/** Backups of the first version: gzip over lines of JSON, a header first, a checksum last. They are read for ever. */
+/**
+ * Reads backup format version 1: gzipped JSON Lines, with a header first and a checksum last. This format is no longer
+ * written, but must always stay readable.
+ */
 import { createHash } from 'node:crypto';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { createGunzip } from 'node:zlib';
@@ -12,14 +15,14 @@ import {
   type BackupHeader,
 } from '../backup-format.js';
 
-/** A line is held in memory; a row with two of SQLite's largest values would not fit anyway. */
+/** Each line is held in memory. A row with two values of SQLite's maximum size would not fit anyway. */
 const MAX_LINE_BYTES = 512 * 1024 * 1024;
 const NEWLINE = 0x0a;
 const OPENING_BRACE = 0x7b;
-/** The first byte of what gzip has compressed. */
+/** The first byte of a gzip stream. */
 const GZIP = 0x1f;
 
-/** Only literals: what is read from a file becomes part of a statement. */
+/** Accepts only SQL literals, because each cell is interpolated into a statement. */
 const literal = z
   .string()
   .regex(
@@ -42,21 +45,21 @@ const lineSchema = z.discriminatedUnion('kind', [
     rows: z.array(z.array(literal)),
   }),
 ]);
-/** One line between header and end. */
+/** A line between the header and the checksum. */
 export type BackupLine = z.output<typeof lineSchema>;
 
 /** A backup that is being read. */
 export interface TextBackup {
   readonly header: BackupHeader;
-  /** Ends after the checksum was found right; to be read to its end, or returned. */
+  /** Completes only after the checksum is verified. Consume it fully or call `return()`, to release the stream. */
   readonly records: AsyncGenerator<ContentsRecord, void, undefined>;
 }
 
 /**
- * Reads a backup of the first version.
+ * Reads a version 1 backup.
  *
- * @param source names it in errors
- * @throws MicroclusterError `BAD_REQUEST` when it is none, is damaged or was cut off, here and from `records`
+ * @param source how error messages refer to the file
+ * @throws MicroclusterError `BAD_REQUEST` if it is corrupt, truncated or not a backup; `records` can throw the same
  */
 export async function readTextBackup(bytes: Readable, source: string): Promise<TextBackup> {
   const hash = createHash('sha256');
@@ -96,7 +99,7 @@ export async function readTextBackup(bytes: Readable, source: string): Promise<T
   }
 }
 
-/** The message of the parser would quote the line, which is somebody's data. */
+/** Replaces the parser's error message, which would quote user data. */
 function jsonOf(line: Buffer): unknown {
   try {
     return JSON.parse(line.toString('utf8'));
@@ -121,19 +124,19 @@ function* recordsIn(line: BackupLine): Generator<ContentsRecord, void, undefined
   const [name, sequence] = [columns.indexOf('name'), columns.indexOf('seq')];
   for (const row of rows) {
     const [counted = '', value = ''] = [row[name], row[sequence]];
-    // Another literal than a plain text may stand for any name.
+    // Skip any other kind of literal, because it could encode the name of a framework table.
     if (!/^'.*'$/s.test(counted) || !/^\d+$/.test(value)) continue;
     yield { kind: 'counter', table: counted.slice(1, -1).replaceAll("''", "'"), value };
   }
 }
 
-/** An error on one side destroys the other. */
+/** An error in either stream destroys the other. */
 function pipeThrough(from: Readable, through: Transform): Readable {
   pipeline(from, through, () => undefined);
   return through;
 }
 
-/** Browsers and download programs may have unpacked it already. */
+/** Also accepts uncompressed input, because browsers and download tools may have decompressed the file. */
 async function* decompressed(
   bytes: Readable,
   source: string,
@@ -150,13 +153,13 @@ async function* decompressed(
   else throw notABackupError(source);
 }
 
-/** People pack a backup before they send it, and give `restore` a dump: neither is damaged. */
+/** The error for a SQL dump or a compressed backup. Neither is corrupt, so the advice differs. */
 function notABackupError(source: string): MicroclusterError {
   const reason = `${source} is no backup, or was packed after it was made; unpack it, or use another one`;
   return new MicroclusterError('BAD_REQUEST', { reason });
 }
 
-/** The lines with their newline. */
+/** Yields each line including its newline. */
 async function* splitLines(
   bytes: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Buffer, void, undefined> {
