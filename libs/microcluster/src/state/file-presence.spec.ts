@@ -14,18 +14,18 @@ afterEach(() => rm(directory, { recursive: true }));
 const at = (name: string) => path.join(directory, name);
 
 describe('a file that may be missing', () => {
-  it('is there or not, and so is a directory', async () => {
+  it('is reported as present or missing, and so is a directory', async () => {
     await expect(isPresent(at('some'))).resolves.toBe(true);
     await expect(isPresent(directory)).resolves.toBe(true);
     await expect(isPresent(at('none'))).resolves.toBe(false);
   });
 
-  it('has its text, or none', async () => {
+  it('is read as its text, or as undefined', async () => {
     await expect(readIfPresent(at('some'))).resolves.toBe('text');
     await expect(readIfPresent(at('none'))).resolves.toBeUndefined();
   });
 
-  it('is not taken for missing when it cannot be looked at', async () => {
+  it('is not treated as missing if it cannot be accessed', async () => {
     await expect(isPresent(at('some/below'))).rejects.toThrow('ENOTDIR');
     await expect(readIfPresent(at('some/below'))).rejects.toThrow('ENOTDIR');
     await expect(readIfPresent(directory)).rejects.toThrow('EISDIR');

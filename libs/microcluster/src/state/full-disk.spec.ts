@@ -5,7 +5,7 @@ import { writeFileAtomic, writeStreamAtomic } from '@microcluster/dqlite/interna
 import { expect, it, onTestFinished } from 'vitest';
 import { withFileHint } from '../errors/hints.js';
 
-it('names the file when the disk is full, and leaves what was there', async () => {
+it('names the file when the disk is full, and keeps the old content', async () => {
   const directory = await mkdtemp(path.join(tmpdir(), 'atomic-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const file = path.join(directory, 'server.key');

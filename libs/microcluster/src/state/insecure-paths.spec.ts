@@ -32,24 +32,24 @@ beforeEach(async () => {
 });
 afterEach(() => rm(parent, { recursive: true }));
 
-describe('the directories of a state', () => {
+describe('the state directory and its subdirectories', () => {
   it.each([0o700, 0o711, 0o750, 0o755, 0o1755])('may have the mode %o', async (mode) => {
     await chmod(root, mode);
     expect(await findInsecurePaths(root, undefined, files)).toEqual([]);
   });
 
-  it.each(['', 'truststore'])('may not be open for everybody: "%s"', async (subdirectory) => {
+  it.each(['', 'truststore'])('must not be world-writable: "%s"', async (subdirectory) => {
     const directory = path.join(root, subdirectory);
     await chmod(directory, 0o1777);
     expect(await findInsecurePaths(root, undefined, files)).toEqual([
       { path: directory, writers: 'Every user of this machine', mode: '1777' },
     ]);
-    // Whatever is in a directory that nobody else enters is out of reach.
+    // Other users cannot reach anything inside a directory that they cannot enter.
     await chmod(root, 0o700);
     expect(await findInsecurePaths(root, undefined, files)).toEqual([]);
   });
 
-  it('may not hold files of the member that everybody can change', async () => {
+  it('must not contain world-writable files of the member', async () => {
     const names = ['patch.global.sql', 'notes.txt', 'truststore/c1.yaml'];
     for (const name of names) {
       await writeFile(path.join(root, name), '');
@@ -57,7 +57,7 @@ describe('the directories of a state', () => {
     }
     const found = async () =>
       (await findInsecurePaths(root, undefined, files)).map((candidate) => candidate.path);
-    // Nobody else gets into the trust store.
+    // Other users cannot enter the trust store.
     expect(await found()).toEqual([path.join(root, 'patch.global.sql')]);
     await chmod(path.join(root, 'truststore'), 0o755);
     expect(await found()).toContain(path.join(root, 'truststore/c1.yaml'));
@@ -68,32 +68,32 @@ describe('the directories of a state', () => {
   });
 });
 
-// Giving a directory to another group takes root.
-describe.skipIf(process.getuid?.() !== 0)('a directory that its group may write to', () => {
+// Changing a directory's group requires root.
+describe.skipIf(process.getuid?.() !== 0)('a group-writable directory', () => {
   async function openTo(group: number, controlGroup?: number, mode = 0o775) {
     await chown(root, ALICE, group);
     await chmod(root, mode);
     return findInsecurePaths(root, controlGroup, files);
   }
 
-  it('is fine when nobody else is in the group', async () => {
+  it('is allowed if the group has no other members', async () => {
     expect(await openTo(ALICE)).toEqual([]);
     expect(await openTo(UNKNOWN)).toEqual([]);
   });
 
-  it('is fine when the group can do everything through the control socket', async () => {
+  it('is allowed if the group already has full control through the control socket', async () => {
     expect(await openTo(USERS, USERS)).toEqual([]);
     expect(await openTo(USERS, undefined, 0o2775)).toEqual([]);
     expect(await openTo(0)).toEqual([]);
   });
 
-  it('is found otherwise, with who is in the group', async () => {
+  it("is reported otherwise, with the group's members", async () => {
     expect(await openTo(USERS)).toEqual([{ path: root, writers: 'The group of bob', mode: '775' }]);
     expect(await openTo(USERS, ALICE, 0o2775)).toMatchObject([{ mode: '2775' }]);
   });
 });
 
-it('a daemon does not start where others may write, and says what to run', async () => {
+it('the daemon does not start if other users can write to its state, and prints the fix', async () => {
   const open = path.join(root, 'truststore');
   await chmod(open, 0o777);
   await expect(StateDirectory.open(root)).rejects.toThrow(

@@ -1,9 +1,8 @@
-/** Changes that are asked for at the same time. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { SerialQueue } from './serial-queue.js';
 
-it('are made in their order, also after one that fails', async () => {
+it('runs tasks in order, even after one fails', async () => {
   const queue = new SerialQueue();
   const ended: string[] = [];
   const first = queue.run(async () => {

@@ -27,7 +27,7 @@ const open = async (directory = root) => {
   return state;
 };
 const modeOf = async (file: string) => (await stat(file)).mode & 0o777;
-/** Every file below `root` except the lock, relative to it. */
+/** Every file under `root` except the lock, as relative paths. */
 const filesOf = async () => {
   const entries = await readdir(root, { recursive: true, withFileTypes: true });
   return entries
@@ -46,7 +46,7 @@ afterEach(async () => {
 });
 
 describe('StateDirectory', () => {
-  it('creates its parts with their modes, whatever the umask', async () => {
+  it('creates its subdirectories with the right modes, regardless of the umask', async () => {
     const before = process.umask(0o077);
     try {
       const state = await open();
@@ -60,7 +60,7 @@ describe('StateDirectory', () => {
     }
   });
 
-  it('leaves the mode of an existing directory alone', async () => {
+  it('keeps the mode of an existing directory', async () => {
     await mkdir(root, { recursive: true });
     await chmod(root, 0o750);
     await open();
@@ -74,7 +74,7 @@ describe('StateDirectory', () => {
     ['recovery_db.tgz', 'recovery_db.tar.gz'],
     ['patch.global.sql.txt', 'patch.global.sql'],
     ['Patch.global.sql', 'patch.global.sql'],
-  ])('is not opened past a file that waits as %s', async (file, name) => {
+  ])('fails to open if it contains the misnamed file %s', async (file, name) => {
     await mkdir(root, { recursive: true });
     await writeFile(path.join(root, file), '');
     await expect(open()).rejects.toThrow(
@@ -84,14 +84,14 @@ describe('StateDirectory', () => {
     await open();
   });
 
-  it('is opened beside what a recovery leaves', async () => {
+  it("opens if it contains a recovery's leftover files", async () => {
     await mkdir(root, { recursive: true });
     const left = ['recovery_db.applied.tar.gz', 'recovery_db.made-here', 'patch.global.sql.old'];
     for (const file of left) await writeFile(path.join(root, file), '');
     await expect(open()).resolves.toBeInstanceOf(StateDirectory);
   });
 
-  it('says that a disk is missing to which a link leads', async () => {
+  it('reports a dangling link to a missing disk', async () => {
     await mkdir(root, { recursive: true });
     await symlink('/nowhere/disk', path.join(root, 'database'));
     await expect(open()).rejects.toThrow(
@@ -104,13 +104,13 @@ describe('StateDirectory', () => {
     expect(state.path).toBe(root);
   });
 
-  it('refuses a path that is too long for a socket, and says by how much', async () => {
+  it('rejects a path that is too long for a socket, and reports the excess', async () => {
     const long = path.join(parent, 'x'.repeat(120));
     await expect(open(long)).rejects.toThrow(/bytes too long for a unix socket/);
     await expect(stat(long)).rejects.toThrow('ENOENT');
   });
 
-  it('belongs to one daemon at a time', async () => {
+  it('can be opened by only one daemon at a time', async () => {
     const first = await open();
     await expect(open()).rejects.toThrow(
       `Another daemon is already running in the state directory ${root}`,
@@ -120,7 +120,7 @@ describe('StateDirectory', () => {
     await expect(open()).resolves.toBeDefined();
   });
 
-  it('is free again when its daemon was killed', async () => {
+  it('is unlocked when its daemon is killed', async () => {
     const library = import.meta.resolve('@microcluster/dqlite');
     await mkdir(root, { recursive: true });
     const program = `import { DirectoryLock } from ${JSON.stringify(library)};
@@ -142,7 +142,7 @@ describe('StateDirectory', () => {
 });
 
 describe('an interrupted write', () => {
-  it('leaves nothing behind after the next opening', async () => {
+  it('leaves no temporary file after the directory is reopened', async () => {
     const first = await open();
     await first.close();
     const leftover = '.daemon.yaml.0b0e8f5c-3f0a-4c0e-9d3e-5a1c3f1f2a3b.tmp';
@@ -161,7 +161,7 @@ describe('daemon.yaml', () => {
     servers: { extra: { address: '127.0.0.1:9100' } },
   };
 
-  it('is absent before initialisation, then written as Go writes it and read back', async () => {
+  it("is absent before initialization, and is written in Go's format", async () => {
     const state = await open();
     expect(await state.readDaemonConfig()).toBeUndefined();
     await state.writeDaemonConfig(config);
@@ -172,14 +172,14 @@ describe('daemon.yaml', () => {
     expect(await state.readDaemonConfig()).toEqual(config);
   });
 
-  it('is read in every form that Go and people write', async () => {
+  it('is read with unquoted and empty values', async () => {
     const state = await open();
     await writeFile(state.daemonConfigPath, 'name: 1e3\naddress: ""\nservers: {}\n');
     expect(await state.readDaemonConfig()).toEqual({ name: '1e3', address: '', servers: {} });
   });
 
   it.each(['name: [', 'just text', 'name: c1\naddress: host:1\n', 'servers: [1]'])(
-    'is refused with its path when it says %j',
+    'is rejected with its path if it contains %j',
     async (text) => {
       const state = await open();
       await writeFile(state.daemonConfigPath, text);
@@ -191,7 +191,7 @@ describe('daemon.yaml', () => {
 });
 
 it.skipIf(process.getuid?.() !== 0)(
-  'leaves the files to the account of the daemon when root has run it by hand',
+  "gives the files back to the daemon's account after root has run the daemon",
   async () => {
     const NOBODY = 65_534;
     const state = await open();
@@ -254,7 +254,7 @@ describe('wipe', () => {
     }
   };
 
-  it('removes what belongs to the member and nothing else', async () => {
+  it("removes the member's files and no others", async () => {
     const state = await open();
     await populate();
     await state.wipe();
@@ -264,7 +264,7 @@ describe('wipe', () => {
   });
 
   it.each([undefined, 'removed.20270101T000000'])(
-    'leaves a database directory that is a link, and nothing in it (kept as %s)',
+    'empties a linked database directory and keeps the link (kept as %s)',
     async (keepAs) => {
       const disk = path.join(parent, 'disk');
       await mkdir(path.join(disk, 'lost+found'), { recursive: true });
@@ -285,7 +285,7 @@ describe('wipe', () => {
     },
   );
 
-  it('is completed at the next opening when a crash interrupted it', async () => {
+  it('is completed at the next open after a crash', async () => {
     await (await open()).close();
     await populate();
     await writeFile(path.join(root, '.wipe'), '');
@@ -296,7 +296,7 @@ describe('wipe', () => {
   });
 
   it.skipIf(process.getuid?.() !== 0)(
-    'does not keep a member down by a leftover that cannot be deleted',
+    'does not prevent startup if a leftover cannot be deleted',
     async () => {
       await (await open()).close();
       const leftover = path.join(root, '.wiped.killed');
@@ -315,7 +315,7 @@ describe('wipe', () => {
   );
 
   it.skipIf(process.getuid?.() !== 0).each(['rw', 'ro'])(
-    'is complete where the certificates are on a disk of their own (%s)',
+    'completes if the certificates directory is a separate mount (%s)',
     async (mode) => {
       const state = await open();
       const mount = (options: string) =>
@@ -336,7 +336,7 @@ describe('wipe', () => {
     },
   );
 
-  it('is completed by putting the state aside where that was decided', async () => {
+  it('moves the state to the directory that its journal names', async () => {
     await (await open()).close();
     await populate();
     await writeFile(path.join(root, '.wipe'), 'removed.20270101T000000');
@@ -347,7 +347,7 @@ describe('wipe', () => {
   });
 
   it.each(['../elsewhere', '/tmp/elsewhere', '..', 'database', 'removed.\0', 'removed./a'])(
-    'is not completed when the decision is damaged: %j',
+    'does not run if its journal is corrupt: %j',
     async (damaged) => {
       await (await open()).close();
       await populate();
@@ -360,7 +360,7 @@ describe('wipe', () => {
     },
   );
 
-  it('does not touch what was written after it', async () => {
+  it('does not affect files that are written afterwards', async () => {
     const state = await open();
     await populate();
     await state.wipe();

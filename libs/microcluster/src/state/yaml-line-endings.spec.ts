@@ -1,4 +1,4 @@
-/** Every YAML file of a state directory is read the same, however an editor has saved it. */
+/** Every YAML file in a state directory is parsed the same way, regardless of how an editor saved it. */
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

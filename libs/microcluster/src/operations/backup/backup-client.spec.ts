@@ -18,8 +18,8 @@ afterEach(async () => {
 
 const backupFile = () => path.join(target, 'backup.mcb');
 
-describe('the limit of a backup', () => {
-  it('holds also for the body of the reply', async () => {
+describe('the backup timeout', () => {
+  it('also covers the response body', async () => {
     const socketPath = path.join(target, 'control.socket');
     const server = await startRecordingServer({ path: socketPath });
     try {
@@ -36,7 +36,7 @@ describe('the limit of a backup', () => {
         }),
       );
       expect(await readdir(target)).toEqual(['control.socket']);
-      // The daemon learns of it, too.
+      // The connection is closed, so the daemon stops too.
       await Promise.all(
         server.connections.map((socket) => socket.destroyed || once(socket, 'close')),
       );
@@ -45,19 +45,19 @@ describe('the limit of a backup', () => {
     }
   });
 
-  it('holds also where the daemon is stopped', async () => {
+  it('also applies to an offline backup', async () => {
     await using members = await Members.create();
     const app = new Microcluster(members.state('c1'));
-    // Less than the start of a database takes.
+    // Shorter than the database's startup time.
     await expect(app.backUp(backupFile(), { timeoutMs: 20 })).rejects.toMatchObject({
       code: 'TIMEOUT',
     });
     expect(await readdir(target)).toEqual([]);
-    // Nothing of the copy stays, and nobody holds the directory.
+    // The copy was removed and the lock released, so a retry succeeds.
     await app.backUp(backupFile());
   });
 
-  it('is none by default, and leaves a check of the file to its own signal', async () => {
+  it('is disabled by default, and verification honors its own abort signal', async () => {
     await using members = await Members.create();
     const app = new Microcluster(members.state('c1'));
     const header = await app.backUp(backupFile());

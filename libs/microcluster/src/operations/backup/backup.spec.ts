@@ -62,7 +62,7 @@ async function migrate(
   );
 }
 
-/** As the daemon does it for a restore: on another engine, with the updates of the present release. */
+/** Migrates as the daemon does during a restore: on the restore's engine, with the current release's migrations. */
 const updating =
   ({ dataSource }: OpenDatabase, updates: readonly ExternalUpdate[] = external) =>
   async (engine: SqlEngine) => {
@@ -105,7 +105,7 @@ const textHeader = { created: 'once', application: '1.0.0', member: 'c1', schema
 
 const backUpAsText = (database: OpenDatabase) => writeTextBackup(file, database.engine, textHeader);
 
-/** Somebody writes as soon as the first rows are read. */
+/** Performs a concurrent write as soon as the first rows are read. */
 class ConcurrentlyWrittenEngine extends ForwardingEngine {
   override async acquire(options?: SqlAcquireOptions): Promise<SqlConnection> {
     return new ConcurrentlyWrittenConnection(await super.acquire(options), this.inner);
@@ -145,7 +145,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     for (const table of ['parts', 'items']) await database.engine.run(`DELETE FROM ${table}`);
   });
 
-  it('is one state of the database, although it is written meanwhile', async () => {
+  it('is a consistent snapshot despite concurrent writes', async () => {
     const { engine } = database;
     await engine.run(`INSERT INTO items (name) VALUES ('before')`);
     await writeStreamAtomic(file, await take(new ConcurrentlyWrittenEngine(engine)), 0o600);
@@ -162,8 +162,8 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
 
   it.each([
     ['', backUp],
-    [' from a file of the first version', backUpAsText],
-  ])('brings back every value, counter, index, trigger and view%s', async (_which, make) => {
+    [' from a version 1 file', backUpAsText],
+  ])('restores every value, counter, index, trigger and view%s', async (_which, make) => {
     const { engine } = database;
     await engine.run(
       `INSERT INTO items (id, name, blob, number) VALUES (9007199254740993, 'it''s' || char(10) || '–', X'00FF', 1e-300), (7, NULL, NULL, 9e999)`,
@@ -192,13 +192,13 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     await engine.run(`UPDATE items SET name = 'changed' WHERE id = 7`);
     await restore(database);
     expect(await shape()).toEqual(before);
-    // Enforced again, on every connection.
+    // Foreign keys are enforced again on every connection.
     await expect(engine.run(`INSERT INTO parts VALUES (12345, 'orphan')`)).rejects.toThrow(
       /FOREIGN KEY/,
     );
   });
 
-  it('brings back each value with its class, where a column has none, and a table of 500 columns', async () => {
+  it('preserves storage classes in untyped columns, and a table with 500 columns', async () => {
     const { engine } = database;
     const names = Array.from({ length: 500 }, (_, at) => `column_${at}`);
     await engine.run('CREATE TABLE loose (id INTEGER PRIMARY KEY, value)');
@@ -225,7 +225,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     }
   });
 
-  it('is restored as well when a browser has unpacked it', async () => {
+  it('is restored after a browser has decompressed it', async () => {
     await database.engine.run(`INSERT INTO items (name) VALUES ('kept')`);
     await backUpAsText(database);
     await writeFile(file, gunzipSync(await readFile(file)));
@@ -234,7 +234,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     expect(await namesIn(database, 'items')).toEqual(['kept']);
   });
 
-  it('that a release made before is restored as it was', async () => {
+  it('from an earlier release is restored exactly', async () => {
     await writeFile(
       file,
       await readFile(new URL('legacy/version-1.fixture.jsonl', import.meta.url)),
@@ -257,7 +257,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
 
   it.each([
     ['', backUp],
-    [' from a file of the first version', backUpAsText],
+    [' from a version 1 file', backUpAsText],
   ])('restores an application table whose name starts with core_%s', async (_which, make) => {
     const { engine } = database;
     await engine.run('CREATE TABLE core_settings (name TEXT)');
@@ -272,7 +272,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     }
   });
 
-  it('leaves user_version alone if the release that made it did not record it', async () => {
+  it('leaves user_version unchanged if the backup does not record it', async () => {
     await backUp(database);
     await alterBackup(file, database.engine.name, async () => undefined, { exact: undefined });
     await database.engine.run('PRAGMA user_version = 7');
@@ -288,7 +288,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     await database.engine.run(`DELETE FROM core_cluster_members WHERE name = 'new'`);
   });
 
-  it('that is damaged or was changed is refused, and changes nothing', async () => {
+  it('that is corrupt or modified is rejected, and changes nothing', async () => {
     await database.engine.run(`INSERT INTO items (name) VALUES ('kept')`);
     await backUp(database);
     const intact = await readFile(file);
@@ -310,7 +310,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     expect(await namesIn(database, 'items')).toEqual(['kept']);
   });
 
-  it('takes the place of an older one, and of no other file', async () => {
+  it('replaces an older backup, but no other file', async () => {
     const write = async () => writeBackupFile(file, await take(database.engine));
     await write();
     await write();
@@ -320,7 +320,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     expect(await readdir(directory)).toEqual(['backup']);
   });
 
-  it('takes the place of no device, pipe or directory, and is written where a link leads', async () => {
+  it('never replaces a pipe or directory, and is written to the target of a link', async () => {
     const write = async (name: string) =>
       writeBackupFile(path.join(directory, name), await take(database.engine));
     await mkdir(path.join(directory, 'folder'));
@@ -334,7 +334,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     expect(await isBackup(path.join(directory, 'folder/newest'))).toBe(true);
   });
 
-  it('has no secret of the cluster, and is a database to every other program', async () => {
+  it('contains no join token, and opens as an ordinary SQLite database', async () => {
     await database.engine.run(
       `INSERT INTO core_token_records (name, secret) VALUES ('c2', 'a secret')`,
     );
@@ -351,7 +351,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     }
   });
 
-  it('of the first version that is refused, or fails half way, changes nothing', async () => {
+  it('that is invalid, compressed or newer than the release changes nothing', async () => {
     await database.engine.run(`INSERT INTO items (name) VALUES ('kept')`);
     await backUpAsText(database);
     const lines = gunzipSync(await readFile(file))
@@ -380,7 +380,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   });
 });
 
-describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
+describe.each(ENGINES)('an untrusted backup on $name', ({ open }) => {
   let database: OpenDatabase;
   beforeAll(async () => {
     database = await open();
@@ -395,7 +395,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
   type Forged = Partial<SchemaObject> & Pick<SchemaObject, 'sql'>;
   type Forge = (object: Forged) => Promise<void>;
 
-  /** The backup of this database with one more object, which claims to belong to the application. */
+  /** Writes a backup of this database with one extra object that claims to belong to the application. */
   const forgeText: Forge = (object) =>
     writeTextBackup(file, database.engine, textHeader, [
       { kind: 'object', type: 'trigger', name: 'x', table: 'items', ...object },
@@ -448,12 +448,12 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
       uses,
     ],
     [
-      'a table made of the tokens',
+      'a table created from the tokens',
       { type: 'table', table: 'x', sql: 'CREATE TABLE x AS SELECT * FROM core_token_records' },
       uses,
     ],
     [
-      'a table that holds the tokens',
+      'a table that references the tokens',
       { type: 'table', table: 'x', sql: 'CREATE TABLE x (t INT REFERENCES core_token_records)' },
       uses,
     ],
@@ -467,21 +467,21 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
       { type: 'index', sql: 'CREATE UNIQUE INDEX x ON core_cluster_members (schema_external)' },
       uses,
     ],
-  ])('is refused with %s', async (_what, object, reason) => {
+  ])('is rejected if it contains %s', async (_what, object, reason) => {
     const schema = () =>
       database.engine.run('SELECT type, name, sql FROM sqlite_master ORDER BY 1, 2');
     const before = (await schema()).rows;
     await forgeText(object);
     await expect(restore(database)).rejects.toThrow(reason);
     await forgeFile(object);
-    // SQLite itself opens no file with some of them.
+    // For some of these objects, SQLite itself rejects the file.
     await expect(restore(database)).rejects.toThrow(
       new RegExp(`${reason.source}|no intact backup: .*malformed`),
     );
     expect((await schema()).rows).toEqual(before);
   });
 
-  it('leaves the counters of the cluster alone, however they are written', async () => {
+  it("cannot change the counters of the framework's tables, however their names are encoded", async () => {
     const [name = ''] = ['core_cluster_members'].map((text) => Buffer.from(text).toString('hex'));
     const row = [`CAST(X'${name.toUpperCase()}' AS TEXT)`, '99'];
     await writeTextBackup(file, database.engine, textHeader, [
@@ -498,7 +498,7 @@ describe.each(ENGINES)('a backup from elsewhere on $name', ({ open }) => {
     expect((await database.engine.run(sequence)).rows).toEqual([[1]]);
   });
 
-  it('keeps what the application itself has there, and its references to members', async () => {
+  it("may contain the application's existing triggers, and foreign keys to the member table", async () => {
     await forgeFile({
       type: 'table',
       name: 'seats',
@@ -526,8 +526,8 @@ describe.each(ENGINES)('a backup with an older schema on $name', ({ open }) => {
     return rows[0];
   };
 
-  it('is brought to the present one before anybody sees it, or not restored', async () => {
-    if (first === undefined) throw new Error('there are no updates');
+  it('is migrated within the restore transaction, or not restored at all', async () => {
+    if (first === undefined) throw new Error('expected at least one migration');
     await migrate(database, [first]);
     await database.engine.run(`INSERT INTO items (name) VALUES ('old')`);
     await backUp(database);
@@ -556,7 +556,7 @@ describe.each(ENGINES)('a backup with an older schema on $name', ({ open }) => {
 });
 
 describe.each(ENGINES)('a backup of another application on $name', ({ open }) => {
-  it('is refused, and the data here stays', async () => {
+  it('is rejected, and the existing data is kept', async () => {
     const migration = (name: string, table: string): ExternalUpdate =>
       class {
         readonly name = name;

@@ -28,7 +28,7 @@ import { importDatabase } from '../import/import-database.js';
 import { restoreBackup } from './restore-backup.js';
 import { takeBackup } from './take-backup.js';
 
-/** `COPY_RUNS=50` searches longer. */
+/** Set `COPY_RUNS=50` for a longer search. */
 const FACTOR = Number(process.env['COPY_RUNS'] ?? 1);
 const ADDRESS = '127.0.0.1:1';
 const { signal } = new AbortController();

@@ -1,4 +1,4 @@
-/** Backups of a stopped member on the embedded engine. */
+/** Offline backups on the embedded engine. */
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -40,7 +40,7 @@ async function tablesIn(file: string): Promise<string[]> {
   return tables;
 }
 
-it('leave the last one alone where the database is missing', async () => {
+it('keeps the previous backup if the database file is missing', async () => {
   await backUp();
   expect(await tablesIn(backupFile())).toEqual(['items']);
   const before = await readFile(backupFile());
@@ -49,9 +49,9 @@ it('leave the last one alone where the database is missing', async () => {
   expect(await readFile(backupFile())).toEqual(before);
 });
 
-it('have the data also where a move to dqlite was interrupted', async () => {
+it('backs up the data after an interrupted move to dqlite', async () => {
   await moveToDqlite({ directory: database, address: ADDRESS, signal });
-  // As after a crash before the new engine was noted.
+  // The state after a crash just before the new engine was recorded.
   const staging = path.join(database, 'moving-to-dqlite');
   await mkdir(staging);
   await writeFile(path.join(staging, 'complete'), ADDRESS);

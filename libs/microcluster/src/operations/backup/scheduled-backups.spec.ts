@@ -50,7 +50,7 @@ function start(deps: Partial<ScheduledBackupsDeps> = {}): void {
 }
 
 describe('scheduled backups', () => {
-  it('are taken at each interval, privately, and only the newest are kept', async () => {
+  it('are taken at each interval with private modes, and only the newest are kept', async () => {
     let taken = 0;
     start({
       now: () => new Date(Date.UTC(2026, 0, 1, 0, taken)),
@@ -69,7 +69,7 @@ describe('scheduled backups', () => {
     expect((await stat(directory)).mode & 0o777).toBe(0o700);
   });
 
-  it('go on with their files after a restart, and leave those of a cluster before', async () => {
+  it("keep pruning after a restart, but never delete a previous cluster's backups", async () => {
     let taken = 0;
     const deps = {
       now: () => new Date(Date.UTC(2026, 0, 1, 0, taken)),
@@ -94,7 +94,7 @@ describe('scheduled backups', () => {
     expect(after).toEqual(expect.arrayContaining(before));
   });
 
-  it('that fail leave nothing, keep the older ones, and are tried again', async () => {
+  it('are retried after a failure, which leaves no file behind', async () => {
     start({
       take: () => {
         if (events.length > 1) return intact();
@@ -107,7 +107,7 @@ describe('scheduled backups', () => {
     expect(await readdir(directory)).toHaveLength(1);
   });
 
-  it('delete what a crash has left, and not what another member is writing', async () => {
+  it('delete abandoned temporary files, but not one that another member is writing', async () => {
     await mkdir(directory);
     const [left, written] = [1, 2].map((at) => `.${at}0000000-0000-4000-8000-000000000000.tmp`);
     for (const name of [left, written]) await writeFile(path.join(directory, `${name}`), '');
@@ -119,7 +119,7 @@ describe('scheduled backups', () => {
     expect(names).not.toContain(left);
   });
 
-  it('wait for the database, and end with the daemon', async () => {
+  it('wait for the database, and stop with the daemon', async () => {
     let checks = 0;
     start({
       isOpen: () => {
@@ -132,7 +132,7 @@ describe('scheduled backups', () => {
     await expect(readdir(directory)).rejects.toThrow('ENOENT');
   });
 
-  it('say so when their directory cannot be one', async () => {
+  it('log an error if the directory cannot be created', async () => {
     await writeFile(directory, '');
     start();
     await expect.poll(() => events[0]).toBe('scheduled-backup-failed');

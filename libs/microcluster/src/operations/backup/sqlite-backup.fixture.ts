@@ -1,4 +1,4 @@
-/** Test support: changes a backup as somebody would who wants the database to take what it must not. */
+/** Test support: tampers with a backup as an attacker would. */
 import { createReadStream } from 'node:fs';
 import { open } from 'node:fs/promises';
 import type { SqlEngine } from '@microcluster/dqlite';
@@ -8,7 +8,7 @@ import type { BackupHeader } from './backup-format.js';
 import { openFileDatabase } from './file-database.js';
 import { sealBackup, verifySqliteBackup } from './sqlite-backup.js';
 
-/** Lends `work` the database in the file, and makes the file a backup again that is intact. */
+/** Runs `work` on the backup's database, then appends a valid header and checksum again. */
 export async function alterBackup(
   file: string,
   engine: SqlEngine['name'],
@@ -26,7 +26,7 @@ export async function alterBackup(
   await writeStreamAtomic(file, sealBackup(createReadStream(file), header), 0o600);
 }
 
-/** Leaves the pages that the header of the database counts. */
+/** Truncates the file to the page count in the SQLite header. */
 async function removeTrailer(file: string): Promise<void> {
   const handle = await open(file, 'r+');
   try {

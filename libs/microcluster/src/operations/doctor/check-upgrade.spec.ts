@@ -21,7 +21,7 @@ const waiting = closed({ name: 'waiting', blockedBy: ['c3'] });
 const failed = closed({ name: 'waiting', blockedBy: [], failure: 'update 2 cannot be applied' });
 
 describe('an upgrade in progress', () => {
-  it('is a warning for each member that is left, and nothing else', () => {
+  it('produces only a warning for each remaining member', () => {
     const facts = healthy({
       table: [row(1, NEWER), row(2), row(3)],
       members: [waiting(1), machine(2), machine(3)],
@@ -36,7 +36,11 @@ describe('an upgrade in progress', () => {
   });
 
   it.each([
-    ['a member tries its updates', [row(1), row(2), row(3)], [starting(1), machine(2), machine(3)]],
+    [
+      'a member does a dry run of its migrations',
+      [row(1), row(2), row(3)],
+      [starting(1), machine(2), machine(3)],
+    ],
     [
       'the last member applies them',
       [row(1, NEWER), row(2, NEWER), row(3, NEWER)],
@@ -66,7 +70,7 @@ describe('an upgrade in progress', () => {
     ]);
   });
 
-  it('of the API extensions alone waits for members that run the old release', () => {
+  it('that changes only API extensions waits for members on the old release', () => {
     const more = { extensions: ['items', 'more'] };
     const facts = healthy({
       table: [row(1, more), row(2), row(3, more)],
@@ -116,7 +120,7 @@ describe('a failed upgrade', () => {
     ]);
   });
 
-  it('is rolled back on every member with the new release, on the failed one last', () => {
+  it('is rolled back on every upgraded member, with the failed one last', () => {
     const facts = healthy({
       table: [row(1), row(2, NEWER), row(3)],
       members: [failed(1), waiting(2), machine(3)],
@@ -126,10 +130,10 @@ describe('a failed upgrade', () => {
     ]);
   });
 
-  describe('that has ended the local daemon', () => {
+  describe('that made the local daemon exit', () => {
     const ended = { daemonError: 'it does not exist', failedUpdates: { internal: 6, external: 2 } };
 
-    it('is found in the state directory', () => {
+    it('is detected from the state directory', () => {
       const facts = healthy({
         ...ended,
         members: [machine(1, unreachable), machine(2), machine(3)],
@@ -140,7 +144,7 @@ describe('a failed upgrade', () => {
       ]);
     });
 
-    it('is not rolled back after other members have applied the update', () => {
+    it('is not rolled back after other members have applied the migration', () => {
       const upgraded = [2, 3].map((number) => machine(number, reported(report(number, NEWER))));
       const facts = healthy({ ...ended, members: [machine(1, unreachable), ...upgraded] });
       expect(diagnose(facts)).toMatchObject([{ check: 'daemon' }, { check: 'quorum' }]);

@@ -23,20 +23,20 @@ const DAY = 24 * 60 * 60 * 1_000;
 interface Case {
   readonly when: string;
   readonly facts: Facts;
-  /** Each in full where the words matter, else what must be in it. */
+  /** The expected findings. Each lists only the fields that the case is about. */
   readonly found: readonly Partial<Finding>[];
 }
 
 const cases: readonly Case[] = [
   {
-    when: 'somebody has emptied the member table',
+    when: 'the member table is empty',
     facts: healthy({ table: [] }),
     found: [
       { severity: 'critical', check: 'membership', repair: expect.stringMatching(/^Restart the/) },
     ],
   },
   {
-    when: 'the local daemon is down and two of three answer',
+    when: 'the local daemon is down and two of three members respond',
     facts: healthy({ daemonError: 'nobody listens', ...members(machine(1, unreachable)) }),
     found: [
       {
@@ -63,7 +63,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'two of three are down, so that nobody can tell who votes',
+    when: 'two of three are down, and no leader can provide the Raft configuration',
     facts: healthy({
       table: undefined,
       lastNodes: nodes,
@@ -84,7 +84,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'the only voter is down, and a spare asks',
+    when: 'the only voter is down, and the doctor runs on a spare',
     facts: healthy({
       table: undefined,
       lastNodes: nodes
@@ -107,7 +107,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'one of three is lost, and the daemon of this machine only has to be started',
+    when: 'one of three is lost, and the local daemon is only stopped',
     facts: healthy({
       table: undefined,
       lastNodes: nodes,
@@ -150,7 +150,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a row is not in the database',
+    when: 'a member is not in the Raft configuration',
     facts: healthy({
       table: [row(1), row(2), row(3), row(1, { name: 'c4', address: '10.0.0.4:1' })],
     }),
@@ -167,7 +167,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'somebody is joining',
+    when: 'a member is joining',
     facts: healthy({
       table: [
         row(1),
@@ -179,7 +179,7 @@ const cases: readonly Case[] = [
     found: [{ severity: 'warning', check: 'membership', member: 'c4' }],
   },
   {
-    when: 'the database has a node that no table knows',
+    when: 'a Raft node is not in the member table',
     facts: healthy(
       members(
         machine(
@@ -230,7 +230,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a trust store knows somebody who is no member',
+    when: 'a trust store has an entry for a non-member',
     facts: healthy(
       members(
         machine(
@@ -256,7 +256,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'the database has a voter that nobody knows, and that does not answer',
+    when: 'an unnamed Raft node does not respond',
     facts: healthy({
       members: [
         ...healthy({}).members,
@@ -275,7 +275,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a member uses another certificate than it joined with',
+    when: 'a member has a different certificate than it joined with',
     facts: healthy({ table: [row(1), row(2), row(3, { certificate: otherCertificate })] }),
     found: [
       { check: 'trust', member: 'c1', problem: 'c1 knows c3 with another certificate' },
@@ -290,7 +290,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'certificates end, and the cluster certificates differ',
+    when: 'certificates expire, and the cluster certificates differ',
     facts: healthy(
       members(
         machine(
@@ -327,7 +327,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'certificates have ended by which members recognise each other',
+    when: 'the server and cluster certificates have expired',
     facts: healthy(
       members(
         machine(
@@ -361,7 +361,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a private key can be read by others',
+    when: 'a private key is readable by other users',
     facts: healthy({ exposedKeys: ['/var/lib/x/server.key'] }),
     found: [
       {
@@ -427,7 +427,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'a key of this machine was exposed, and its daemon is down',
+    when: 'a local key was exposed, and the local daemon is down',
     facts: healthy({
       ...members(machine(1, unreachable)),
       recordedKeys: [{ name: 'server', how: 'file', detail: '/var/lib/x/server.key' }],
@@ -439,7 +439,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'others may write to the trust store',
+    when: 'other users can write to the trust store',
     facts: healthy({
       insecurePaths: [
         { path: '/var/lib/x/truststore', writers: 'Every user of this machine', mode: '777' },
@@ -488,7 +488,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'clocks differ by more than the question took',
+    when: 'the clock skew exceeds the request latency',
     facts: healthy(
       members(
         machine(1),
@@ -506,7 +506,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'disks run full',
+    when: 'disks are almost full',
     facts: healthy(
       members(
         machine(1, reported(report(1, { disk_free: 500 * 2 ** 20 }))),
@@ -525,7 +525,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'members were not asked, refuse us, or give no reports',
+    when: 'members reject the request or have no report endpoint',
     facts: healthy(
       members(
         machine(1),
@@ -539,7 +539,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    when: 'nothing is known but that the daemon is down',
+    when: 'the daemon is down and nothing else is known',
     facts: healthy({
       self: undefined,
       daemonError: 'it does not exist',
@@ -555,11 +555,11 @@ describe('the doctor', () => {
     expect(diagnose(healthy())).toEqual([]);
   });
 
-  it.each(cases)('speaks up when $when', ({ facts, found }) => {
+  it.each(cases)('reports the expected findings when $when', ({ facts, found }) => {
     expect(diagnose(facts)).toEqual(found.map((finding) => expect.objectContaining(finding)));
   });
 
-  it('always says what to do', () => {
+  it('gives a repair with every finding', () => {
     for (const { facts } of cases) {
       for (const { problem, repair } of diagnose(facts)) {
         expect(problem).toMatch(/^\S.*[^.]$/s);

@@ -1,4 +1,4 @@
-/** The facts of a healthy cluster of three, to be spoilt by tests. */
+/** The facts of a healthy three-member cluster, which tests modify. */
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -35,7 +35,7 @@ export function row(number: number, changes: Partial<ClusterMember> = {}): Clust
   };
 }
 
-/** What member `c<number>` reports of itself. */
+/** The report of member `c<number>`. */
 export function report(number: number, changes: Partial<MemberReport> = {}): MemberReport {
   return {
     name: `c${number}`,
@@ -70,7 +70,7 @@ export function report(number: number, changes: Partial<MemberReport> = {}): Mem
   };
 }
 
-/** A certificate that is valid for some years. */
+/** A certificate that is valid for several more years. */
 export function certificate(): MemberReport['certificates'][number] {
   return {
     name: 'server',
@@ -80,19 +80,19 @@ export function certificate(): MemberReport['certificates'][number] {
   };
 }
 
-/** An answer with a report. */
+/** A response that contains a report. */
 export function reported(of: MemberReport, skewMs = 0, uncertaintyMs = 5): MemberResponse {
   return { kind: 'report', report: of, skewMs, uncertaintyMs };
 }
 
-/** Machine `c<number>`, which reports that all is well unless told otherwise. */
+/** Member `c<number>`, which is healthy by default. */
 export function machine(number: number, response = reported(report(number))): MemberFacts {
   return { name: `c${number}`, address: addressOf(number), response };
 }
 
 export const unreachable: MemberResponse = { kind: 'unreachable', reason: 'nothing listens there' };
 
-/** Three members, asked from `c1`. */
+/** Three members, as seen from `c1`. */
 export function healthy(changes: Partial<Facts> = {}): Facts {
   return {
     stateDir: '/var/lib/x',

@@ -9,8 +9,8 @@ const member = (number: number, role = 'voter', isOnline = true): PlannedMember 
   isOnline,
 });
 
-describe('the plan of a removal', () => {
-  it('promotes a stand-by in the place of a voter', () => {
+describe('a removal plan', () => {
+  it('promotes a stand-by to replace a voter', () => {
     const members = [member(1), member(2), member(3), member(4, 'spare'), member(5, 'stand-by')];
     const plan = planRemoval(members, 'c2', '10.0.0.2:1');
     expect(plan.steps).toEqual([
@@ -24,14 +24,14 @@ describe('the plan of a removal', () => {
     expect(plan.warnings).toEqual([]);
   });
 
-  it('leaves one voter of two members', () => {
+  it('keeps one voter when two members remain', () => {
     const plan = planRemoval([member(1), member(2), member(3)], 'c3', '10.0.0.1:1');
     expect(plan.steps).toContain('c2 gives up its vote: two members have one voter.');
     expect(plan.after).toEqual({ members: 2, voters: 1, online: 1, needed: 1 });
     expect(plan.warnings).toEqual(['Afterwards the failure of one more voter stops the cluster.']);
   });
 
-  it('gives the vote to the last member', () => {
+  it('promotes the last remaining member', () => {
     const plan = planRemoval([member(1), member(2, 'spare')], 'c1', '10.0.0.1:1');
     expect(plan.after).toEqual({ members: 1, voters: 1, online: 1, needed: 1 });
     expect(plan.warnings).toEqual([
@@ -39,7 +39,7 @@ describe('the plan of a removal', () => {
     ]);
   });
 
-  it('warns of a member that does not answer, and of a removal that nobody can decide', () => {
+  it('warns about an offline member and a missing quorum', () => {
     const members = [member(1), member(2, 'voter', false), member(3, 'voter', false)];
     expect(planRemoval(members, 'c3', undefined).warnings).toEqual([
       'The removal cannot be decided now: 1 of 3 voters answer, 2 must; start c2, c3 first.',
@@ -48,14 +48,14 @@ describe('the plan of a removal', () => {
     ]);
   });
 
-  it('refuses the only member, and an unknown one', () => {
+  it('warns about removing the only member, and rejects an unknown one', () => {
     expect(planRemoval([member(1)], 'c1', undefined).warnings).toEqual([
       expect.stringContaining('is the only member'),
     ]);
     expect(() => planRemoval([member(1)], 'c9', undefined)).toThrow('No member is called "c9"');
   });
 
-  it('never counts more votes than members, nor more voters than three without being told to', () => {
+  it('never plans more voters than members, and never promotes beyond three voters', () => {
     const role = fc.constantFrom('voter', 'stand-by', 'spare', 'PENDING', '');
     const members = fc
       .array(fc.tuple(role, fc.boolean()), { minLength: 1, maxLength: 9 })

@@ -1,4 +1,3 @@
-/** What providers of an application hear of the cluster. */
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { ClusterEvents } from './cluster-events.js';
 import { EventLog } from './event-log.js';
@@ -15,7 +14,7 @@ function create() {
 }
 
 describe('ClusterEvents', () => {
-  it('streams every event from the subscription on', () => {
+  it('streams every event after the subscription', () => {
     const { events, leads, leaves } = create();
     leads('m0');
     const received: string[] = [];
@@ -27,7 +26,7 @@ describe('ClusterEvents', () => {
     expect(received).toEqual(['leader-changed', 'member-left']);
   });
 
-  it('calls listeners of one kind, until they are taken back', () => {
+  it('calls a listener for one event type until it unsubscribes', () => {
     const { events, leads, leaves } = create();
     const received: unknown[] = [];
     const off = events.on('leader-changed', ({ to }) => received.push(to));
@@ -39,7 +38,7 @@ describe('ClusterEvents', () => {
     expect(received).toEqual(['m2', null]);
   });
 
-  it('logs what a listener throws or rejects with, and goes on', async () => {
+  it('logs a listener that throws or rejects, and still calls the others', async () => {
     const { events, errors, leaves } = create();
     const received: string[] = [];
     events.on('member-left', () => Promise.reject(new Error('later')));
@@ -56,7 +55,7 @@ describe('ClusterEvents', () => {
     ]);
   });
 
-  it('completes at the end', () => {
+  it('completes its streams at shutdown', () => {
     const { events } = create();
     let isComplete = false;
     events.of('member-left').subscribe({ complete: () => (isComplete = true) });
@@ -64,7 +63,7 @@ describe('ClusterEvents', () => {
     expect(isComplete).toBe(true);
   });
 
-  it('knows the fields of each kind', () => {
+  it('narrows the event type', () => {
     const { events } = create();
     events.of('member-left', 'role-changed').subscribe((event) => {
       expectTypeOf(event.type).toEqualTypeOf<'member-left' | 'role-changed'>();
@@ -72,7 +71,7 @@ describe('ClusterEvents', () => {
     events.on('certificate-updated', (event) => {
       expectTypeOf(event.from).toEqualTypeOf<string | null>();
     });
-    // @ts-expect-error there is no such kind
+    // @ts-expect-error there is no such event type
     events.on('member-promoted', () => undefined);
   });
 });

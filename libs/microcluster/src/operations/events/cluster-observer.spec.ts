@@ -1,10 +1,10 @@
-/** When a member looks at its cluster, and what it does with looks that fail. */
+/** When the observer polls, and how it handles failed polls. */
 import { describe, expect, it } from 'vitest';
 import { ClusterObserver, type ObserverDeps } from './cluster-observer.js';
 import type { ObservedRow } from './decide-events.js';
 import { EventLog } from './event-log.js';
 
-/** A cluster that tests can turn, and an observer of it. */
+/** A fake cluster that tests can modify, and an observer of it. */
 function observed(differences: Partial<ObserverDeps> = {}) {
   const cluster = {
     state: 'open' as ReturnType<ObserverDeps['memberStatus']>,
@@ -46,8 +46,8 @@ function observed(differences: Partial<ObserverDeps> = {}) {
   return { observer, cluster, events, poll };
 }
 
-describe('an observer', () => {
-  it('reports what has changed since its last look', async () => {
+describe('ClusterObserver', () => {
+  it('reports what has changed since its last poll', async () => {
     const { cluster, events, poll } = observed();
     await poll();
     cluster.names = ['m1', 'm3'];
@@ -55,25 +55,25 @@ describe('an observer', () => {
     expect(events).toEqual(['member-left m2', 'member-joined m3']);
   });
 
-  it('looks once more for all notices that come during a look', async () => {
+  it('coalesces the requests that arrive during a poll into one more poll', async () => {
     const { observer, cluster } = observed();
     for (let notices = 0; notices < 10; notices += 1) observer.poll();
     await observer.settled();
     expect(cluster.polls).toBe(2);
   });
 
-  it('looks by itself', async () => {
+  it('polls on a timer', async () => {
     const { observer, cluster } = observed();
     observer.start();
     await expect.poll(() => cluster.polls).toBeGreaterThan(2);
     await observer.close();
   });
 
-  it('reports nothing of a look that fails, and what it had missed with the next', async () => {
+  it('reports nothing after a failed poll, and catches up at the next one', async () => {
     let fails = false;
     const { cluster, events, poll } = observed({
       replication: async () => {
-        if (fails) throw new Error('no answer');
+        if (fails) throw new Error('no response');
         return { leader: '10.0.0.1:1', members: [] };
       },
     });
@@ -87,7 +87,7 @@ describe('an observer', () => {
     expect(events).toEqual(['member-left m2']);
   });
 
-  it('reports the loss of the leader without asking a database that cannot answer', async () => {
+  it('reports the loss of the leader without querying the database', async () => {
     const { cluster, events, poll } = observed();
     await poll();
     cluster.leader = undefined;
@@ -96,7 +96,7 @@ describe('an observer', () => {
     expect(cluster.polls).toBe(1);
   });
 
-  it('does not look while the database is closed, and keeps what it knew', async () => {
+  it('does not poll while the database is closed, and keeps its state', async () => {
     const { cluster, events, poll } = observed();
     await poll();
     cluster.state = 'closed';
@@ -108,7 +108,7 @@ describe('an observer', () => {
     expect(events).toEqual(['member-left m2']);
   });
 
-  it('begins anew after a reset: what it finds in another cluster is no news', async () => {
+  it('starts from a new baseline after the member is reset', async () => {
     const { cluster, events, poll } = observed();
     await poll();
     cluster.state = 'uninitialized';

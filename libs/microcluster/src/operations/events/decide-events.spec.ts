@@ -1,4 +1,4 @@
-/** What is reported between two looks: nothing invented, nothing lost, whatever the history. */
+/** For any history, the events between two observations are accurate and complete. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { PENDING } from '../../database/tables/members-table.js';
@@ -15,7 +15,7 @@ const INTERVAL = 10_000;
 const at = (round: number) => new Date(1_700_000_000_000 + round * INTERVAL);
 const addressOf = (name: string) => `10.0.0.${name.slice(1)}:8443`;
 
-/** A healthy voter that answered the heartbeat of `round`. */
+/** A healthy voter that responded to the heartbeat in `round`. */
 function row(name: string, round: number, differences: Partial<ObservedRow> = {}): ObservedRow {
   return {
     id: Number(name.slice(1)),
@@ -46,7 +46,7 @@ function observe(
   };
 }
 
-/** All events of a sequence of looks, the first of which is where it begins. */
+/** The events of a sequence of observations. The first one is the baseline. */
 function eventsOf(...polls: readonly Observation[]): EventDraft[] {
   let view: ClusterView | undefined;
   return polls.flatMap((observation) => {
@@ -58,13 +58,13 @@ function eventsOf(...polls: readonly Observation[]): EventDraft[] {
 
 const brief = (events: readonly EventDraft[]) => events.map(({ type, member }) => [type, member]);
 
-describe('the first look', () => {
-  it('reports nothing, whatever it finds', () => {
+describe('the first observation', () => {
+  it('produces no events', () => {
     const rows = [row('m1', 9), row('m2', 1), row('m3', 9, { role: 'spare' })];
     expect(eventsOf(observe(9, rows))).toEqual([]);
   });
 
-  it('after a bootstrap does not take the member itself for one that joins with its first round', () => {
+  it('after a bootstrap does not report the member itself as joining', () => {
     const bootstrapped = row('m1', 0, { role: PENDING, heartbeat: zeroTime() });
     expect(eventsOf(observe(0, [bootstrapped]), observe(1, [row('m1', 1)]))).toEqual([]);
   });
@@ -74,7 +74,7 @@ describe('the first look', () => {
     expect(eventsOf(observe(1, undefined), observe(2, [row('m1', 2)]))).toEqual([]);
   });
 
-  it('takes a member that was silent for two rounds for offline, so that only its return is news', () => {
+  it('marks a member that missed two rounds as offline, and reports only its return', () => {
     const silent = row('m2', 1);
     const polls = [2, 3, 4].map((round) => observe(round + 1, [row('m1', round + 1), silent]));
     expect(eventsOf(...polls)).toEqual([]);
@@ -87,14 +87,14 @@ describe('the first look', () => {
 describe('membership', () => {
   const two = [row('m1', 1), row('m2', 1)];
 
-  it('reports who came and who went', () => {
+  it('reports members that join and leave', () => {
     expect(eventsOf(observe(1, two), observe(2, [row('m1', 2), row('m3', 2)]))).toEqual([
       { type: 'member-left', time: at(2), member: 'm2', address: addressOf('m2'), role: 'voter' },
       { type: 'member-joined', time: at(2), member: 'm3', address: addressOf('m3'), role: 'voter' },
     ]);
   });
 
-  it('tells a member from a later one of the same name', () => {
+  it('distinguishes a member from a later one with the same name', () => {
     const again = row('m2', 2, { id: 7, role: 'spare' });
     expect(brief(eventsOf(observe(1, two), observe(2, [row('m1', 2), again])))).toEqual([
       ['member-left', 'm2'],
@@ -102,7 +102,7 @@ describe('membership', () => {
     ]);
   });
 
-  it('reports a joiner once it has shown a sign of life, and not one whose join is undone', () => {
+  it('reports a joining member after its first heartbeat, and not if its join is rolled back', () => {
     const joining = row('m3', 2, { role: PENDING, heartbeat: zeroTime() });
     const roles = new Map([[addressOf('m3'), 'spare']]);
     const admitted = observe(2, [...two, joining], { roles });
@@ -123,7 +123,7 @@ describe('roles', () => {
     ]);
   });
 
-  it('do not change while nobody can tell them', () => {
+  it('do not change while they are unknown', () => {
     const known = observe(1, [row('m1', 1), row('m2', 1)]);
     const unknown = observe(2, [row('m1', 1), row('m2', 1, { role: '' })]);
     expect(eventsOf(known, unknown, known)).toEqual([]);
@@ -133,7 +133,7 @@ describe('roles', () => {
 describe('the leader', () => {
   const rows = [row('m1', 1), row('m2', 1)];
 
-  it('is lost and found', () => {
+  it('is reported when it is lost and when a new one is elected', () => {
     const lost = observe(2, undefined, { leader: undefined, roles: undefined });
     const found = observe(3, rows, { leader: addressOf('m2') });
     expect(eventsOf(observe(1, rows), lost, lost, found)).toEqual([
@@ -147,7 +147,7 @@ describe('heartbeats', () => {
   const healthy = (round: number) => observe(round, [row('m1', round), row('m2', round)]);
   const silent = (round: number) => observe(round, [row('m1', round), row('m2', 1)]);
 
-  it('take a member offline that misses two rounds, once, and online with the next', () => {
+  it('mark a member offline once after two missed rounds, and online when it responds', () => {
     expect(brief(eventsOf(healthy(1), silent(2)))).toEqual([]);
     expect(eventsOf(healthy(1), silent(2), silent(3), silent(4), healthy(5))).toEqual([
       { type: 'member-offline', time: at(3), member: 'm2', last_heartbeat: at(1) },
@@ -155,18 +155,18 @@ describe('heartbeats', () => {
     ]);
   });
 
-  it('are counted in rounds, not in looks or in time', () => {
+  it('are counted in rounds, not in polls or elapsed time', () => {
     expect(eventsOf(healthy(1), silent(2), silent(2), silent(2))).toEqual([]);
     const pause = observe(60, undefined, { leader: undefined, roles: undefined });
     const events = eventsOf(healthy(1), pause, healthy(1), healthy(61));
     expect(brief(events).map(([type]) => type)).toEqual(['leader-changed', 'leader-changed']);
   });
 
-  it('of a leader with another clock take nobody offline', () => {
+  it('from a leader with a different clock mark no healthy member offline', () => {
     const behind = (round: number) =>
       observe(round, [row('m1', 100), row('m2', round)], { leader: addressOf('m2') });
     const before = observe(100, [row('m1', 100), row('m2', 100)]);
-    // m1 led with a clock far ahead, and died: only it goes offline, after two rounds of m2.
+    // m1 was the leader with a clock far ahead, and crashed. Only m1 goes offline, after two of m2's rounds.
     expect(brief(eventsOf(before, behind(2), behind(3)))).toEqual([
       ['leader-changed', 'm2'],
       ['member-offline', 'm1'],
@@ -175,7 +175,7 @@ describe('heartbeats', () => {
 });
 
 describe('versions and certificates', () => {
-  it('report an upgrade of another member, and leave our own to the schema gate', () => {
+  it("report another member's upgrade, and leave this member's to the schema gate", () => {
     const before = observe(1, [row('m1', 1), row('m2', 1)]);
     const after = [row('m1', 1, { schemaExternal: 2 }), row('m2', 1, { schemaExternal: 2 })];
     expect(eventsOf(before, observe(2, after))).toEqual([
@@ -189,7 +189,7 @@ describe('versions and certificates', () => {
     ]);
   });
 
-  it('report a certificate of a member that was replaced', () => {
+  it("report a member's rotated certificate", () => {
     const after = row('m2', 1, { fingerprint: 'other' });
     expect(eventsOf(observe(1, [row('m2', 1)]), observe(2, [after]))).toMatchObject([
       { type: 'certificate-updated', member: 'm2', from: 'print-m2', to: 'other' },
@@ -214,7 +214,9 @@ describe('any history', () => {
   });
   type Moment = typeof moment extends fc.Arbitrary<infer T> ? T : never;
 
-  /** Turns moments into looks: who answers gets the time of the round, the others keep theirs. */
+  /**
+   * Turns generated moments into observations. Members that respond get the round's time, and the others keep theirs.
+   */
   function observationsOf(moments: readonly Moment[]): Observation[] {
     const heartbeats = new Map<string, Date>();
     return moments.map((now, round) => {
@@ -234,9 +236,9 @@ describe('any history', () => {
   }
 
   /**
-   * What somebody knows who saw the first view and heard the events.
+   * Applies the events to the first view, as a subscriber would.
    *
-   * @throws Error when an event contradicts what was known before it
+   * @throws Error if an event contradicts the state before it
    */
   function replay(first: ClusterView, events: readonly EventDraft[]) {
     const members = new Map([...first.members].map(([name, known]) => [name, stateOf(known)]));
@@ -256,7 +258,7 @@ describe('any history', () => {
           members.delete(event.member);
           break;
         case 'role-changed':
-          // A role that was unknown at first is no event when it becomes known.
+          // No event is emitted when an initially unknown role becomes known.
           must(state?.role === '' || state?.role === event.from);
           must(event.to !== event.from);
           members.set(event.member, { role: event.to, online: state?.online === true });
@@ -282,7 +284,7 @@ describe('any history', () => {
 
   const stateOf = ({ role, online }: { role: string; online: boolean }) => ({ role, online });
 
-  it('can be replayed: the first view and the events make the last view', () => {
+  it('can be replayed: the first view plus the events equals the last view', () => {
     fc.assert(
       fc.property(fc.array(moment, { maxLength: 20 }), (moments) => {
         let first: ClusterView | undefined;
@@ -307,7 +309,7 @@ describe('any history', () => {
     );
   });
 
-  it('reports nothing when the same look is repeated', () => {
+  it('produces no events for a repeated observation', () => {
     fc.assert(
       fc.property(fc.array(moment, { minLength: 1, maxLength: 10 }), (moments) => {
         const polls = observationsOf(moments);

@@ -1,4 +1,3 @@
-/** The ring of the last events, and those who follow it. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { EventLog, type EventDraft, type StreamItem } from './event-log.js';
@@ -11,7 +10,7 @@ const draft = (n: number): EventDraft => ({
   to: 'voter',
 });
 
-/** Takes `count` items; what is not there within the time limit of the test fails it. */
+/** Takes `count` items. If they never arrive, the test times out. */
 async function take(items: AsyncGenerator<StreamItem>, count: number): Promise<string[]> {
   const taken: string[] = [];
   while (taken.length < count) {
@@ -27,8 +26,8 @@ function follow(log: EventLog, after?: string, idleMs = 60_000) {
   return { items: log.follow({ after, idleMs, signal: ended.signal }), ended };
 }
 
-describe('a follower', () => {
-  it('gets what happens from now on, in order', async () => {
+describe('a subscriber', () => {
+  it('receives new events in order', async () => {
     const log = new EventLog();
     log.append(draft(1));
     const { items } = follow(log);
@@ -39,14 +38,14 @@ describe('a follower', () => {
     expect(await taken).toEqual(['m2', 'm3']);
   });
 
-  it('misses nothing between the call and its first item', async () => {
+  it('misses no event between subscribing and its first read', async () => {
     const log = new EventLog();
     const { items } = follow(log);
     log.append(draft(1));
     expect(await take(items, 1)).toEqual(['m1']);
   });
 
-  it('goes on after the event that it names', async () => {
+  it('resumes after the given event ID', async () => {
     const log = new EventLog();
     const [first] = [1, 2, 3].map((n) => log.append(draft(n)));
     expect(await take(follow(log, first?.id).items, 2)).toEqual(['m2', 'm3']);
@@ -56,14 +55,14 @@ describe('a follower', () => {
     expect(await take(items, 1)).toEqual(['m5']);
   });
 
-  it('is told of a gap when the ring has lost what it asks for, and gets all that is left', async () => {
+  it('receives a gap and then all retained events if its position was dropped', async () => {
     const log = new EventLog(2);
     const [first] = [1, 2, 3, 4].map((n) => log.append(draft(n)));
     expect(await take(follow(log, first?.id).items, 3)).toEqual(['gap', 'm3', 'm4']);
   });
 
   it.each(['', 'nonsense', '00000000-1', 'x-'])(
-    'is told of a gap when its id "%s" is not of this process',
+    'receives a gap if the ID "%s" is not from this process',
     async (id) => {
       const log = new EventLog();
       log.append(draft(1));
@@ -71,25 +70,25 @@ describe('a follower', () => {
     },
   );
 
-  it('is told of a gap when it names an event that has not happened', async () => {
+  it('receives a gap if the ID is in the future', async () => {
     const log = new EventLog();
     const { id } = log.append(draft(1));
     expect(await take(follow(log, id.replace('-1', '-9')).items, 2)).toEqual(['gap', 'm1']);
   });
 
-  it('is told when nothing happens', async () => {
+  it('receives idle items while there are no events', async () => {
     const { items } = follow(new EventLog(), undefined, 1);
     expect(await take(items, 2)).toEqual(['idle', 'idle']);
   });
 
-  it('ends with its signal', async () => {
+  it('stops when its signal aborts', async () => {
     const { items, ended } = follow(new EventLog());
     const taken = take(items, 1);
     ended.abort();
     expect(await taken).toEqual([]);
   });
 
-  it('that the ring has overtaken is thrown out, and the others are not held up', async () => {
+  it('that falls behind the buffer fails without delaying the others', async () => {
     const log = new EventLog(2);
     const slow = follow(log).items;
     const fast = follow(log).items;

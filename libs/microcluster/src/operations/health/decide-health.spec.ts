@@ -1,4 +1,3 @@
-/** Which checks pass. */
 import { describe, expect, it } from 'vitest';
 import { decideLive, decideReady, type ReadyFacts } from './decide-health.js';
 import { failuresOf, healthReport } from './health-report.js';
@@ -41,8 +40,8 @@ describe('readiness', () => {
   });
 
   it.each<[string, Partial<ReadyFacts>, string]>([
-    ['stops', { isShuttingDown: true }, 'daemon: the daemon is shutting down'],
-    ['starts', { hasStarted: false }, 'daemon: the daemon is still starting'],
+    ['is shutting down', { isShuttingDown: true }, 'daemon: the daemon is shutting down'],
+    ['is starting', { hasStarted: false }, 'daemon: the daemon is still starting'],
     [
       'has no database',
       {
@@ -58,7 +57,7 @@ describe('readiness', () => {
       'leader: the cluster has no leader; most members must be up and reach each other',
     ],
     [
-      'gets no answer',
+      'gets no response from the database',
       {
         leader: { kind: 'failed', reason: 'no answer within 2000 ms' },
         query: { kind: 'failed', reason: 'no answer within 2000 ms' },
@@ -66,7 +65,7 @@ describe('readiness', () => {
       'leader: no answer within 2000 ms; query: no answer within 2000 ms',
     ],
     [
-      'does not listen',
+      'is not listening',
       { isListening: false },
       "listener: the Core API does not listen at the member's address",
     ],
@@ -76,7 +75,7 @@ describe('readiness', () => {
       'certificates: the certificate "cluster" expired on 2030-01-01T00:00:00.000Z; replace it',
     ],
     [
-      'has files of certificates that do not fit together',
+      'has invalid certificate files',
       { certificates: { kind: 'failed', reason: 'the file api.key is missing' } },
       'certificates: the file api.key is missing',
     ],
@@ -91,7 +90,7 @@ describe('liveness', () => {
   const eventLoop = { delayMs: 4_999, limitMs: 5_000 };
 
   it.each(['running', 'restarting', 'starting', 'stopping', 'stopped', undefined] as const)(
-    'is ok while the database process is %s, which its supervisor takes care of',
+    'is ok while the database process is %s, which its supervisor handles',
     (databaseProcess) => {
       expect(healthReport(decideLive({ databaseProcess, eventLoop })).status).toBe('ok');
     },
@@ -102,7 +101,7 @@ describe('liveness', () => {
     expect(failuresOf(report)).toBe('database-process: the database process could not be started');
   });
 
-  it('fails when the event loop stood still', () => {
+  it('fails when the event loop was blocked', () => {
     const stalled = { delayMs: 5_000, limitMs: 5_000 };
     const report = healthReport(decideLive({ databaseProcess: 'running', eventLoop: stalled }));
     expect(failuresOf(report)).toBe(

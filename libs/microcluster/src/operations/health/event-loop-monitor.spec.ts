@@ -1,4 +1,4 @@
-/** The watch on an event loop that really stands still. */
+/** Runs the monitor against an event loop that is really blocked. */
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { decideLive } from './decide-health.js';
@@ -16,7 +16,6 @@ afterEach(() => {
   watch.onApplicationShutdown();
 });
 
-/** Lets nothing else happen in this process. */
 function blockEventLoop(milliseconds: number): void {
   const end = performance.now() + milliseconds;
   while (performance.now() < end);
@@ -26,18 +25,18 @@ function failures(): string {
   return failuresOf(healthReport(decideLive({ databaseProcess: 'running', eventLoop: watch })));
 }
 
-it('fails who asks after a stall, and no longer when the loop turns on time again', async () => {
+it('fails after a stall, and passes again once the loop is on time', async () => {
   blockEventLoop(600);
   expect(failures()).toMatch(
     /^event-loop: it stood still for \d+\.\d s, longer than 0\.5 s; look for/,
   );
-  // Who waited for the loop comes after the look that was due.
+  // A probe that waited for the loop is handled after the overdue sample.
   await wait(1);
   expect(failures()).toMatch(/^event-loop: /);
   await expect.poll(failures).toBe('');
 });
 
-it('does not fail while it is not watched', () => {
+it('does not fail after the monitor has stopped', () => {
   watch.onApplicationShutdown();
   blockEventLoop(600);
   expect(failures()).toBe('');

@@ -1,4 +1,4 @@
-/** `livez`, `readyz` and the indicator for terminus, in a whole application. */
+/** `livez`, `readyz` and the Terminus indicator, in a complete application. */
 import { Controller, Get } from '@nestjs/common';
 import { HealthCheck, HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { expect, it } from 'vitest';
@@ -38,7 +38,7 @@ const terminus = {
   providers: [MicroclusterHealthIndicator],
 };
 
-it('a daemon that belongs to no cluster is live and not ready, and says why', async () => {
+it('an uninitialized daemon is live but not ready, and reports why', async () => {
   await using started = await TestApplication.start();
   const live = await started.app.inject('/core/1.0/livez');
   expect(live.json()).toMatchObject({
@@ -65,28 +65,28 @@ it('a daemon that belongs to no cluster is live and not ready, and says why', as
   });
 });
 
-it('a member is ready, and neither while it stops', async () => {
+it('a member is ready, and is live but not ready during shutdown', async () => {
   await using started = await TestApplication.start();
   await started.bootstrap();
   const ready = await started.app.inject('/core/1.0/readyz');
   expect(ready.json()).toMatchObject({ status_code: 200, metadata: { status: 'ok' } });
   expect(ready.body).toMatch(/the certificate \\"\w+\\" is the first to expire/);
   await started.app.get(Daemon).stop();
-  // What was found half a second ago is still the answer.
+  // The report is cached for half a second.
   await expect
     .poll(async () => (await started.app.inject('/core/1.0/readyz')).json())
     .toMatchObject({ error: expect.stringContaining('daemon: the daemon is shutting down') });
   expect((await started.app.inject('/core/1.0/livez')).statusCode).toBe(200);
 });
 
-it('everybody who asks at the same time gets the same answer', async () => {
+it('concurrent readiness checks share one report', async () => {
   await using started = await TestApplication.start();
   const health = started.app.get(Health);
   expect(health.ready()).toBe(health.ready());
   await health.ready();
 });
 
-it('terminus shows the checks', async () => {
+it('the Terminus indicator reports the checks', async () => {
   await using started = await TestApplication.start({}, terminus);
   const before = await started.app.inject('/healthz');
   expect(before.statusCode).toBe(503);

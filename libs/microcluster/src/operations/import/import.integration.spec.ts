@@ -63,7 +63,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       ]);
     });
 
-    it('loads children before their parents, and assigns no id twice', async () => {
+    it('loads children before their parents, and never reuses an ID', async () => {
       const schema = `CREATE TABLE books (id INTEGER PRIMARY KEY AUTOINCREMENT, author REFERENCES authors (id));
         CREATE TABLE authors (id INTEGER PRIMARY KEY AUTOINCREMENT);`;
       await inCluster(`${schema} INSERT INTO authors VALUES (50); DELETE FROM authors`);
@@ -96,7 +96,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       expect(await select(triggers)).toEqual([['audited'], ['indexed']]);
     });
 
-    it("skips the framework's and TypeORM's tables, and says what it did", async () => {
+    it("skips the framework's and TypeORM's tables, and reports that", async () => {
       inFile(await dump());
       inFile(`INSERT INTO core_token_records (name, secret) VALUES ('c2', 'secret');
         CREATE TABLE "migrations" ("id" integer PRIMARY KEY AUTOINCREMENT NOT NULL, "timestamp" bigint NOT NULL, "name" varchar NOT NULL);
@@ -141,7 +141,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
         'the table "t": NOT NULL constraint failed: t.b',
       ],
       [
-        'a text that would lose its zeros',
+        'a string that would lose its leading zeros',
         't (a INT)',
         `t AS SELECT '007' AS a`,
         `would change the value '007'`,
@@ -231,7 +231,7 @@ describe.each(ENGINES)('on $name', ({ open }) => {
       expect(await select('SELECT count(*) FROM t')).toEqual([[0]]);
     });
 
-    it('rolls back and frees the write lock when it is aborted', async () => {
+    it('rolls back and releases the write lock when it is aborted', async () => {
       const abort = new AbortController();
       const options = { transaction: true, signal: abort.signal, onProgress: () => abort.abort() };
       await expect(run(TWO_ROWS, options)).rejects.toThrow('statement 2 of 2');

@@ -1,4 +1,3 @@
-/** That the histogram is shown as prom-client shows its own. */
 import { Histogram, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { DurationHistogram } from './duration-histogram.js';
@@ -22,7 +21,7 @@ function histogram(registry: Registry): DurationHistogram {
   });
 }
 
-it('shows the same text as a histogram of prom-client', async () => {
+it("produces the same exposition as prom-client's histogram", async () => {
   const [ours, theirs] = [new Registry(), new Registry()];
   const observe = requestObserver(histogram(ours));
   const { name, labels, buckets } = definition;
@@ -51,7 +50,7 @@ it('shows the same text as a histogram of prom-client', async () => {
   expect(await ours.getMetricsAsJSON()).toMatchObject([{ name, type: 'histogram' }]);
 });
 
-it('has few series, whatever clients send', async () => {
+it('bounds the number of series, whatever clients send', async () => {
   const registry = new Registry();
   const observe = requestObserver(histogram(registry));
   for (let at = 0; at < 100; at += 1) {

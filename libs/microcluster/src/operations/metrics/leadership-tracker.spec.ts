@@ -1,4 +1,3 @@
-/** What is remembered of the rounds. */
 import { expect, it } from 'vitest';
 import { LeadershipTracker } from './leadership-tracker.js';
 
@@ -11,7 +10,7 @@ const round = (leader: string) => ({
   ],
 });
 
-it('counts changes of the leader, not the first one and not its absence', () => {
+it('counts leader changes, excluding the first leader and periods without one', () => {
   const watch = new LeadershipTracker();
   for (const leader of ['', 'a', 'a', '', 'a']) watch.recordLeader(leader);
   expect(watch.leaderChanges).toBe(0);

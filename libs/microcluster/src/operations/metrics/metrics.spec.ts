@@ -1,4 +1,4 @@
-/** The metrics of a whole application, as a scraper reads them. */
+/** The metrics of a complete application, as a scraper sees them. */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, request, type IncomingMessage } from 'node:http';
@@ -24,7 +24,7 @@ class Items {
   }
 }
 
-/** Name and labels, and the value, of every sample. */
+/** Maps each sample's name and labels to its value. */
 async function scrape(started: TestApplication): Promise<Map<string, number>> {
   const { body } = await started.app.inject('/core/1.0/metrics');
   const lines = body.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
@@ -36,8 +36,8 @@ async function scrape(started: TestApplication): Promise<Map<string, number>> {
   );
 }
 
-describe('a daemon that belongs to no cluster', () => {
-  it('shows what there is', async () => {
+describe('an uninitialized daemon', () => {
+  it('exposes the metrics that are available', async () => {
     await using started = await TestApplication.start();
     const response = await started.app.inject('/core/1.0/metrics');
     expect(response.statusCode).toBe(200);
@@ -52,7 +52,7 @@ describe('a daemon that belongs to no cluster', () => {
 });
 
 describe('a member', () => {
-  it('shows its cluster, database, certificates, transactions and requests', async () => {
+  it('exposes cluster, database, certificate, transaction and request metrics', async () => {
     await using started = await TestApplication.start({}, { controllers: [Items] });
     await started.bootstrap();
     const { app } = started;
@@ -98,7 +98,7 @@ describe('a member', () => {
     expect(raw).toEqual([]);
   });
 
-  it('shows what the application adds', async () => {
+  it("exposes the application's metrics", async () => {
     @Injectable()
     class OwnMetrics {
       constructor(metrics: Metrics) {
@@ -114,7 +114,7 @@ it.each([
   [false, ['unix']],
   [true, ['unix', 'core']],
 ])(
-  'with coreApi %j they are on the listeners %j, for trusted clients alone',
+  'with coreApi %j, metrics are served on the listeners %j, to trusted clients only',
   (coreApi, listeners) => {
     const { rule } = metricsRoute(new Metrics(() => Promise.reject(new Error('unused'))), {
       coreApi,
@@ -123,8 +123,8 @@ it.each([
   },
 );
 
-describe('the listener of the metrics', () => {
-  it('serves them, and nothing else', async () => {
+describe('the metrics listener', () => {
+  it('serves only the metrics', async () => {
     const address = await freeAddress();
     const port = address.slice(address.indexOf(':'));
     await using started = await TestApplication.start({ metrics: { address: port } });
@@ -132,7 +132,7 @@ describe('the listener of the metrics', () => {
     const get = async (path: string, method = 'GET') => {
       const sent = request({ host: '127.0.0.1', port: port.slice(1), path, method }).end();
       const [response]: IncomingMessage[] = await once(sent, 'response');
-      if (response === undefined) throw new Error('no answer');
+      if (response === undefined) throw new Error('no response');
       let body = '';
       for await (const chunk of response) body += String(chunk);
       return { status: response.statusCode, body };
@@ -146,7 +146,7 @@ describe('the listener of the metrics', () => {
     expect((await get('/')).status).toBe(404);
   });
 
-  it('stops the start with one sentence when its address is taken', async () => {
+  it('fails the startup with a clear error if its address is in use', async () => {
     const other = createServer();
     other.listen(0, '127.0.0.1');
     await once(other, 'listening');
@@ -160,10 +160,10 @@ describe('the listener of the metrics', () => {
   });
 });
 
-describe('the reference of the metrics', () => {
+describe('the metrics reference in the manual', () => {
   const cells = (line: string) => line.split('|').map((cell) => cell.trim());
 
-  it('is the catalogue', async () => {
+  it('matches the catalog', async () => {
     const page = new URL('../../../../../docs/how-to/monitor.md', import.meta.url);
     const rows = (await readFile(page, 'utf8'))
       .split('\n')
@@ -172,7 +172,7 @@ describe('the reference of the metrics', () => {
     expect(rows.map(cells)).toEqual(wanted.map(cells));
   });
 
-  it('names everything that is shown', async () => {
+  it('lists every exposed metric', async () => {
     await using started = await TestApplication.start();
     const { body } = await started.app.inject('/core/1.0/metrics');
     const exposed = [...body.matchAll(/^# TYPE (microcluster_\w+) (\w+)$/gm)].map(

@@ -24,7 +24,7 @@ interface Entry {
   readonly content?: string;
 }
 
-/** An archive as no honest program makes it. */
+/** Builds an archive from raw entries, including ones that a normal tool would not write. */
 function archive(entries: readonly Entry[]): Buffer {
   const blocks = entries.flatMap(({ content = '', type = 'File', ...rest }) => {
     const body = Buffer.alloc(Math.ceil(content.length / 512) * 512);
@@ -54,8 +54,8 @@ async function modes(directory: string): Promise<Record<string, string>> {
   return Object.fromEntries(entries);
 }
 
-describe('the archive for the other members', () => {
-  it('carries the data and the lists of members, and neither identity nor notes of its maker', async () => {
+describe('the recovery archive', () => {
+  it('contains the data and the member lists, but no node-specific files', async () => {
     const database = path.join(root, 'database');
     await mkdir(database);
     const files = ['0000000000000001-0000000000000002', 'open-3', 'snapshot-1-2-3', 'metadata1'];
@@ -71,7 +71,7 @@ describe('the archive for the other members', () => {
     expect((await stat(file)).mode & 0o777).toBe(0o600);
   });
 
-  it('is unpacked in every form in which Go may write it, for its owner alone', async () => {
+  it('is unpacked in the layout that Go writes, with private modes', async () => {
     const entries: Entry[] = [
       { path: './', type: 'Directory' },
       { path: './dqlite-lock' },
@@ -87,7 +87,7 @@ describe('the archive for the other members', () => {
     });
   });
 
-  it('may have been unpacked by a browser', async () => {
+  it('may have been decompressed by a browser', async () => {
     await writeFile(file, gunzipSync(archive(validEntries)));
     await unpackDatabase(file, target);
     expect(Object.keys(await modes(target))).toHaveLength(validEntries.length);
@@ -105,21 +105,21 @@ describe('the archive for the other members', () => {
     ['is no file but a FIFO', { path: 'metadata2', type: 'FIFO' }],
     ['is no file but a CharacterDevice', { path: 'metadata2', type: 'CharacterDevice' }],
     ['holds "metadata1" twice', { path: './metadata1', content: 'other' }],
-  ])('is refused when it %s: %j', async (reason, entry) => {
+  ])('is rejected when it %s: %j', async (reason, entry) => {
     await writeFile(file, archive([...validEntries, entry]));
     await expect(unpackDatabase(file, target)).rejects.toThrow(reason);
     expect(await readdir(root)).toEqual(['recovery_db.tar.gz']);
   });
 
   it.each<[string, Buffer]>([
-    ['no archive', Buffer.from('hello')],
+    ['not an archive', Buffer.from('hello')],
     ['empty', Buffer.alloc(0)],
-    ['cut off', archive(validEntries).subarray(0, 80)],
+    ['truncated', archive(validEntries).subarray(0, 80)],
     [
-      'without a list of members',
+      'missing the member list',
       archive(validEntries.filter(({ path: p }) => p !== 'recovery.yaml')),
     ],
-  ])('is refused when it is %s, and nothing is left of it', async (_what, bytes) => {
+  ])('is rejected when it is %s, and leaves no files behind', async (_what, bytes) => {
     await writeFile(file, bytes);
     await expect(unpackDatabase(file, target)).rejects.toMatchObject({
       code: 'STATE_FILE_UNREADABLE',
@@ -129,8 +129,8 @@ describe('the archive for the other members', () => {
   });
 });
 
-describe('the backup', () => {
-  it('holds whatever a recovery changes under its name, for its owner alone', async () => {
+describe('the pre-recovery backup', () => {
+  it('contains the files that a recovery changes, and is private', async () => {
     await writeFile(path.join(root, 'daemon.yaml'), 'me');
     await writeFile(path.join(root, 'server.key'), 'secret');
     await mkdir(path.join(root, 'database'));

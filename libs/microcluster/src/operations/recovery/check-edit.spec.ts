@@ -10,11 +10,11 @@ const c1: DqliteMember = {
 };
 const c2: DqliteMember = { id: 2n, address: '10.0.0.2:9000', role: 'stand-by', name: 'c2' };
 const current = [c1, c2];
-/** What `jq` makes of the identifier of c1. */
+/** The ID of c1 after `jq` has rounded it. */
 const ROUNDED = 3_297_041_220_608_546_300n;
 
-describe('an edited list of members', () => {
-  it('may have other addresses and roles, in any order, and no changes at all', () => {
+describe('an edited member list', () => {
+  it('may change addresses, roles and order, or nothing at all', () => {
     expect(checkEdit(current, current)).toEqual(current);
     const edited = [
       { ...c2, role: 'voter', address: '[FD00:0::2]:1' },
@@ -26,7 +26,7 @@ describe('an edited list of members', () => {
     ]);
   });
 
-  it('may come from a tool that has rounded an identifier', () => {
+  it('may contain an ID that a tool has rounded', () => {
     expect(checkEdit(current, [{ ...c1, id: ROUNDED }, c2])).toEqual(current);
   });
 
@@ -45,13 +45,13 @@ describe('an edited list of members', () => {
     ['Duplicate address "10.0.0.1:9000"', [c1, { ...c2, address: c1.address }]],
     ['invalid dqlite role "leader"', [c1, { ...c2, role: 'leader' }]],
     ['At least one voter is required', [{ ...c1, role: 'spare' }, c2]],
-  ])('is refused with %j', (text, edited) => {
+  ])('is rejected with %j', (text, edited) => {
     expect(() => checkEdit(current, edited)).toThrow(text);
   });
 });
 
-describe('the text of a list', () => {
-  it('has the keys of the protocol, and identifiers in full', () => {
+describe('the YAML of a member list', () => {
+  it("has the protocol's keys and exact IDs", () => {
     expect(formatMembers(current)).toBe(
       '- id: 3297041220608546238\n  address: 10.0.0.1:9000\n  role: voter\n  name: c1\n' +
         '- id: 2\n  address: 10.0.0.2:9000\n  role: stand-by\n  name: c2\n',
@@ -62,13 +62,13 @@ describe('the text of a list', () => {
     expect(parseMembers(quotedIds, 'x')).toEqual(current);
   });
 
-  it('may have CR line ends, and roles in upper case', () => {
+  it('may have CR line endings and upper-case roles', () => {
     const text = `# Members\n${formatMembers(current)}`.replace('voter', 'VOTER');
     const parsed = parseMembers(text.replaceAll('\n', '\r'), 'x');
     expect(checkEdit(current, parsed)).toEqual(current);
   });
 
-  it('may have names that YAML takes for numbers', () => {
+  it('may have names that YAML parses as numbers', () => {
     const text = '- id: 1\n  address: a\n  role: b\n  name: 12';
     expect(parseMembers(text, 'x')).toMatchObject([{ name: '12' }]);
   });
@@ -82,11 +82,11 @@ describe('the text of a list', () => {
     ['- id: 3.2970412206085463e+18\n  address: a\n  role: b\n  name: c', 'id has lost digits'],
     ['- id: 1\n  address: a\n  role: b', 'name must be a text (member 1, name)'],
     ['- id: 1\n  address: a\n  role: b\n  name: c\n  extra: 1', 'The text is no list of members'],
-  ])('%j is refused', (text, reason) => {
+  ])('%j is rejected', (text, reason) => {
     expect(() => parseMembers(text, 'The text')).toThrow(reason);
   });
 
-  it('is refused in a sentence that quotes only the beginning of a long key', () => {
+  it('is rejected with a message that truncates a long key', () => {
     const text = `- id: 1\n  address: a\n  role: b\n  name: c\n  ${'k'.repeat(1_000)}: 1\n`;
     expect(() => parseMembers(text, 'The text')).toThrow(
       /^The text is no list of members: Unrecognized key: "k{100,200}\.\.\. \(member 1\)$/,

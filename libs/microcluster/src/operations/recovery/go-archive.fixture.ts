@@ -1,6 +1,6 @@
 /**
- * Test support: archives byte by byte as a daemon in Go writes them, with the headers of Go's `archive/tar` and
- * `compress/gzip` rather than those of the package that reads them here.
+ * Test support: builds archives byte for byte as a Go daemon writes them, with the headers of Go's `archive/tar` and
+ * `compress/gzip` rather than those of the npm package that reads them.
  */
 import { gzipSync } from 'node:zlib';
 
@@ -9,25 +9,22 @@ export interface GoFile {
   readonly content: Uint8Array;
 }
 
-/**
- * What Go chooses by itself: USTAR where all values fit, and PAX where the number of the owner is too large for it, as
- * in an unprivileged container.
- */
+/** Go uses USTAR if all values fit, and PAX if the owner's ID is too large for it, as in an unprivileged container. */
 export type GoFormat = 'ustar' | 'pax';
 
 const BLOCK = 512;
-/** Of an unprivileged container; seven octal digits end at 2,097,151. */
+/** Root's ID in an unprivileged container. USTAR's seven octal digits allow at most 2,097,151. */
 const CONTAINER_ROOT = 1_000_000_000;
 const MODIFIED = Date.UTC(2026, 0, 31, 23, 59, 59) / 1000;
-/** In the header of gzip: where the operating system is told, and what Go writes there. */
+/** The offset of the OS field in the gzip header, and the value that Go writes there. */
 const GZIP_SYSTEM = { at: 9, unknown: 255 };
 
-/** The archive of `files`, in their order. */
+/** Archives `files` in the given order. */
 export function goArchive(files: readonly GoFile[], format: GoFormat): Buffer {
   const owner = format === 'pax' ? CONTAINER_ROOT : 0;
   const entries = files.flatMap(({ name, content }) => [
     ...(format === 'pax' ? extendedHeader(name, { gid: owner, uid: owner }) : []),
-    // A number that does not fit is left out here, and is in the extended header alone.
+    // An ID that does not fit appears only in the extended header.
     header({
       name,
       type: '0',
@@ -59,7 +56,7 @@ function header({ name, type, size, mode, owner }: HeaderFields): Buffer {
   octal(block, 124, 12, size);
   octal(block, 136, 12, type === 'x' ? 0 : MODIFIED);
   block.write(type, 156, 'latin1');
-  block.write('ustar', 257, 'latin1'); // ends with a zero byte, which is there
+  block.write('ustar', 257, 'latin1'); // the terminating zero byte is already there
   block.write('00', 263, 'latin1');
   if (type !== 'x') {
     block.write('root', 265, 'latin1');
@@ -67,14 +64,14 @@ function header({ name, type, size, mode, owner }: HeaderFields): Buffer {
   }
   octal(block, 329, 8, 0);
   octal(block, 337, 8, 0);
-  // The sum is made with blanks in its own place, and ends with a zero byte and a blank.
+  // The checksum is computed with its own field filled with spaces, and ends with a zero byte and a space.
   block.write(' '.repeat(8), 148, 'latin1');
   const sum = block.reduce((total, byte) => total + byte, 0);
   block.write(`${sum.toString(8).padStart(6, '0')}\0 `, 148, 'latin1');
   return block;
 }
 
-/** The entry before another one that carries what does not fit into the fields of its header. */
+/** The PAX entry that precedes a file and holds the values that do not fit in its header. */
 function extendedHeader(name: string, values: Readonly<Record<string, number>>): Buffer[] {
   const content = Buffer.from(
     Object.entries(values)
@@ -86,7 +83,7 @@ function extendedHeader(name: string, values: Readonly<Record<string, number>>):
   return [header({ ...fields, name: `PaxHeaders.0/${name}` }), padded(content)];
 }
 
-/** `length key=value`, where the length counts its own digits too. */
+/** `length key=value`, where the length includes its own digits. */
 function record(key: string, value: string): string {
   const rest = ` ${key}=${value}\n`;
   let length = rest.length;

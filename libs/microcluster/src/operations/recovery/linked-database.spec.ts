@@ -1,4 +1,4 @@
-/** Members whose database is on a disk of its own, to which a link leads: offline work must reach it, or spare it. */
+/** Offline operations on members whose database directory is a link to another disk. */
 import { copyFile, lstat, readdir, readFile, rename, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import * as tar from 'tar';
@@ -28,7 +28,7 @@ async function contentsOf(directory: string): Promise<Record<string, string>> {
   return contents;
 }
 
-it('a backup does not touch the files of the member', async () => {
+it("a backup does not modify the member's files", async () => {
   const before = await contentsOf(diskOf('c1'));
   const file = path.join(members.root, 'backup');
   const signal = AbortSignal.timeout(60_000);
@@ -36,7 +36,7 @@ it('a backup does not touch the files of the member', async () => {
   expect(await contentsOf(diskOf('c1'))).toEqual(before);
 });
 
-it('a recovery keeps what was there, and its archive is loaded where the data was', async () => {
+it("a recovery backs up the link's target, and a load writes to it", async () => {
   const before = Object.keys(await contentsOf(diskOf('c1')));
   const { backup, tarball } = await recoverFromQuorumLoss(members.state('c1'), MEMBERS, {
     contactLimitMs: 1_000,

@@ -1,4 +1,4 @@
-/** Loading an archive on a member that has data of its own, on real databases. */
+/** Loading an archive on a member that already has data, with real databases. */
 import { copyFile, cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { isRaftFile, NodeDirectory } from '@microcluster/dqlite/internal';
@@ -32,7 +32,7 @@ async function edited(state: string, list = MEMBERS, lost: string[] = []): Promi
   return copy;
 }
 
-/** A copy of `state` in which the archive of `source` waits. */
+/** A copy of `state` that contains the recovery archive from `source`. */
 async function receiving(state: string, source: string): Promise<string> {
   const copy = await copyOf(state);
   await copyFile(path.join(source, RECOVERY_ARCHIVE), path.join(copy, RECOVERY_ARCHIVE));
@@ -48,7 +48,7 @@ beforeAll(async () => {
   } finally {
     await app.close();
   }
-  // The node has written its real configuration, in which it is alone.
+  // The node has overwritten the list with its real, single-member configuration.
   await new NodeDirectory(members.database('c1')).writeServers(MEMBERS.map(nodeOf));
   newest = await edited(members.state('c1'));
 });
@@ -61,7 +61,7 @@ it('reports the same position after any number of recoveries, and 0 for a spare'
   expect(await readLogPosition(members.state('c2'))).toEqual({ id: 2n, term: 0n, index: 0n });
 });
 
-it('refuses a stale archive although repeated recoveries made its log longer', async () => {
+it('rejects a stale archive even if repeated recoveries made its log longer', async () => {
   const repeated = await edited(await edited(await edited(stale)));
   const state = await receiving(members.state('c1'), repeated);
   await expect(loadRecoveryArchive(state)).rejects.toMatchObject({
@@ -69,7 +69,7 @@ it('refuses a stale archive although repeated recoveries made its log longer', a
   });
 });
 
-it('refuses a stale archive in the format of a Go member', async () => {
+it('rejects a stale archive from a Go member', async () => {
   const source = path.join(stale, 'database');
   const names = (await readdir(source)).filter((n) => isRaftFile(n) || n === 'cluster.yaml');
   const files = await Promise.all(
@@ -100,14 +100,14 @@ it('drops the member table changes of an abandoned edit, and keeps other SQL', a
   expect(await readFile(path.join(state, 'patch.global.sql'), 'utf8')).toBe('SELECT 1;\n');
 });
 
-it('completes an interrupted load with discardNewerData without the option', async () => {
+it('resumes an interrupted discardNewerData load without needing the option again', async () => {
   const state = await receiving(members.state('c1'), stale);
   await prepareLoad(state, new Date(), { discardNewerData: true });
   expect(await loadRecoveryArchive(state)).toEqual({ status: 'resumed' });
   expect(await readLogPosition(state)).toEqual(await readLogPosition(stale));
 });
 
-it('loads an archive that replaced the one of an interrupted load', async () => {
+it('loads an archive that was replaced after an interrupted load', async () => {
   const state = await receiving(members.state('c2'), stale);
   await prepareLoad(state, new Date());
   await copyFile(path.join(newest, RECOVERY_ARCHIVE), path.join(state, RECOVERY_ARCHIVE));

@@ -1,4 +1,4 @@
-/** State directories of members whose databases are real, without daemons. */
+/** Members' state directories with real databases and no daemons. */
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -12,13 +12,13 @@ import { writeTrustFile } from '../../state/trust/trust-files.js';
 import { trustEntry } from '../../state/trust/trusted-member.js';
 import type { RecoveredMember } from './member-records.js';
 
-/** The members: the first one has data, and the identifier that founds a cluster. */
+/** The first member has the data, and the bootstrap node ID. */
 export const MEMBERS: readonly RecoveredMember[] = [
   { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:1', role: 'voter', name: 'c1' },
   { id: 2n, address: '127.0.0.1:2', role: 'voter', name: 'c2' },
 ];
 
-/** The same ones at other places; the second has no vote any more, so that the first one can go on alone. */
+/** The same members with swapped addresses. The second is now a spare, so the first forms a quorum alone. */
 export const MOVED: readonly RecoveredMember[] = [
   { id: 3_297_041_220_608_546_238n, address: '127.0.0.1:2', role: 'voter', name: 'c1' },
   { id: 2n, address: '127.0.0.1:1', role: 'spare', name: 'c2' },
@@ -26,7 +26,7 @@ export const MOVED: readonly RecoveredMember[] = [
 
 const keyPair = await generateKeyPair({ commonName: 'cluster' });
 
-/** Opens the node of `directory` at `address` without any network. */
+/** Opens the node in `directory` as `address`, without network access. */
 export async function openNode(directory: string, address: string): Promise<DqliteApp> {
   const host = new DqliteProcess();
   const dial: Dial = (_address, signal) => host.dialLocal(signal);

@@ -17,8 +17,8 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true, force: true }));
 
-describe('taking a state directory for an offline change', () => {
-  it('is refused while somebody listens on the control socket', async () => {
+describe('the offline lock', () => {
+  it('is rejected while a process listens on the control socket', async () => {
     const server = createServer().listen(socketPath);
     await once(server, 'listening');
     try {
@@ -30,7 +30,7 @@ describe('taking a state directory for an offline change', () => {
     }
   });
 
-  it('is refused while a daemon that has no socket yet holds it', async () => {
+  it('is rejected while a daemon holds the lock but has no socket yet', async () => {
     const lock = acquireStateLock(root);
     try {
       await expect(acquireOfflineLock(root)).rejects.toThrow('Daemon is running');
@@ -39,7 +39,7 @@ describe('taking a state directory for an offline change', () => {
     }
   });
 
-  it('succeeds beside the socket of a daemon that was killed, and keeps others out', async () => {
+  it('ignores the stale socket of a killed daemon, and excludes other processes', async () => {
     const program = `require('net').createServer().listen(${JSON.stringify(socketPath)}, () => console.log('up'))`;
     const child = spawn(process.execPath, ['-e', program], {
       stdio: ['ignore', 'pipe', 'inherit'],

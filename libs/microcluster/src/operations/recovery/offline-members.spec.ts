@@ -24,7 +24,7 @@ const CLUSTER = `- ID: 3297041220608546238
   Role: 2
 `;
 
-it('joins the Raft configuration with the trust store, and leaves out who is in one only', async () => {
+it('joins the Raft configuration with the trust store, and omits members that are in only one', async () => {
   const directory = await stateDirectory({
     'database/cluster.yaml': CLUSTER,
     'truststore/c1.yaml': 'name: c1\naddress: 127.0.0.1:9001\ncertificate: x\n',
@@ -37,7 +37,7 @@ it('joins the Raft configuration with the trust store, and leaves out who is in 
   ]);
 });
 
-it('reads files that an editor of Windows has saved', async () => {
+it('reads files saved by a Windows editor', async () => {
   const directory = await stateDirectory({
     'database/cluster.yaml': Buffer.from(`\ufeff${CLUSTER}`.replaceAll('\n', '\r\n'), 'utf16le'),
     'truststore/c1.yaml': '\ufeffname: c1\r\naddress: 127.0.0.1:9001\r\ncertificate: x\r\n',
@@ -45,7 +45,7 @@ it('reads files that an editor of Windows has saved', async () => {
   expect(await readOfflineMembers(directory)).toMatchObject([{ name: 'c1', role: 'voter' }]);
 });
 
-it('says what to do when there is no member', async () => {
+it('says what to do if the directory has no member', async () => {
   const directory = await stateDirectory({});
   await expect(readOfflineMembers(directory)).rejects.toThrow('run microctl init first');
 });

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { RECOVERY_ARCHIVE, pendingArchiveStatus } from './pending-archive.js';
 
-it('knows the archive that release 0.1.0 has made, by what that has noted', async () => {
+it('recognizes an archive by the digest that release 0.1.0 recorded', async () => {
   const state = await mkdtemp(path.join(tmpdir(), 'archive-'));
   onTestFinished(() => rm(state, { recursive: true }));
   await writeFile(path.join(state, RECOVERY_ARCHIVE), 'an archive');

@@ -1,4 +1,4 @@
-/** A recovery's plan on disk: it is carried out as it was written, or not at all. */
+/** A recovery plan either runs exactly as it was written, or is rejected. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -22,14 +22,14 @@ const write = (plan: object) =>
     ),
   );
 
-describe('the plan of a recovery', () => {
-  it('is read as it was written', async () => {
+describe('a recovery plan', () => {
+  it('is read back unchanged', async () => {
     const members = [{ ...c1, role: 'voter' } as const, { ...c2, role: 'spare' } as const];
     await writePlan(root, { kind: 'load', self: 2n, members });
     expect(await readPlan(root)).toEqual({ kind: 'load', self: 2n, members });
   });
 
-  it('is none where there is no file', async () => {
+  it('is undefined if there is no file', async () => {
     expect(await readPlan(root)).toBeUndefined();
   });
 
@@ -37,14 +37,14 @@ describe('the plan of a recovery', () => {
     ['it is about another member', { kind: 'load', self: 7n, members: [c1, c2] }],
     ['it has no members', { kind: 'load', self: 2n, members: [] }],
     ['it has no voter', { kind: 'load', self: 2n, members: [c2] }],
-    ['an address is none', { kind: 'load', self: 2n, members: [c1, { ...c2, address: 'x' }] }],
+    ['an address is invalid', { kind: 'load', self: 2n, members: [c1, { ...c2, address: 'x' }] }],
     [
-      'two members have one address',
+      'two members have the same address',
       { kind: 'rewrite', self: 2n, members: [c1, { ...c2, address: c1.address }] },
     ],
-    ['a role is none', { kind: 'rewrite', self: 2n, members: [c1, { ...c2, role: 'king' }] }],
-    ['what to do is none', { kind: 'guess', self: 2n, members: [c1, c2] }],
-  ])('is refused by the name of its file when %s', async (_what, plan) => {
+    ['a role is invalid', { kind: 'rewrite', self: 2n, members: [c1, { ...c2, role: 'king' }] }],
+    ['its kind is unknown', { kind: 'guess', self: 2n, members: [c1, c2] }],
+  ])('is rejected with its file name when %s', async (_what, plan) => {
     await write(plan);
     await expect(readPlan(root)).rejects.toMatchObject({
       code: 'STATE_FILE_UNREADABLE',

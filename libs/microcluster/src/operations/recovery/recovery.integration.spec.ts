@@ -1,4 +1,4 @@
-/** A whole recovery on real databases, interrupted after every step. */
+/** Complete recoveries on real databases, interrupted after each step. */
 import {
   chmod,
   chown,
@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => original[Symbol.asyncDispose]());
 
 let copies = 0;
-/** A state directory of its own for one test. */
+/** A separate copy of a state directory for one test. */
 async function copyOf(name: string, from = original.state(name)): Promise<string> {
   copies += 1;
   const state = path.join(original.root, `copy-${copies}`);
@@ -52,7 +52,7 @@ const addressesOf = async (state: string): Promise<Record<string, string>> => {
   return Object.fromEntries([...entries.values()].map(({ name, address }) => [name, address]));
 };
 
-/** What the files of a state directory say of the members. */
+/** The member information in a state directory's files. */
 async function recordsOf(state: string): Promise<unknown> {
   return {
     plan: await readPlan(state),
@@ -62,7 +62,7 @@ async function recordsOf(state: string): Promise<unknown> {
   };
 }
 
-/** What they say of members that have moved. */
+/** The expected information after the members have swapped addresses. */
 const moved = (name: string, address: string) => ({
   plan: undefined,
   members: MOVED,
@@ -84,8 +84,8 @@ const PATCH =
   `UPDATE core_cluster_members SET address = '127.0.0.1:2' WHERE name = 'c1';\n` +
   `UPDATE core_cluster_members SET address = '127.0.0.1:1' WHERE name = 'c2';\n`;
 
-describe('the member whose data the cluster goes on with', () => {
-  it('moves with all addresses exchanged, and leaves archive, backup and patch', async () => {
+describe('the member whose data the cluster keeps', () => {
+  it('swaps all addresses, and creates the archive, the backup and the patch', async () => {
     const state = await copyOf('c1');
     await writeFile(path.join(state, 'control.socket'), '');
     const outcome = await recoverFromQuorumLoss(state, MOVED, { contactLimitMs: 2_000 });
@@ -104,19 +104,19 @@ describe('the member whose data the cluster goes on with', () => {
 
   const steps = stepsOf('/nowhere', plan).map(({ name }, at) => [at + 1, name] as const);
   it.each([[0, 'write the plan'] as const, ...steps])(
-    'that is killed after step %i (%s) completes at its next start',
+    'completes the recovery at startup after a crash following step %i (%s)',
     async (count) => {
       const state = await copyOf('c1');
       await writePlan(state, plan);
       await runSteps(stepsOf(state, plan).slice(0, count));
-      // What the daemon does first; it also finds the archive that was made here.
+      // The daemon's first startup step. It also finds the archive that this member created.
       await recoverAtStart(state, silent);
       expect(await recordsOf(state)).toEqual(moved('c1', '127.0.0.1:2'));
       expect(await readFile(path.join(state, 'patch.global.sql'), 'utf8')).toBe(PATCH);
     },
   );
 
-  it('that was killed has its data all the same, also after a repeated rewrite', async () => {
+  it('keeps its data when a crash makes the rewrite run twice', async () => {
     const state = await copyOf('c1');
     await writePlan(state, plan);
     await runSteps(stepsOf(state, plan).slice(0, 2));
@@ -124,7 +124,7 @@ describe('the member whose data the cluster goes on with', () => {
     expect(await rowsOf(state, '127.0.0.1:2')).toEqual([[42]]);
   });
 
-  it('completes an interrupted recovery before a repeated one', async () => {
+  it('completes an interrupted recovery before it starts another', async () => {
     const state = await copyOf('c1');
     await writePlan(state, plan);
     await runSteps(stepsOf(state, plan).slice(0, 1));
@@ -133,7 +133,7 @@ describe('the member whose data the cluster goes on with', () => {
     expect(await recordsOf(state)).toEqual(moved('c1', '127.0.0.1:2'));
   });
 
-  it('refuses an impossible list and a running member, and changes nothing', async () => {
+  it('rejects an invalid member list, and changes nothing', async () => {
     const state = await copyOf('c1');
     const before = (await readdir(state, { recursive: true })).toSorted();
     const attempt = (members: typeof MOVED) =>
@@ -144,7 +144,7 @@ describe('the member whose data the cluster goes on with', () => {
   });
 
   it.runIf(process.getuid?.() === 0)(
-    'keeps its files for the account of its daemon, when root recovers it',
+    "keeps the daemon's account as the owner of its files when root runs the recovery",
     async () => {
       const state = await copyOf('c1');
       const names = await readdir(state, { recursive: true });
@@ -157,7 +157,7 @@ describe('the member whose data the cluster goes on with', () => {
     },
   );
 
-  it('writes over no archive of another member, but over its own', async () => {
+  it("overwrites its own archive, but not another member's", async () => {
     const state = await copyOf('c1');
     const archive = path.join(state, 'recovery_db.tar.gz');
     await writeFile(archive, 'of another member');
@@ -169,7 +169,7 @@ describe('the member whose data the cluster goes on with', () => {
     await expect(attempt()).resolves.toMatchObject({ tarball: archive });
   });
 
-  it('trusts members no more that are lost for good, and is never one of them itself', async () => {
+  it('stops trusting lost members, and cannot be declared lost itself', async () => {
     const state = await copyOf('c1');
     const attempt = (...lost: string[]) =>
       recoverFromQuorumLoss(state, MOVED, { lost, contactLimitMs: 2_000 });
@@ -187,7 +187,7 @@ describe('the member whose data the cluster goes on with', () => {
     );
   });
 
-  it('adds to the SQL that an operator has left, and lets nobody else read that', async () => {
+  it("appends to an operator's SQL patch, and keeps its private mode", async () => {
     const state = await copyOf('c1');
     const file = path.join(state, 'patch.global.sql');
     await chmod(file, 0o600);
@@ -196,7 +196,7 @@ describe('the member whose data the cluster goes on with', () => {
     expect((await stat(file)).mode & 0o777).toBe(0o600);
   });
 
-  it('refuses the directory of a spare, which would leave nothing of the data', async () => {
+  it("rejects a spare's directory, which has no data", async () => {
     const state = await copyOf('c2');
     await expect(recoverFromQuorumLoss(state, MOVED, { contactLimitMs: 2_000 })).rejects.toThrow(
       "holds no copy of the cluster's data",
@@ -204,15 +204,15 @@ describe('the member whose data the cluster goes on with', () => {
     expect(await readOfflineMembers(state)).toEqual(MEMBERS);
   });
 
-  it('says what is wrong with a path that holds no member, and makes nothing of it', async () => {
+  it('reports a path that has no member, and does not create it', async () => {
     const nowhere = path.join(original.root, 'nowhere');
     await expect(recoverFromQuorumLoss(nowhere, MOVED)).rejects.toThrow("No member's database in");
     await expect(stat(nowhere)).rejects.toThrow('ENOENT');
   });
 });
 
-describe('asking whether members are running', () => {
-  it.each([200, 403, 503])('counts an answer of status %i', async (status) => {
+describe('the check for running members', () => {
+  it.each([200, 403, 503])('counts a response with status %i', async (status) => {
     const keyPair = await generateKeyPair({ commonName: 'cluster' });
     const state = await copyOf('c1');
     for (const name of ['server', 'cluster']) {
@@ -236,7 +236,7 @@ describe('asking whether members are running', () => {
   });
 });
 
-/** `recovery.yaml` as the original writes it (protocol.md, "Recovery"). */
+/** `recovery.yaml` as a Go member writes it (protocol.md, "Recovery"). */
 const GO_RECOVERY_LIST = `- id: 3297041220608546238
   address: 127.0.0.1:2
   role: voter
@@ -263,7 +263,7 @@ describe('another member', () => {
     return state;
   };
 
-  it('loads the archive at its start, keeps its identity and a backup', async () => {
+  it('loads the archive at startup, keeps its identity, and takes a backup', async () => {
     const state = await waiting();
     await recoverAtStart(state, silent);
     expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
@@ -276,77 +276,68 @@ describe('another member', () => {
     expect(await readdir(path.join(state, 'database'))).not.toContain('recovery.yaml');
   });
 
-  it.each(['c1', 'c2'])(
-    'loads no archive twice, although it is copied to %s again',
-    async (name) => {
-      const state = name === 'c1' ? await copyOf(name, recovered) : await waiting(name);
-      await recoverAtStart(state, silent);
-      await writeFile(path.join(state, 'database', 'since'), '');
-      // As a browser has unpacked it.
-      const archive = gunzipSync(await readFile(path.join(recovered, 'recovery_db.tar.gz')));
-      await writeFile(path.join(state, 'recovery_db.tar.gz'), archive);
-      await recoverAtStart(state, silent);
-      expect(await readdir(path.join(state, 'database'))).toContain('since');
-      expect(await readdir(state)).not.toContain('recovery_db.tar.gz');
-    },
-  );
+  it.each(['c1', 'c2'])('does not reload an archive that is copied to %s again', async (name) => {
+    const state = name === 'c1' ? await copyOf(name, recovered) : await waiting(name);
+    await recoverAtStart(state, silent);
+    await writeFile(path.join(state, 'database', 'since'), '');
+    // A browser has decompressed it.
+    const archive = gunzipSync(await readFile(path.join(recovered, 'recovery_db.tar.gz')));
+    await writeFile(path.join(state, 'recovery_db.tar.gz'), archive);
+    await recoverAtStart(state, silent);
+    expect(await readdir(path.join(state, 'database'))).toContain('since');
+    expect(await readdir(state)).not.toContain('recovery_db.tar.gz');
+  });
 
-  it.each<GoFormat>(['ustar', 'pax'])(
-    'loads an archive that a member in Go has made (%s)',
-    async (format) => {
-      const state = await copyOf('c2');
-      const source = path.join(recovered, 'database');
-      const names = (await readdir(source)).filter(
-        (name) =>
-          !['info.yaml', 'engine', 'node.lock', 'dqlite-lock', 'recovery.yaml'].includes(name),
-      );
-      const data = await Promise.all(
-        names.map(async (name) => ({ name, content: await readFile(path.join(source, name)) })),
-      );
-      // Its YAML has its keys in another order and its roles as numbers; libdqlite's lock is in its directory too.
-      const nodes = '- Address: 127.0.0.1:2\n  ID: 3297041220608546238\n  Role: 0\n';
-      const files = [
-        ...data.filter(({ name }) => name !== 'cluster.yaml'),
-        {
-          name: 'cluster.yaml',
-          content: Buffer.from(`${nodes}- Address: 127.0.0.1:1\n  ID: 2\n  Role: 2\n`),
-        },
-        { name: 'dqlite-lock', content: Buffer.alloc(0) },
-        { name: 'recovery.yaml', content: Buffer.from(GO_RECOVERY_LIST) },
-      ];
-      await writeFile(path.join(state, 'recovery_db.tar.gz'), goArchive(files, format));
+  it.each<GoFormat>(['ustar', 'pax'])('loads an archive from a Go member (%s)', async (format) => {
+    const state = await copyOf('c2');
+    const source = path.join(recovered, 'database');
+    const names = (await readdir(source)).filter(
+      (name) =>
+        !['info.yaml', 'engine', 'node.lock', 'dqlite-lock', 'recovery.yaml'].includes(name),
+    );
+    const data = await Promise.all(
+      names.map(async (name) => ({ name, content: await readFile(path.join(source, name)) })),
+    );
+    // Go's YAML has a different key order and numeric roles. Its archive also includes libdqlite's lock file.
+    const nodes = '- Address: 127.0.0.1:2\n  ID: 3297041220608546238\n  Role: 0\n';
+    const files = [
+      ...data.filter(({ name }) => name !== 'cluster.yaml'),
+      {
+        name: 'cluster.yaml',
+        content: Buffer.from(`${nodes}- Address: 127.0.0.1:1\n  ID: 2\n  Role: 2\n`),
+      },
+      { name: 'dqlite-lock', content: Buffer.alloc(0) },
+      { name: 'recovery.yaml', content: Buffer.from(GO_RECOVERY_LIST) },
+    ];
+    await writeFile(path.join(state, 'recovery_db.tar.gz'), goArchive(files, format));
 
-      await recoverAtStart(state, silent);
+    await recoverAtStart(state, silent);
 
-      expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
-      const loaded = path.join(state, 'database');
-      for (const { name, content } of data.filter((file) => file.name !== 'cluster.yaml')) {
-        expect([name, (await readFile(path.join(loaded, name))).equals(content)]).toEqual([
-          name,
-          true,
-        ]);
-      }
-      const kept = [...data.map(({ name }) => name), 'info.yaml', 'cluster.yaml'];
-      expect((await readdir(loaded)).toSorted()).toEqual([...new Set(kept)].toSorted());
-    },
-  );
+    expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
+    const loaded = path.join(state, 'database');
+    for (const { name, content } of data.filter((file) => file.name !== 'cluster.yaml')) {
+      expect([name, (await readFile(path.join(loaded, name))).equals(content)]).toEqual([
+        name,
+        true,
+      ]);
+    }
+    const kept = [...data.map(({ name }) => name), 'info.yaml', 'cluster.yaml'];
+    expect((await readdir(loaded)).toSorted()).toEqual([...new Set(kept)].toSorted());
+  });
 
   const steps = loadSteps('/nowhere', { ...plan, kind: 'load' });
   it.each([
     [0, 'write the plan'] as const,
     ...steps.map(({ name }, at) => [at + 1, name] as const),
-  ])(
-    'that is killed after step %i (%s) of the load completes it at its next start',
-    async (count) => {
-      const state = await waiting();
-      const { plan: load } = await prepareLoad(state, new Date());
-      await runSteps(loadSteps(state, load).slice(0, count));
-      await recoverAtStart(state, silent);
-      expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
-    },
-  );
+  ])('completes the load at startup after a crash following step %i (%s)', async (count) => {
+    const state = await waiting();
+    const { plan: load } = await prepareLoad(state, new Date());
+    await runSteps(loadSteps(state, load).slice(0, count));
+    await recoverAtStart(state, silent);
+    expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
+  });
 
-  it('that is killed between deleting the old database and moving the new one there goes on', async () => {
+  it('completes the load after a crash between deleting the old database and moving the new one', async () => {
     const state = await waiting();
     await prepareLoad(state, new Date());
     await rm(path.join(state, 'database'), { recursive: true });
@@ -354,15 +345,15 @@ describe('another member', () => {
     expect(await recordsOf(state)).toEqual(moved('c2', '127.0.0.1:1'));
   });
 
-  it('keeps what it has unpacked where the plan for it may be on the disk', async () => {
+  it('keeps the unpacked data if writing the plan fails', async () => {
     const state = await waiting();
-    // Where the plan is to be written.
+    // A directory at the plan's path makes the write fail.
     await mkdir(path.join(state, 'recovering.json'));
     await expect(prepareLoad(state, new Date())).rejects.toThrow('EISDIR');
     expect(await readdir(state)).toContain('recovery_db');
   });
 
-  it('that is not in the list refuses, names the archive and changes nothing', async () => {
+  it('rejects an archive that does not list it, and changes nothing', async () => {
     const state = await waiting();
     const info = path.join(state, 'database', 'info.yaml');
     await writeFile(info, 'ID: 99\nAddress: 127.0.0.1:2\nRole: 0\n');
@@ -373,7 +364,7 @@ describe('another member', () => {
     expect(await readdir(state)).not.toContain('recovery_db');
   });
 
-  it('refuses the archive of another cluster, though all founders have one identifier', async () => {
+  it("rejects another cluster's archive, although both clusters have the bootstrap node ID", async () => {
     const state = await waiting('c1');
     const nodes = [{ id: SELF, address: '127.0.0.1:1', role: 'voter' } as const];
     const others = [...nodes, { id: 77n, address: '127.0.0.1:2', role: 'voter' } as const];
@@ -384,7 +375,7 @@ describe('another member', () => {
     expect(await rowsOf(state, '127.0.0.1:1')).toEqual([[42]]);
   });
 
-  it('refuses a damaged archive and changes nothing', async () => {
+  it('rejects a corrupt archive, and changes nothing', async () => {
     const state = await waiting();
     const file = path.join(state, 'recovery_db.tar.gz');
     await writeFile(file, (await readFile(file)).subarray(0, 300));
@@ -392,7 +383,7 @@ describe('another member', () => {
     expect(await readOfflineMembers(state)).toEqual(MEMBERS);
   });
 
-  it('says so when the plan of an interrupted recovery is damaged', async () => {
+  it('reports a corrupt recovery plan', async () => {
     const state = await copyOf('c2');
     await writeFile(path.join(state, 'recovering.json'), '{');
     await expect(recoverAtStart(state, silent)).rejects.toThrow('recovering.json cannot be read: ');

@@ -1,4 +1,4 @@
-/** The files that a member reads at its start or in a recovery, after a disk or a person has damaged them. */
+/** Corrupts the files that a member reads at startup or during a recovery, as a disk fault or a manual edit would. */
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -34,7 +34,7 @@ const members = [
 ] as const;
 const trusted = { name: 'c1', address: '127.0.0.1:1', certificate: pair.certificate };
 
-/** What means something in YAML and JSON. */
+/** Tokens that are significant in YAML and JSON. */
 const WORDS = [
   '- ',
   '? ',
@@ -56,7 +56,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true, force: true }));
 
-/** Every file below the directory with its bytes. */
+/** The contents of every file under the directory. */
 async function contentOf(directory: string): Promise<Record<string, string>> {
   const found = await readdir(directory, { recursive: true, withFileTypes: true });
   const files = found.filter((entry) => entry.isFile());
@@ -67,7 +67,7 @@ async function contentOf(directory: string): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(read));
 }
 
-/** A sentence of ours that says which file it is about, and nothing of a key. */
+/** Expects a one-line framework error that names the file and does not leak the key. */
 function expectSafeError(error: unknown, what: string, ...codes: MicroclusterErrorCode[]): void {
   if (!isMicroclusterError(error, ...codes)) throw error;
   expect(error.message).toContain(what);
@@ -77,9 +77,9 @@ function expectSafeError(error: unknown, what: string, ...codes: MicroclusterErr
 }
 
 /**
- * Damages a file and reads it.
+ * Corrupts a file and reads it.
  *
- * @param read must settle with a value, or reject with an error that names the file
+ * @param read must resolve, or reject with an error that names the file
  */
 async function survives(
   name: string,
@@ -103,7 +103,7 @@ async function survives(
   );
 }
 
-describe('a damaged file is told by its name, and nothing is written over it', () => {
+describe('a corrupt file is named in the error and is never overwritten', () => {
   it('daemon.yaml', async () => {
     const text =
       'name: c1\naddress: 127.0.0.1:1\nservers:\n    web:\n        address: "[::1]:9000"\nfailure-domain: "7"\n';
@@ -116,8 +116,8 @@ describe('a damaged file is told by its name, and nothing is written over it', (
     const text = await readFile(path.join(root, 'recovering.json'), 'utf8');
     const read = async () => {
       const plan = await readPlan(root);
-      if (plan === undefined) throw new Error('the plan is gone');
-      // Who carries it out must be in it.
+      if (plan === undefined) throw new Error('the plan is missing');
+      // The member that runs the plan must be listed in it.
       expect(plan.members.map(({ id }) => id)).toContain(plan.self);
     };
     await survives('recovering.json', text, read, 'STATE_FILE_UNREADABLE');
@@ -130,7 +130,7 @@ describe('a damaged file is told by its name, and nothing is written over it', (
     await survives('database/cluster.yaml', text, read, 'STATE_FILE_UNREADABLE', 'BAD_REQUEST');
   });
 
-  it('a file of the trust store in a recovery', async () => {
+  it('a trust store file in a recovery', async () => {
     const text = '- ID: 3297041220608546238\n  Address: 127.0.0.1:1\n  Role: 0\n';
     await writeFile(path.join(root, 'database', 'cluster.yaml'), text);
     const read = () => readOfflineMembers(root);
@@ -150,7 +150,7 @@ describe('a damaged file is told by its name, and nothing is written over it', (
   });
 
   it('.wipe', async () => {
-    // Its parts are all there is to forget, so that a name that is still good changes nothing that counts.
+    // Each run uses a new state directory, because a mutation that is still a valid name performs the wipe.
     const original = 'removed.20270101T000000';
     await fc.assert(
       fc.asyncProperty(mutated([original], WORDS), async (bytes) => {
@@ -164,7 +164,7 @@ describe('a damaged file is told by its name, and nothing is written over it', (
           expect(await contentOf(state)).toMatchObject({ 'daemon.yaml': 'precious' });
           return;
         }
-        // Kept below the state directory, or deleted where nothing says that it is to be kept.
+        // The state stays inside the state directory. It is deleted only if the journal is empty.
         const kept = Object.values(await contentOf(state));
         expect(kept).toEqual(bytes.length === 0 ? [] : ['precious']);
       }),
@@ -173,8 +173,8 @@ describe('a damaged file is told by its name, and nothing is written over it', (
   });
 });
 
-describe('a damaged file', () => {
-  it('of the trust store is reported, and the store keeps what it believed', async () => {
+describe('a corrupt file', () => {
+  it('in the trust store is reported, and the store keeps its last valid entry', async () => {
     const directory = path.join(root, 'truststore');
     const file = path.join(directory, 'c1.yaml');
     await writeFile(file, formatTrustFile(trusted));
@@ -195,7 +195,7 @@ describe('a damaged file', () => {
     }
   });
 
-  it('with a list of the trust store writes nothing beside it', async () => {
+  it("as the trust store's journal never causes a write outside the trust store", async () => {
     const list = JSON.stringify([trusted, { ...trusted, name: 'c2', address: '127.0.0.1:2' }]);
     await fc.assert(
       fc.asyncProperty(mutated([list], [...WORDS, '"name":"../c9"']), async (bytes) => {
@@ -214,7 +214,7 @@ describe('a damaged file', () => {
     );
   });
 
-  it('with the note of an initialisation still says that there was one', async () => {
+  it('as the initialization journal still marks an interrupted initialization', async () => {
     const note = JSON.stringify({
       operation: 'bootstrap',
       name: 'c1',
@@ -225,7 +225,7 @@ describe('a damaged file', () => {
     });
   });
 
-  it('with the members of a recovery is refused in a sentence', () => {
+  it("as a recovery's member list is rejected with a one-line error", () => {
     fc.assert(
       fc.property(mutated([formatMembers(members)], WORDS), (bytes) => {
         try {
@@ -239,8 +239,8 @@ describe('a damaged file', () => {
   });
 });
 
-describe('a damaged archive', () => {
-  it('of a recovery leaves nothing behind that was unpacked', async () => {
+describe('a corrupt archive', () => {
+  it('from a recovery leaves no unpacked files behind', async () => {
     const database = path.join(root, 'database');
     await writeFile(path.join(database, 'cluster.yaml'), 'a');
     await writeFile(path.join(database, 'recovery.yaml'), 'b');
@@ -268,7 +268,7 @@ describe('a damaged archive', () => {
     );
   });
 
-  it('of a backup is refused before its end, in a sentence', async () => {
+  it('from a version 1 backup is rejected with a one-line error', async () => {
     const header = {
       created: '2027-01-01T00:00:00Z',
       application: '1.0.0',

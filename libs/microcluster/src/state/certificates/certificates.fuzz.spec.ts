@@ -1,4 +1,7 @@
-/** Certificates from strangers, joiners and operators: real ones after some edits of their DER or their PEM. */
+/**
+ * Fuzzes the certificates that unauthenticated clients, joining members and operators send, by mutating valid DER and
+ * PEM.
+ */
 import { X509Certificate } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -28,13 +31,13 @@ const keyText = pair.privateKey.split('\n')[1] ?? '';
 
 const pems = [pair.certificate, SAMPLE_CERTIFICATE];
 const ders = pems.map((pem) => new X509Certificate(pem).raw);
-/** Tags and values of DER that stand for something in a certificate. */
+/** DER tags and values that are significant in a certificate. */
 const DER = ['\x30\x80', '\x17\r991231235959Z', '\x18\x0f00000101000000Z', '\x82\0', '\x86\x01,'];
 
 const pem = fc.oneof(
   mutatedText(pems, ['-----BEGIN CERTIFICATE-----\n', '-----END CERTIFICATE-----\n', '=', '%']),
   mutated(ders, DER).map((der) => pemOf(der)),
-  // Edits that keep every length are what gets past the parser.
+  // Mutations that preserve every length are the ones that get past the parser.
   fc
     .tuple(fc.constantFrom(...ders), fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 }))))
     .map(([der, edits]) => {
@@ -49,8 +52,8 @@ function pemOf(der: Buffer): string {
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
 }
 
-describe('a damaged certificate', () => {
-  it('is refused in a sentence, or every question about it has an answer', () => {
+describe('a corrupt certificate', () => {
+  it('is either rejected as invalid, or can be inspected without errors', () => {
     fc.assert(
       fc.property(pem, (text) => {
         const parsed = certificateSchema.safeDecode(text);
@@ -69,7 +72,7 @@ describe('a damaged certificate', () => {
     );
   });
 
-  it('is valid on no day when its dates cannot be read', () => {
+  it('is never valid if its dates cannot be parsed', () => {
     fc.assert(
       fc.property(pem, fc.date({ noInvalidDate: true }), (text, day) => {
         if (faultOf(() => fingerprintOf(text)) !== undefined) return;
@@ -79,7 +82,7 @@ describe('a damaged certificate', () => {
     );
   });
 
-  it('replaces none in use, and what is said of it does not quote the key', () => {
+  it('never replaces a certificate in use, and the error does not quote the key', () => {
     fc.assert(
       fc.property(pem, mutatedText([pair.privateKey]), fc.boolean(), (cert, key, intact) => {
         const sent = { cert, key: intact ? pair.privateKey : key, ca: '' };
@@ -96,7 +99,7 @@ describe('a damaged certificate', () => {
     );
   });
 
-  it('of an authority is received as PEM or not at all', () => {
+  it('from a CA is either parsed to PEM or dropped', () => {
     const received = fc.oneof(
       pem,
       mutated(ders).map((der) => der.toString('latin1')),

@@ -36,7 +36,7 @@ afterEach(async () => {
 });
 
 describe('a generated key pair', () => {
-  it('is what openssl expects of an EC certificate', async () => {
+  it('is a valid EC certificate according to openssl', async () => {
     const pair = await generateKeyPair({ commonName: 'member-1.example' });
     const file = path.join(directory, 'server.crt');
     await writeFile(file, pair.certificate);
@@ -62,7 +62,7 @@ describe('a generated key pair', () => {
     ).resolves.toBeDefined();
   });
 
-  it('names whom it is asked to name, and is good for further names and addresses', async () => {
+  it('has the requested subject and alternative names', async () => {
     const { certificate } = await generateKeyPair({
       commonName: 'status',
       subject: { organization: 'status_page', commonName: 'machine-1' },
@@ -76,7 +76,7 @@ describe('a generated key pair', () => {
     }
   });
 
-  it('has a SEC1 key that belongs to it and a valid signature', async () => {
+  it('has a matching SEC1 key and a valid signature', async () => {
     const pair = await generateKeyPair({ commonName: 'c1' });
     const certificate = new X509Certificate(pair.certificate);
     expect(pair.privateKey).toMatch(/^-----BEGIN EC PRIVATE KEY-----\n/);
@@ -86,7 +86,7 @@ describe('a generated key pair', () => {
     expect(certificate.toString()).toBe(pair.certificate);
   });
 
-  it('is valid for ten years of 365 days, also beyond 2050, and before its time, as clocks are set back', async () => {
+  it('is valid for ten 365-day years, even beyond 2050, and is backdated', async () => {
     const now = new Date('2045-06-01T12:00:00Z');
     const { certificate } = await generateKeyPair({ commonName: 'c1', now });
     const parsed = new X509Certificate(certificate);
@@ -97,14 +97,14 @@ describe('a generated key pair', () => {
     expect(isWithinValidity(certificate, new Date('2055-05-30T11:59:01Z'))).toBe(false);
   });
 
-  it('never repeats a serial number, and always writes it as DER wants', async () => {
+  it('has a unique, positive serial number', async () => {
     const pairs = await Promise.all(Array.from({ length: 64 }, () => generateKeyPair()));
     const serials = pairs.map((pair) => new X509Certificate(pair.certificate).serialNumber);
     expect(new Set(serials).size).toBe(64);
     expect(serials.every((serial) => /^[0-9A-F]{1,32}$/.test(serial))).toBe(true);
   });
 
-  it('carries a TLS 1.3 handshake on both sides, pinned by its bytes', async () => {
+  it('works on both sides of a TLS 1.3 handshake with a pinned certificate', async () => {
     const [serving, identity] = await Promise.all([
       generateKeyPair({ commonName: 'cluster-name' }),
       generateKeyPair({ commonName: 'c2' }),
@@ -145,7 +145,7 @@ describe('a generated key pair', () => {
 });
 
 describe('reading certificates', () => {
-  it('gives names, fingerprint and PEM of the bytes', async () => {
+  it('returns the names, the fingerprint and the PEM', async () => {
     const { certificate } = await generateKeyPair({ commonName: 'c1' });
     const der = certificateDer(certificate);
     const fingerprint = new X509Certificate(certificate).fingerprint256;
@@ -155,16 +155,16 @@ describe('reading certificates', () => {
     expect(pemOfCertificate(der)).toBe(certificate);
   });
 
-  it('is not fooled by a name that looks like two', async () => {
+  it('does not split a DNS name that contains a separator', async () => {
     const { certificate } = await generateKeyPair({ commonName: 'a, DNS:victim' });
     expect(dnsNamesOf(certificate)).toEqual(['a, DNS:victim']);
   });
 
-  it('refuses what is no certificate with an error for the sender', () => {
+  it('rejects input that is not a certificate with a client error', () => {
     expect(() => fingerprintOf('nonsense')).toThrow('Failed to decode certificate');
   });
 
-  it('tells a foreign key from a broken one, and never quotes it', async () => {
+  it('distinguishes a mismatched key from a malformed one, and never quotes the key', async () => {
     const [a, b] = await Promise.all([generateKeyPair(), generateKeyPair()]);
     expect(keyPairProblem({ ...a, privateKey: b.privateKey })).toMatch(/does not belong/);
     expect(keyPairProblem({ ...a, privateKey: 'secret' })).toMatch(/^the private key is not/);
@@ -176,7 +176,7 @@ describe('reading certificates', () => {
 });
 
 describe('key pair files', () => {
-  it('are generated once, with the key for the owner only', async () => {
+  it('are generated once, with a private key file', async () => {
     const first = await loadOrGenerateKeyPair(directory, 'server', { commonName: 'c1' });
     expect(await loadOrGenerateKeyPair(directory, 'server', { commonName: 'other' })).toEqual(
       first,
@@ -194,7 +194,7 @@ describe('key pair files', () => {
     [['WEB.CRT', 'WEB.KEY'], 'WEB.CRT, WEB.KEY is not read under this name'],
     [['web.pem', 'web-key.pem'], 'the files web.crt, web.key are missing'],
     [['web (1).crt', 'web.key.txt'], 'web (1).crt, web.key.txt is not read'],
-  ])('are not generated over what somebody has put there: %j', async (files, reason) => {
+  ])("are not generated over an operator's files: %j", async (files, reason) => {
     for (const file of files) await writeFile(path.join(directory, file), file);
     await expect(loadOrGenerateKeyPair(directory, 'web')).rejects.toMatchObject({
       code: 'INVALID_KEY_PAIR',
@@ -206,7 +206,7 @@ describe('key pair files', () => {
     }
   });
 
-  it('are not generated over links to what is not there yet', async () => {
+  it('are not generated over dangling links', async () => {
     for (const file of ['web.crt', 'web.key']) {
       await symlink('/nowhere/mounted', path.join(directory, file));
     }
@@ -216,13 +216,13 @@ describe('key pair files', () => {
     expect(await readlink(path.join(directory, 'web.key'))).toBe('/nowhere/mounted');
   });
 
-  it('are generated beside those of other names', async () => {
+  it('are generated alongside the files of other servers', async () => {
     const others = ['web2.key', 'web.example.crt', 'web.ca', 'site.pem'];
     for (const file of others) await writeFile(path.join(directory, file), '');
     expect(keyPairProblem(await loadOrGenerateKeyPair(directory, 'web'))).toBeUndefined();
   });
 
-  it('keep the old pair and refuse a pair that does not fit', async () => {
+  it('keep the old pair if the new key does not match its certificate', async () => {
     const first = await loadOrGenerateKeyPair(directory, 'cluster', { commonName: 'c1' });
     const other = await generateKeyPair();
     await expect(
@@ -231,7 +231,7 @@ describe('key pair files', () => {
     expect(await loadKeyPair(directory, 'cluster')).toEqual(first);
   });
 
-  it('finish a replacement that a crash interrupted after the key', async () => {
+  it('are completed after a crash that replaced only the key', async () => {
     await loadOrGenerateKeyPair(directory, 'cluster', { commonName: 'c1' });
     const next = { ...(await generateKeyPair()), ca: 'chain' };
     await writeFile(path.join(directory, '.cluster.pair'), JSON.stringify(next));
@@ -244,7 +244,7 @@ describe('key pair files', () => {
     ]);
   });
 
-  it('say which files do not fit together', async () => {
+  it('are named in the error if they do not match', async () => {
     await loadOrGenerateKeyPair(directory, 'server', { commonName: 'c1' });
     await writeFile(path.join(directory, 'server.key'), (await generateKeyPair()).privateKey);
     await expect(loadKeyPair(directory, 'server')).rejects.toThrow(

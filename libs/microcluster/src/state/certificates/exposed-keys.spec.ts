@@ -17,7 +17,7 @@ import { exposedKeys, recordReadableKeys, warnAboutReadableKeys } from './expose
 import { generateKeyPair } from './generate.js';
 import { loadKeyPair, writeKeyPair } from './key-pair-files.js';
 
-it('names each private key that others may read, and no other file', async () => {
+it('warns about each private key that other users can access, and about no other file', async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'keys-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await mkdir(path.join(root, 'certificates'));
@@ -34,7 +34,7 @@ it('names each private key that others may read, and no other file', async () =>
   ]);
 });
 
-it('leaves links to whoever renews what they lead to, and passes over those that lead nowhere', async () => {
+it('does not modify the target of a link, and skips dangling links', async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'keys-'));
   onTestFinished(() => rm(root, { recursive: true }));
   const certificates = path.join(root, 'certificates');
@@ -55,7 +55,7 @@ it('leaves links to whoever renews what they lead to, and passes over those that
 });
 
 it.skipIf(process.getuid?.() !== 0)(
-  'warns of a key in a file that is mounted read-only',
+  'warns about a key in a certificate file on a read-only mount',
   async () => {
     const root = await mkdtemp(path.join(tmpdir(), 'keys-'));
     const certificates = path.join(root, 'certificates');
@@ -79,7 +79,7 @@ it.skipIf(process.getuid?.() !== 0)(
   },
 );
 
-it('takes a key out of the file of its certificate, and leaves the only copy of another there', async () => {
+it("removes a duplicate key from a certificate file, but never a key's only copy", async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'keys-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await mkdir(path.join(root, 'certificates'));
@@ -110,7 +110,7 @@ it('takes a key out of the file of its certificate, and leaves the only copy of 
   });
 });
 
-it('leaves a key alone that was taken for an authority, says so, and sends it to nobody', async () => {
+it('warns about a key stored as the CA, keeps the file, and does not load it', async () => {
   const root = await mkdtemp(path.join(tmpdir(), 'keys-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await mkdir(path.join(root, 'certificates'));
@@ -123,7 +123,7 @@ it('leaves a key alone that was taken for an authority, says so, and sends it to
   expect(await loadKeyPair(root, 'cluster')).toEqual(own);
 });
 
-describe('a key that others could read', () => {
+describe('a key that other users could read', () => {
   const silent = { warn: () => undefined };
   let root: string;
   let file: string;
@@ -137,7 +137,7 @@ describe('a key that others could read', () => {
   });
   afterEach(() => rm(root, { recursive: true }));
 
-  it('is remembered after the file was closed, until there is a new one', async () => {
+  it('stays on record after its mode is fixed, until it is rotated', async () => {
     await chmod(file, 0o644);
     await recordReadableKeys(root, silent);
     await chmod(file, 0o600);
@@ -148,7 +148,7 @@ describe('a key that others could read', () => {
     expect(await exposedKeys(root)).toEqual([]);
   });
 
-  it('is remembered when it was in the file of its certificate', async () => {
+  it('is recorded if it was in the certificate file', async () => {
     const certificate = path.join(root, 'server.crt');
     await writeFile(
       certificate,
@@ -158,7 +158,7 @@ describe('a key that others could read', () => {
     expect(await exposedKeys(root)).toEqual([{ name: 'server', file: certificate }]);
   });
 
-  it('is remembered, whatever an editor has done to the blanks of both files', async () => {
+  it('is recorded even if an editor has indented both files', async () => {
     const certificate = path.join(root, 'server.crt');
     for (const one of [file, certificate]) {
       await writeFile(one, (await readFile(one, 'utf8')).replace(/^/gm, '  '));
@@ -168,14 +168,14 @@ describe('a key that others could read', () => {
     expect(await exposedKeys(root)).toEqual([{ name: 'server', file }]);
   });
 
-  it('is none where nobody else gets into the directory', async () => {
+  it('is not recorded if other users cannot enter the directory', async () => {
     await chmod(root, 0o700);
     await chmod(file, 0o644);
     await recordReadableKeys(root, silent);
     expect(await exposedKeys(root)).toEqual([]);
   });
 
-  it('is looked for in spite of a damaged memory', async () => {
+  it('is recorded even if the existing record is corrupt', async () => {
     await writeFile(path.join(root, 'exposed-keys.json'), '{');
     await chmod(file, 0o644);
     await recordReadableKeys(root, silent);

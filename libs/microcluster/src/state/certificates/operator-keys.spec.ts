@@ -1,4 +1,4 @@
-/** What becomes of an operator's key pairs when this machine becomes a member. */
+/** What happens to an operator's key pairs during a bootstrap or join. */
 import {
   mkdir,
   mkdtemp,
@@ -36,7 +36,7 @@ afterEach(() => rm(root, { recursive: true }));
 const at = (name: string) => path.join(root, name);
 const certificates = () => at('certificates');
 
-it('stays beside the one that a cluster has put in its place', async () => {
+it("archives an operator's key pair that the cluster has replaced", async () => {
   await writeKeyPair(certificates(), 'web', web);
   await backUpOperatorKeys(root);
   await writeKeyPair(certificates(), 'web', await generateKeyPair());
@@ -48,7 +48,7 @@ it('stays beside the one that a cluster has put in its place', async () => {
   expect(key).toBe(web.privateKey);
 });
 
-it('leaves nothing behind where it is still in force, nor does one that the daemon has made', async () => {
+it('leaves no copy of a pair that is still in use, or of a generated pair', async () => {
   await writeKeyPair(certificates(), 'web', web);
   await writeKeyPair(root, 'server', await generateKeyPair());
   await backUpOperatorKeys(root);
@@ -58,7 +58,7 @@ it('leaves nothing behind where it is still in force, nor does one that the daem
   expect(await readdir(root)).toEqual(['certificates', 'server.crt', 'server.key']);
 });
 
-it('is there again after a wipe, with what was a link, and is the identity that it was', async () => {
+it('restores the server key pair and links after a wipe', async () => {
   await writeKeyPair(root, 'server', web);
   await writeFile(at('issued.crt'), web.certificate);
   await symlink('../issued.crt', at('certificates/web.crt'));
@@ -73,7 +73,7 @@ it('is there again after a wipe, with what was a link, and is the identity that 
   expect(await finishOperatorKeyBackup(root, now)).toBeUndefined();
 });
 
-it('does not take the place of one that somebody has put there since', async () => {
+it('does not overwrite a pair that the operator has supplied since', async () => {
   await writeKeyPair(root, 'server', web);
   await backUpOperatorKeys(root);
   const subject = { organization: 'Operator', commonName: 'c1' };
@@ -85,7 +85,7 @@ it('does not take the place of one that somebody has put there since', async () 
   expect(await readFile(at('server.key'), 'utf8')).toBe(later.privateKey);
 });
 
-it('comes back with the SQL for the next start, unless that has run meanwhile', async () => {
+it('restores the SQL patch, unless it has already run', async () => {
   const put = () => writeFile(at('patch.global.sql'), 'DELETE FROM notes;');
   await put();
   await backUpOperatorKeys(root);

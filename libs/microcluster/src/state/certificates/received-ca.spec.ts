@@ -3,7 +3,7 @@ import { generateKeyPair } from './generate.js';
 import { certificateDer } from './inspect.js';
 import { parseReceivedCa } from './received-ca.js';
 
-it('reads an authority from PEM and from DER, and makes nothing of what Go has destroyed', async () => {
+it("parses a CA from PEM and DER, and drops one that Go's JSON encoding has corrupted", async () => {
   const { certificate } = await generateKeyPair({ commonName: 'authority' });
   const der = certificateDer(certificate);
   expect(parseReceivedCa(certificate)).toBe(certificate);

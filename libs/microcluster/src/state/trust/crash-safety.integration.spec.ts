@@ -10,8 +10,8 @@ import { TrustStore } from './trust-store.js';
 import { parseTrustFile, type TrustedMember } from './trusted-member.js';
 
 /**
- * The process dies before its 1st, 2nd, ... change of the file system; two replacements have this many.
- * Every third moment is enough here; 1 tries all of them.
+ * The child process is killed before its 1st, 2nd, ... file system change. Two replacements make this many changes. By
+ * default every third crash point is tested; set `TRUST_CRASH_STEP=1` to test all of them.
  */
 const CHANGES = 60;
 const STEP = Number(process.env['TRUST_CRASH_STEP'] ?? 3);
@@ -28,7 +28,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** Two memberships: half of the members have moved, one is new, one is gone. */
+/** Two member lists. In the second, half of the members have a new address, one is added and one is removed. */
 async function memberships(): Promise<[TrustedMember[], TrustedMember[]]> {
   const member = async (index: number): Promise<TrustedMember> => ({
     name: `c${index}`,
@@ -43,7 +43,7 @@ async function memberships(): Promise<[TrustedMember[], TrustedMember[]]> {
   return [before, after];
 }
 
-it('finds all members, old or new, whenever the process that replaces them is killed', async () => {
+it('has either all old or all new members, whenever the replacing process is killed', async () => {
   const [before, after] = await memberships();
   const program = await writeProgram(before, after);
   const first = await TrustStore.open(store);
@@ -55,7 +55,7 @@ it('finds all members, old or new, whenever the process that replaces them is ki
     await runUntilKilled(program, change);
     const files = await readdir(store);
     if (files.includes('.replace.json')) found.interrupted += 1;
-    // What a daemon that knows nothing of plans reads: never a broken file, never fewer members.
+    // A daemon that ignores the journal must never see a corrupt file or lose a member that is in both lists.
     const texts = await Promise.all(
       files
         .filter((file) => file.endsWith('.yaml'))
@@ -63,7 +63,7 @@ it('finds all members, old or new, whenever the process that replaces them is ki
     );
     const names = texts.map((text) => parseTrustFile(text).name);
     expect(names).toEqual(expect.arrayContaining(['c2', 'c3', 'c4', 'c5']));
-    // What we read: one membership as a whole.
+    // This implementation sees exactly one of the two lists.
     const opened = await TrustStore.open(store);
     const list = opened.list().map(({ name, address }) => `${name} ${address}`);
     await opened.close();
@@ -72,7 +72,7 @@ it('finds all members, old or new, whenever the process that replaces them is ki
     expect(list).toEqual(expected.map(({ name, address }) => `${name} ${address}`));
     found[outcome] += 1;
   }
-  // The moments that matter were among them.
+  // The crash points covered all three outcomes.
   expect(found).toEqual({
     before: expect.toSatisfy((times: number) => times > 0),
     after: expect.toSatisfy((times: number) => times > 0),
@@ -80,7 +80,7 @@ it('finds all members, old or new, whenever the process that replaces them is ki
   });
 });
 
-/** A program that replaces the members for ever and kills itself before a given change of the file system. */
+/** Writes a program that keeps replacing the members, and kills itself before a given file system change. */
 async function writeProgram(before: TrustedMember[], after: TrustedMember[]): Promise<string> {
   const program = path.join(directory, 'program.mjs');
   const lists = path.join(directory, 'lists.json');

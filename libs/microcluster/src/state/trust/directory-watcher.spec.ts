@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DirectoryWatcher } from './directory-watcher.js';
 
-it('goes on when another directory takes the place of the one that it watches', async () => {
+it('keeps watching after the directory is replaced', async () => {
   const root = await mkdtemp(join(tmpdir(), 'directory-watcher-'));
   const [watched, next] = [join(root, 'watched'), join(root, 'next')];
   await mkdir(watched);
@@ -17,7 +17,7 @@ it('goes on when another directory takes the place of the one that it watches', 
     (error) => problems.push(error),
   );
   try {
-    await rename(next, watched); // In one step, as the one that was there is empty.
+    await rename(next, watched); // Atomic, because the target is empty.
     await expect.poll(() => changes).toBeGreaterThan(0);
     const before = changes;
 

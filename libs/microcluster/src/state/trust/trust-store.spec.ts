@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 describe('TrustStore', () => {
-  it('keeps each member in a file as Go writes it', async () => {
+  it("stores each member in a file in Go's format", async () => {
     const opened = await openStore();
     await opened.add(member(0));
     const indented = member(0).certificate.trimEnd().replaceAll(/^/gm, '    ');
@@ -45,7 +45,7 @@ describe('TrustStore', () => {
     expect((await stat(fileOf('c1'))).mode & 0o777).toBe(0o644);
   });
 
-  it('finds members by name, by any spelling of the address and by fingerprint', async () => {
+  it('finds members by name, by address in any notation, and by fingerprint', async () => {
     const opened = await openStore();
     await opened.replace([member(0, '[FE80:0::1%eth0]:8443'), member(1)]);
     const first = opened.byName('c1');
@@ -57,13 +57,13 @@ describe('TrustStore', () => {
     expect(opened.byFingerprint('')).toBeUndefined();
   });
 
-  it('is found again after a restart', async () => {
+  it('persists across a restart', async () => {
     await (await openStore()).replace(members);
     await store?.close();
     expect((await openStore()).list()).toMatchObject(members);
   });
 
-  it('keeps members with names as long as a file may have, and refuses longer ones at once', async () => {
+  it('accepts the longest name that fits in a file name, and rejects a longer one', async () => {
     const label = 'a'.repeat(63);
     const longest = { ...member(1), name: `${label}.${label}.${label}.${'b'.repeat(58)}` };
     const tooLong = { ...longest, name: `${longest.name}b` };
@@ -80,7 +80,7 @@ describe('TrustStore', () => {
     expect(await readdir(directory)).toEqual([`${longest.name}.yaml`, 'c1.yaml']);
   });
 
-  it('refuses a second member of the same name', async () => {
+  it('rejects a duplicate member name', async () => {
     const opened = await openStore();
     await opened.add(member(0));
     await expect(opened.add({ ...member(1), name: 'c1' })).rejects.toThrow(
@@ -92,7 +92,7 @@ describe('TrustStore', () => {
     );
   });
 
-  it('adds over a file that was damaged', async () => {
+  it('overwrites a corrupt file when the member is added', async () => {
     const opened = await openStore();
     await writeFile(fileOf('c1'), 'name: c1\naddr');
     await opened.add(member(0));
@@ -103,14 +103,14 @@ describe('TrustStore', () => {
     ['../c1', 'is not a valid FQDN'],
     ['a/b', 'is not a valid FQDN'],
     ['', 'Name must be 1-255 characters long'],
-  ])('refuses the name %j', async (name, text) => {
+  ])('rejects the name %j', async (name, text) => {
     const opened = await openStore();
     await expect(opened.add({ ...member(0), name })).rejects.toThrow(text);
     await expect(opened.replace([{ ...member(0), name }])).rejects.toThrow(text);
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it('refuses a list that would lock members out, and stays as it was', async () => {
+  it('rejects a list that would lock members out, and stays unchanged', async () => {
     const opened = await openStore();
     await opened.replace(members);
     await expect(opened.replace([])).rejects.toThrow('Received empty remotes');
@@ -125,7 +125,7 @@ describe('TrustStore', () => {
     expect((await readdir(directory)).toSorted()).toEqual(['c1.yaml', 'c2.yaml', 'c3.yaml']);
   });
 
-  it('replaces everything and leaves files of others alone', async () => {
+  it('replaces all entries and keeps unrelated files', async () => {
     const opened = await openStore();
     await opened.replace(members);
     await writeFile(path.join(directory, 'README'), 'mine');
@@ -151,7 +151,7 @@ describe('TrustStore', () => {
     expect((await stat(directory, { bigint: true })).mtimeNs).toBe(directoryBefore.mtimeNs);
   });
 
-  it('repairs a damaged file when it is replaced by the same members', async () => {
+  it('repairs a corrupt file when the members are replaced with the same list', async () => {
     const opened = await openStore();
     await opened.replace(members);
     await writeFile(fileOf('c2'), 'name');
@@ -168,7 +168,7 @@ describe('TrustStore', () => {
     expect(await readdir(directory)).toEqual(['c1.yaml']);
   });
 
-  it('serialises concurrent changes', async () => {
+  it('serializes concurrent changes', async () => {
     const opened = await openStore();
     await opened.replace(members);
     await Promise.all([
@@ -181,7 +181,7 @@ describe('TrustStore', () => {
     expect((await readdir(directory)).toSorted()).toEqual(['c1.yaml', 'c2.yaml', 'c3.yaml']);
   });
 
-  it('follows files that are edited by hand', async () => {
+  it('picks up manual edits', async () => {
     const opened = await openStore();
     await opened.replace(members);
     const changes: string[][] = [];
@@ -195,10 +195,10 @@ describe('TrustStore', () => {
     await expect.poll(() => namesIn(opened)).toContain('c2');
   });
 
-  it('keeps the last good entry of a damaged file, and says so once', async () => {
+  it('keeps the last valid entry of a corrupt file, and warns once', async () => {
     const opened = await openStore();
     await opened.replace(members);
-    // Put there in one step, or the watch may find the file empty, which is another fault.
+    // Replace the file atomically, or the watcher may see it empty and log a second error.
     await writeFile(path.join(directory, 'c2.half'), 'name: c2\naddress: 10.0');
     await rename(path.join(directory, 'c2.half'), fileOf('c2'));
     await opened.reload();
@@ -215,7 +215,7 @@ describe('TrustStore', () => {
     ]);
   });
 
-  it('loads the rest of a directory in which files are damaged or foreign', async () => {
+  it('loads the valid files from a directory that also has corrupt and unrelated ones', async () => {
     await writeFile(fileOf('c1'), formatTrustFile(member(0)));
     await writeFile(fileOf('c2'), formatTrustFile(member(1)).slice(0, 60));
     await writeFile(fileOf('c3'), '');
@@ -229,7 +229,7 @@ describe('TrustStore', () => {
   it('is not emptied by an empty directory, except after a wipe', async () => {
     const opened = await openStore();
     await opened.replace(members);
-    // In one go: between two of them the watcher might honestly see a member removed.
+    // Delete synchronously, or the watcher could correctly see a single member removed.
     for (const entry of members) rmSync(fileOf(entry.name));
     await opened.reload();
     expect(namesIn(opened)).toEqual(['c1', 'c2', 'c3']);
@@ -237,7 +237,7 @@ describe('TrustStore', () => {
     expect(namesIn(opened)).toEqual([]);
   });
 
-  it('takes the file named after its member when two files claim a name', async () => {
+  it('prefers the file named after the member if several files declare the same name', async () => {
     await writeFile(fileOf('a'), formatTrustFile(member(0, '10.0.0.7:1')));
     await writeFile(fileOf('c1'), formatTrustFile(member(0)));
     await writeFile(fileOf('z'), formatTrustFile(member(0, '10.0.0.8:1')));
@@ -253,10 +253,10 @@ describe('TrustStore', () => {
     expect((await readdir(directory)).toSorted()).toEqual(['c2.yaml', 'c4.yaml']);
   });
 
-  it('never goes back to a replacement that failed half-way', async () => {
+  it('never resumes a failed replacement after a later one', async () => {
     const opened = await openStore();
     await opened.replace(members);
-    // A directory stands where a file must go, so that the replacement fails after its plan was written.
+    // A directory at a file's path makes the replacement fail after its journal is written.
     await mkdir(fileOf('c4'));
     await expect(opened.replace([member(0), member(3)])).rejects.toThrow('EISDIR');
     await rm(fileOf('c4'), { recursive: true });
@@ -266,7 +266,7 @@ describe('TrustStore', () => {
     expect((await readdir(directory)).toSorted()).toEqual(['c1.yaml', 'c2.yaml', 'c3.yaml']);
   });
 
-  it('ignores a plan that nobody wrote', async () => {
+  it('discards a corrupt journal', async () => {
     await (await openStore()).replace(members);
     await store?.close();
     await writeFile(path.join(directory, '.replace.json'), '[]x');
@@ -274,7 +274,7 @@ describe('TrustStore', () => {
     expect(warn).toHaveBeenCalledWith(expect.objectContaining({ event: 'trust-plan-unreadable' }));
   });
 
-  it('still answers after a listener has thrown', async () => {
+  it('keeps working after a listener throws', async () => {
     const opened = await openStore();
     opened.onChange(() => {
       throw new Error('listener');
@@ -284,7 +284,7 @@ describe('TrustStore', () => {
     expect(namesIn(opened)).toEqual(['c1']);
   });
 
-  it('refuses changes once closed', async () => {
+  it('rejects changes after it is closed', async () => {
     const opened = await openStore();
     await opened.add(member(0));
     await opened.close();

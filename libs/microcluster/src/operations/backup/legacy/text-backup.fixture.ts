@@ -1,4 +1,4 @@
-/** Test support: writes backups of the first version, which releases before made. */
+/** Test support: writes version 1 backups, as earlier releases did. */
 import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
@@ -19,7 +19,7 @@ export function textBackup(header: TextHeader, lines: readonly BackupLine[]): Bu
   return gzipSync(`${text}${JSON.stringify({ kind: 'end', sha256 })}\n`);
 }
 
-/** Writes what is in the database, and `more`. */
+/** Writes the database's contents, followed by the lines in `more`. */
 export async function writeTextBackup(
   file: string,
   engine: SqlEngine,
