@@ -2,9 +2,9 @@
 import ts from 'typescript';
 import { constantOf, exportsOf, parse } from './source.mjs';
 
-export const FRAMEWORK = 'libs/microcluster/src/errors/catalogue.ts';
+export const FRAMEWORK = 'libs/microcluster/src/errors/catalog.ts';
 export const PROBLEMS = 'libs/microcluster/src/errors/problems.ts';
-export const DATABASE = 'libs/dqlite/src/errors/catalogue.ts';
+export const DATABASE = 'libs/dqlite/src/errors/catalog.ts';
 
 /** Returns the entries of each catalog in source order. */
 export async function loadCatalogs(root) {

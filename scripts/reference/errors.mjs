@@ -2,7 +2,7 @@
 import { DATABASE, FRAMEWORK, loadCatalogs, PROBLEMS } from './catalogs.mjs';
 import { cell, codeCell, table } from './source.mjs';
 
-/** The response and the log entry for an uncaught error, as `libs/microcluster/src/errors/escaped-error.ts` decides. */
+/** The response and the log entry for an uncaught error, as `libs/microcluster/src/errors/uncaught-error.ts` decides. */
 const UNCAUGHT = [
   ['An `HttpException`', 'its status and message', 'nothing'],
   [

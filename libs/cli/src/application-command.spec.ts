@@ -20,10 +20,10 @@ const greet: ApplicationCommand = {
 const notes: CommandLineOptions = { name: 'notesctl', version: '7.8.9', commands: [greet] };
 
 async function notesctl(argv: readonly string[], ...replies: readonly Reply[]) {
-  const { stateDir, asked } = await fakeDaemon(...replies);
+  const { stateDir, requests } = await fakeDaemon(...replies);
   const terminal = recordingTerminal();
   const code = await run(argv, { STATE_DIR: stateDir }, terminal, undefined, notes);
-  return { code, ...terminal.printed, asked };
+  return { code, ...terminal.printed, requests };
 }
 
 describe('an application that provides the CLI', () => {
@@ -63,9 +63,9 @@ describe('an application that provides the CLI', () => {
 
   it('adds a command that receives its arguments and options', async () => {
     const argv = ['greet', 'Ada', '--dry-run', '-l', 'en', '-t', '5s'];
-    const { code, out, asked } = await notesctl(argv, { metadata: 'hello' });
+    const { code, out, requests } = await notesctl(argv, { metadata: 'hello' });
     expect(code).toBe(3);
-    expect(asked).toEqual([['POST', '/1.0/greetings', { name: 'Ada' }]]);
+    expect(requests).toEqual([['POST', '/1.0/greetings', { name: 'Ada' }]]);
     expect(JSON.parse(out)).toEqual({
       args: ['Ada'],
       options: { dryRun: true, language: 'en' },

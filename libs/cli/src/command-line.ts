@@ -4,7 +4,7 @@ import { parseTimeLimit } from './duration.js';
 import { describeError } from './errors.js';
 
 /** The longest delay of a Node timer, in milliseconds. A timer with a longer delay fires immediately. */
-const LONGEST_LIMIT_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Adds a command that has an action and a `--timeout` option. */
 export function leaf(
@@ -16,7 +16,7 @@ export function leaf(
   const command = parent.command(usage).description(description);
   const limit = new Option('-t, --timeout <time>', 'time limit: seconds, or like 1m30s; 0 is none')
     .default(parseTimeLimit(timeout), timeout)
-    .argParser(timeLimit);
+    .argParser(parseTimeoutOption);
   return strict(command).addOption(limit);
 }
 
@@ -46,19 +46,19 @@ export function commaList(text: string, before: readonly string[]): string[] {
 }
 
 /** Whether `--timeout` was given on the command line. */
-export function isLimitGiven(command: Command): boolean {
+export function isTimeoutGiven(command: Command): boolean {
   return command.getOptionValueSource('timeout') === 'cli';
 }
 
-function timeLimit(text: string): number {
-  const limit = parseLimit(text);
-  if (limit <= LONGEST_LIMIT_MS) return limit;
+function parseTimeoutOption(text: string): number {
+  const limit = parseOrUsageError(text);
+  if (limit <= MAX_TIMEOUT_MS) return limit;
   throw new InvalidArgumentError(
     `Invalid duration "${text}": the longest limit is 596h31m; 0 is none`,
   );
 }
 
-function parseLimit(text: string): number {
+function parseOrUsageError(text: string): number {
   try {
     return parseTimeLimit(text);
   } catch (error) {

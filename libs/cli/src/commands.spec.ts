@@ -17,23 +17,23 @@ async function microctl(
   input = '',
   answers?: readonly string[],
 ) {
-  const { stateDir, asked } = await fakeDaemon(...replies);
+  const { stateDir, requests } = await fakeDaemon(...replies);
   const terminal = recordingTerminal({ input, ...(answers && { answers }) });
   const code = await run(['--state-dir', stateDir, ...argv], {}, terminal);
   const { printed, questions, secrets } = terminal;
-  return { code, ...printed, asked, questions, secrets };
+  return { code, ...printed, requests, questions, secrets };
 }
 
 const nothing: Reply = { metadata: {} };
 
 describe('init', () => {
   it('bootstraps and passes --config to the hooks', async () => {
-    const { code, out, asked } = await microctl(
+    const { code, out, requests } = await microctl(
       [nothing],
       ['init', 'c1', '127.0.0.1:9001', '--bootstrap', '--config', 'a=1, b=x=y', '--config', 'c='],
     );
     expect({ code, out }).toEqual({ code: 0, out: '' });
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       [
         'POST',
         '/core/control',
@@ -51,8 +51,8 @@ describe('init', () => {
   const join = ['init', 'c2', '[::1]:9002'];
 
   it('joins with a token from standard input', async () => {
-    const { asked, err } = await microctl([nothing], [...join, '--token', '-'], 'abc\n');
-    expect(asked[0]?.[2]).toMatchObject({ bootstrap: false, join_token: 'abc\n', name: 'c2' });
+    const { requests, err } = await microctl([nothing], [...join, '--token', '-'], 'abc\n');
+    expect(requests[0]?.[2]).toMatchObject({ bootstrap: false, join_token: 'abc\n', name: 'c2' });
     expect(err).toBe('');
   });
 
@@ -67,8 +67,8 @@ describe('init', () => {
     expect(empty.err).toBe(`Error: The file ${file} is empty\n`);
     // PowerShell writes redirected output as UTF-16.
     await writeFile(file, Buffer.from('\ufeffabc', 'utf16le'));
-    const { asked, err } = await microctl([nothing], [...join, '--token-file', file]);
-    expect(asked[0]?.[2]).toMatchObject({ join_token: 'abc' });
+    const { requests, err } = await microctl([nothing], [...join, '--token-file', file]);
+    expect(requests[0]?.[2]).toMatchObject({ join_token: 'abc' });
     expect(err).toBe('');
     await chmod(directory, 0o755);
     const open = await microctl([nothing], [...join, '--token-file', file]);
@@ -87,9 +87,9 @@ describe('init', () => {
     onTestFinished(() => rm(directory, { recursive: true }));
     const file = path.join(directory, 'monday.mcb');
     await writeFile(file, 'precious');
-    const { asked, code, err } = await microctl([], ['backup', file], '', ['no']);
-    expect({ asked, code, err }).toEqual({
-      asked: [],
+    const { requests, code, err } = await microctl([], ['backup', file], '', ['no']);
+    expect({ requests, code, err }).toEqual({
+      requests: [],
       code: 1,
       err: 'Error: Aborted; nothing was changed\n',
     });
@@ -98,15 +98,15 @@ describe('init', () => {
   it.each([[[]], [['--token', '-']]])(
     'prompts for the token without echoing it, given %j',
     async (options) => {
-      const { asked, secrets } = await microctl([nothing], [...join, ...options], '', ['abc']);
+      const { requests, secrets } = await microctl([nothing], [...join, ...options], '', ['abc']);
       expect(secrets).toEqual(['Join token for c2 (it is not shown): ']);
-      expect(asked[0]?.[2]).toMatchObject({ join_token: 'abc' });
+      expect(requests[0]?.[2]).toMatchObject({ join_token: 'abc' });
     },
   );
 
   it('warns about a token on the command line, and joins with it', async () => {
-    const { asked, code, err } = await microctl([nothing], [...join, '--token', 'abc']);
-    expect(asked[0]?.[2]).toMatchObject({ join_token: 'abc' });
+    const { requests, code, err } = await microctl([nothing], [...join, '--token', 'abc']);
+    expect(requests[0]?.[2]).toMatchObject({ join_token: 'abc' });
     expect(code).toBe(0);
     expect(err).toMatch(/^Warning: every user of this machine can read a token in a command line/);
   });
@@ -117,13 +117,13 @@ describe('init', () => {
     [['--token', '-', '--token-file', 'x'], 'Give either --token or --token-file'],
     [['--token', '-'], 'There is no token on standard input'],
   ])('sends no request with %j', async (options, message) => {
-    const { asked, code, err } = await microctl([], [...join, ...options]);
-    expect({ asked, code, err }).toEqual({ asked: [], code: 1, err: `Error: ${message}\n` });
+    const { requests, code, err } = await microctl([], [...join, ...options]);
+    expect({ requests, code, err }).toEqual({ requests: [], code: 1, err: `Error: ${message}\n` });
   });
 
   it("prints the daemon's error message unchanged", async () => {
-    const refusal = { status: 500, error: 'Unable to initialize cluster: Database is online' };
-    const result = await microctl([refusal], ['init', 'c1', '127.0.0.1:9001', '--bootstrap']);
+    const rejection = { status: 500, error: 'Unable to initialize cluster: Database is online' };
+    const result = await microctl([rejection], ['init', 'c1', '127.0.0.1:9001', '--bootstrap']);
     expect(result).toMatchObject({
       code: 1,
       out: '',
@@ -147,8 +147,8 @@ describe('cluster', () => {
   };
 
   it('list prints a table', async () => {
-    const { out, asked } = await microctl([{ metadata: [member] }], ['cluster', 'list']);
-    expect(asked).toEqual([['GET', '/core/1.0/cluster', undefined]]);
+    const { out, requests } = await microctl([{ metadata: [member] }], ['cluster', 'list']);
+    expect(requests).toEqual([['GET', '/core/1.0/cluster', undefined]]);
     expect(out).toBe(
       [
         '+------+----------------+-------+-------------+--------+',
@@ -196,8 +196,8 @@ describe('cluster', () => {
 
   it('remove names the member and passes --force on', async () => {
     const argv = ['cluster', 'remove', 'c3', '--force'];
-    const { asked } = await microctl([server('c1'), nothing], argv);
-    expect(asked.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3?force=1', undefined]);
+    const { requests } = await microctl([server('c1'), nothing], argv);
+    expect(requests.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3?force=1', undefined]);
   });
 
   it('remove succeeds and warns about each skipped step', async () => {
@@ -233,14 +233,14 @@ describe('cluster', () => {
       questions: ['Remove c3 from the cluster? (yes/no): '],
       err: expect.stringContaining('Error: Aborted; nothing was changed\n'),
     });
-    expect(refused.asked.filter(([method]) => method === 'DELETE')).toEqual([]);
+    expect(refused.requests.filter(([method]) => method === 'DELETE')).toEqual([]);
     const agreed = await microctl(
       [none, none, server('c1'), nothing],
       ['cluster', 'remove', 'c3'],
       '',
       ['yes'],
     );
-    expect(agreed.asked.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3', undefined]);
+    expect(agreed.requests.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3', undefined]);
     const told = await microctl(
       [server('c1'), nothing],
       ['cluster', 'remove', 'c3', '--yes'],
@@ -252,8 +252,8 @@ describe('cluster', () => {
 
   it('remove passes the address of a member that exists only in the Raft configuration', async () => {
     const argv = ['cluster', 'remove', 'c3', '--address', '[::1]:1'];
-    const { asked } = await microctl([server('c1'), nothing], argv);
-    expect(asked.at(-1)).toEqual([
+    const { requests } = await microctl([server('c1'), nothing], argv);
+    expect(requests.at(-1)).toEqual([
       'DELETE',
       '/core/1.0/cluster/c3?address=%5B%3A%3A1%5D%3A1',
       undefined,
@@ -272,8 +272,8 @@ describe('the describe command', () => {
 
   it('prints the identity and the configuration of the member', async () => {
     const replies = [{ metadata: info }, { metadata: config }];
-    const { out, asked } = await microctl(replies, ['describe']);
-    expect(asked.map(([, path]) => path)).toEqual([
+    const { out, requests } = await microctl(replies, ['describe']);
+    expect(requests.map(([, path]) => path)).toEqual([
       '/core/1.0',
       '/core/1.0/daemon/config?in-force=true',
     ]);
@@ -299,20 +299,20 @@ describe('the describe command', () => {
 
 describe('tokens', () => {
   it('add prints a token that is valid for three hours', async () => {
-    const { out, asked } = await microctl([{ metadata: 'dG9rZW4=' }], ['tokens', 'add', 'c2']);
+    const { out, requests } = await microctl([{ metadata: 'dG9rZW4=' }], ['tokens', 'add', 'c2']);
     expect(out).toBe('dG9rZW4=\n');
-    expect(asked[0]?.[2]).toEqual({ name: 'c2', expire_after: 10_800_000_000_000 });
+    expect(requests[0]?.[2]).toEqual({ name: 'c2', expire_after: 10_800_000_000_000 });
   });
 
   it('add requests a token for any name only with --any-name', async () => {
     const argv = ['tokens', 'add', 'x', '-e', '0', '--any-name'];
-    const { asked } = await microctl([{ metadata: 'dG9r' }], argv);
-    expect(asked[0]?.[2]).toEqual({ name: 'x', expire_after: 0, any_name: true });
+    const { requests } = await microctl([{ metadata: 'dG9r' }], argv);
+    expect(requests[0]?.[2]).toEqual({ name: 'x', expire_after: 0, any_name: true });
   });
 
   it('add rejects a negative lifetime', async () => {
     const result = await microctl([], ['tokens', 'add', 'c2', '--expire-after=-5m']);
-    expect(result).toMatchObject({ code: 1, out: '', asked: [] });
+    expect(result).toMatchObject({ code: 1, out: '', requests: [] });
     expect(result.err).toContain('"-5m" is over already; 0 is for ever');
   });
 
@@ -328,8 +328,8 @@ describe('tokens', () => {
   });
 
   it('revoke names the token', async () => {
-    const { asked } = await microctl([nothing], ['tokens', 'revoke', 'c2']);
-    expect(asked).toEqual([['DELETE', '/core/1.0/tokens/c2', undefined]]);
+    const { requests } = await microctl([nothing], ['tokens', 'revoke', 'c2']);
+    expect(requests).toEqual([['DELETE', '/core/1.0/tokens/c2', undefined]]);
   });
 });
 
@@ -338,8 +338,8 @@ describe('certificates', () => {
     [[], 'POST', '/core/control/certificate', 'this member'],
     [['--cluster'], 'PUT', '/core/1.0/cluster/certificates/cluster?generate=1', 'the cluster'],
   ])('renew %j lets the daemon generate the certificate', async (options, method, route, owner) => {
-    const { asked, out } = await microctl([nothing], ['certificates', 'renew', ...options]);
-    expect(asked).toEqual([[method, route, undefined]]);
+    const { requests, out } = await microctl([nothing], ['certificates', 'renew', ...options]);
+    expect(requests).toEqual([[method, route, undefined]]);
     expect(out).toBe(`Replaced the certificate of ${owner}.\n`);
   });
 
@@ -352,9 +352,9 @@ describe('certificates', () => {
   });
 
   it('renew requires a key with the certificate', async () => {
-    const { asked, err } = await microctl([], ['certificates', 'renew', 'x.crt', '--cluster']);
-    expect({ asked, err }).toEqual({
-      asked: [],
+    const { requests, err } = await microctl([], ['certificates', 'renew', 'x.crt', '--cluster']);
+    expect({ requests, err }).toEqual({
+      requests: [],
       err: 'Error: Give the key of the certificate as well\n',
     });
   });
@@ -373,12 +373,12 @@ describe('sql', () => {
   const exec = { type: 'exec', columns: null, rows: null, rows_affected: 3 };
 
   it('reads .schema from standard input, and rejects other dot commands', async () => {
-    const { out, asked } = await microctl(
+    const { out, requests } = await microctl(
       [{ metadata: { text: 'x' } }],
       ['sql', '-'],
       '.schema\r\n',
     );
-    expect([out, asked[0]?.[1]]).toEqual(['x', '/core/internal/sql?schema=1']);
+    expect([out, requests[0]?.[1]]).toEqual(['x', '/core/internal/sql?schema=1']);
     const { code, err } = await microctl([], ['sql', '.tables']);
     expect([code, err]).toEqual([
       1,
@@ -387,11 +387,11 @@ describe('sql', () => {
   });
 
   it('prints rows as a table', async () => {
-    const { out, asked } = await microctl(
+    const { out, requests } = await microctl(
       [{ metadata: { Results: [select] } }],
       ['sql', 'select 1'],
     );
-    expect(asked[0]?.[2]).toEqual({ query: 'select 1' });
+    expect(requests[0]?.[2]).toEqual({ query: 'select 1' });
     expect(out).toBe(
       [
         '+----+-------+',
@@ -418,32 +418,32 @@ describe('sql', () => {
   });
 
   it('reads the query from standard input', async () => {
-    const { asked } = await microctl(
+    const { requests } = await microctl(
       [{ metadata: { Results: [exec] } }],
       ['sql', '-'],
       'delete from x',
     );
-    expect(asked[0]?.[2]).toEqual({ query: 'delete from x' });
+    expect(requests[0]?.[2]).toEqual({ query: 'delete from x' });
   });
 
   it.each([
     ['.dump', '/core/internal/sql?schema=0'],
     ['.schema', '/core/internal/sql?schema=1'],
   ])('%s prints the text of %s', async (query, path) => {
-    const { out, asked } = await microctl(
+    const { out, requests } = await microctl(
       [{ metadata: { text: 'BEGIN;\nCOMMIT;\n' } }],
       ['sql', query],
     );
-    expect(asked).toEqual([['GET', path, undefined]]);
+    expect(requests).toEqual([['GET', path, undefined]]);
     expect(out).toBe('BEGIN;\nCOMMIT;\n');
   });
 
   it('sends a large script in one request to a daemon that has no imports', async () => {
     const script = `DELETE FROM x -- ${'é'.repeat(3 * 1024 * 1024)}`;
     const replies = [{ status: 404, error: 'not found' }, { metadata: { Results: [exec] } }];
-    const { out, asked } = await microctl(replies, ['sql', '--transaction', '-'], script);
+    const { out, requests } = await microctl(replies, ['sql', '--transaction', '-'], script);
     expect(out).toBe('Rows affected: 3\n');
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       ['GET', '/core/control/imports', undefined],
       ['POST', '/core/internal/sql?transaction=1', { query: script }],
     ]);
@@ -459,8 +459,8 @@ describe('sql', () => {
   it("rejects a dump that contains the cluster's members and tokens", async () => {
     const text =
       'BEGIN;\nCREATE TABLE IF NOT EXISTS "core_cluster_members" (\n  id INTEGER\n);\nCOMMIT;\n';
-    const { code, err, asked } = await microctl([], ['sql', '-'], text);
-    expect({ code, asked }).toEqual({ code: 1, asked: [] });
+    const { code, err, requests } = await microctl([], ['sql', '-'], text);
+    expect({ code, requests }).toEqual({ code: 1, requests: [] });
     expect(err).toContain('the dump of a whole cluster');
   });
 });
@@ -479,11 +479,11 @@ describe('an interrupted command', () => {
   });
 
   it('warns that the daemon may still complete a change', async () => {
-    const { stateDir, asked } = await fakeDaemon({ beginning: '{' });
+    const { stateDir, requests } = await fakeDaemon({ beginning: '{' });
     const terminal = recordingTerminal();
     const interrupt = new AbortController();
     const over = run(['--state-dir', stateDir, 'shutdown'], {}, terminal, interrupt.signal);
-    await vi.waitFor(() => expect(asked).toHaveLength(1), 10_000);
+    await vi.waitFor(() => expect(requests).toHaveLength(1), 10_000);
     interrupt.abort();
     expect(await over).toBe(130);
     expect(terminal.printed.err).toBe(
@@ -496,9 +496,9 @@ describe('waitready', () => {
   const notYet: Reply = { status: 503, error: 'Daemon is not ready yet' };
 
   it('polls until the daemon is ready', async () => {
-    const { code, asked } = await microctl([notYet, nothing], ['waitready']);
+    const { code, requests } = await microctl([notYet, nothing], ['waitready']);
     expect(code).toBe(0);
-    expect(asked).toHaveLength(2);
+    expect(requests).toHaveLength(2);
   });
 
   it('times out with the last error', async () => {
@@ -514,9 +514,9 @@ describe('waitready', () => {
 });
 
 it('shutdown sends a shutdown request', async () => {
-  const { code, out, asked } = await microctl([nothing], ['shutdown']);
+  const { code, out, requests } = await microctl([nothing], ['shutdown']);
   expect({ code, out }).toEqual({ code: 0, out: '' });
-  expect(asked).toEqual([['POST', '/core/control/shutdown', undefined]]);
+  expect(requests).toEqual([['POST', '/core/control/shutdown', undefined]]);
 });
 
 it('shows requests with --verbose', async () => {
@@ -546,9 +546,9 @@ describe('events', () => {
   ];
 
   it('prints one line per event until the daemon closes the stream', async () => {
-    const { code, out, asked } = await microctl([{ events: all }], ['events']);
+    const { code, out, requests } = await microctl([{ events: all }], ['events']);
     expect(code).toBe(0);
-    expect(asked).toEqual([['GET', '/core/1.0/events', undefined]]);
+    expect(requests).toEqual([['GET', '/core/1.0/events', undefined]]);
     const at = '2026-01-02T03:04:05Z  ';
     expect(out).toBe(
       [
@@ -578,11 +578,11 @@ describe('events', () => {
   });
 
   it('rejects an unknown format before sending a request', async () => {
-    const { code, err, asked } = await microctl([], ['events', '-f', 'yaml']);
-    expect({ code, err, asked }).toEqual({
+    const { code, err, requests } = await microctl([], ['events', '-f', 'yaml']);
+    expect({ code, err, requests }).toEqual({
       code: 1,
       err: 'Error: Invalid format "yaml"\n',
-      asked: [],
+      requests: [],
     });
   });
 
@@ -601,12 +601,12 @@ describe('events', () => {
         },
       ],
     });
-    const { code, out, asked } = await microctl(
+    const { code, out, requests } = await microctl(
       [{ events: all.slice(1, 3) }, list('spare'), list('voter')],
       ['cluster', 'list', '--watch', '-f', 'csv'],
     );
     expect(code).toBe(0);
-    expect(asked.map(([, path]) => path)).toEqual([
+    expect(requests.map(([, path]) => path)).toEqual([
       '/core/1.0/events',
       '/core/1.0/cluster',
       '/core/1.0/cluster',

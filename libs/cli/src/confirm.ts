@@ -9,9 +9,9 @@ import type { Settings } from './settings.js';
 export async function confirm(
   { terminal, signal }: Settings,
   question: string,
-  isAgreed: boolean,
+  isConfirmed: boolean,
 ): Promise<void> {
-  if (isAgreed || !terminal.isInteractive) return;
+  if (isConfirmed || !terminal.isInteractive) return;
   const answer = await terminal.ask(`${question} (yes/no): `, signal);
   if (answer.trim().toLowerCase() !== 'yes') throw new Error('Aborted; nothing was changed');
 }

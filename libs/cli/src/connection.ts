@@ -8,8 +8,8 @@ import type {
 } from '@microcluster/nest/client';
 import type { ZodType } from 'zod';
 import { assertAddress } from './address.js';
-import { CommandLimitError } from './command-limit.js';
-import { UnfinishedError } from './errors.js';
+import { CommandTimeoutError } from './command-timeout.js';
+import { InterruptedError } from './errors.js';
 import type { Settings } from './settings.js';
 
 const UNKNOWN = 'The request may or may not have taken effect (OUTCOME_UNKNOWN)';
@@ -64,15 +64,15 @@ export async function withDaemon<T>(
         try {
           return await client.request(method, path, { ...options, timeoutMs, signal, onHeaders });
         } catch (error) {
-          if (signal.reason instanceof CommandLimitError) {
-            const asked = address ?? `the control socket ${app.socketPath}`;
-            const what = `${asked} did not answer ${method} ${path}`;
+          if (signal.reason instanceof CommandTimeoutError) {
+            const target = address ?? `the control socket ${app.socketPath}`;
+            const what = `${target} did not answer ${method} ${path}`;
             const isUnknown = isClientError(error) && error.reason === 'OUTCOME_UNKNOWN';
-            throw new CommandLimitError(isUnknown ? `${UNKNOWN}: ${what}` : what, timeoutMs, {
+            throw new CommandTimeoutError(isUnknown ? `${UNKNOWN}: ${what}` : what, timeoutMs, {
               cause: error,
             });
           }
-          if (isSent && signal.aborted && method !== 'GET') throw new UnfinishedError(error);
+          if (isSent && signal.aborted && method !== 'GET') throw new InterruptedError(error);
           if (!isClientError(error)) throw error;
           throw withHint(error);
         }
@@ -108,8 +108,8 @@ function withHint(error: MicroclusterClientError): Error {
  *
  * @param what names the request in the error message
  */
-export function parseAnswer<T>(schema: ZodType<T>, what: string, answer: unknown): T {
-  const result = schema.safeParse(answer);
+export function parseAnswer<T>(schema: ZodType<T>, what: string, response: unknown): T {
+  const result = schema.safeParse(response);
   if (result.success) return result.data;
   const issue = result.error.issues[0];
   const where = issue ? ` at "${issue.path.join('.')}": ${issue.message}` : '';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
 /** A recorded request: method, path with query, and body. */
-export type Asked = readonly [string, string, unknown];
+export type RecordedRequest = readonly [string, string, unknown];
 
 /** The payload of a response, or the status and message of an error. */
 export type Reply =
@@ -25,16 +25,16 @@ export type Reply =
  */
 export async function fakeDaemon(
   ...replies: readonly Reply[]
-): Promise<{ stateDir: string; asked: Asked[] }> {
+): Promise<{ stateDir: string; requests: RecordedRequest[] }> {
   const stateDir = await mkdtemp(join(tmpdir(), 'microctl-'));
-  const asked: Asked[] = [];
+  const requests: RecordedRequest[] = [];
   const left = [...replies];
   const server = createServer(async (request, response) => {
     const chunks: Buffer[] = [];
     for await (const chunk of request) chunks.push(Buffer.from(chunk));
     const text = Buffer.concat(chunks).toString('utf8');
     const body: unknown = text === '' ? undefined : JSON.parse(text);
-    asked.push([request.method ?? '', request.url ?? '', body]);
+    requests.push([request.method ?? '', request.url ?? '', body]);
     const reply = left.shift() ?? { status: 500, error: 'asked too often' };
     if ('events' in reply) {
       response.writeHead(200, { 'content-type': 'text/event-stream' });
@@ -71,5 +71,5 @@ export async function fakeDaemon(
     server.close();
     await rm(stateDir, { recursive: true, force: true });
   });
-  return { stateDir, asked };
+  return { stateDir, requests };
 }

@@ -1,8 +1,8 @@
 /** Error helpers of the CLI. */
 
 /** The user pressed Ctrl-C while the daemon was changing something. */
-export class UnfinishedError extends Error {
-  override readonly name = 'UnfinishedError';
+export class InterruptedError extends Error {
+  override readonly name = 'InterruptedError';
 
   constructor(cause: unknown) {
     super('the daemon may do all the same what it had begun, so look before you repeat it', {

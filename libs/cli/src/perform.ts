@@ -1,7 +1,7 @@
 /** Runs a command's action with its timeout, and records the exit code. */
 import type { Command } from 'commander';
-import { CommandLimit } from './command-limit.js';
-import { isLimitGiven } from './command-line.js';
+import { CommandTimeout } from './command-timeout.js';
+import { isTimeoutGiven } from './command-line.js';
 import type { Settings } from './settings.js';
 import type { Terminal } from './terminal.js';
 
@@ -16,12 +16,12 @@ export interface GlobalOptions {
  * What an expired timeout means: `fail` is an error, `end` is the normal end of a stream, and with `own` the command
  * enforces the timeout itself.
  */
-type AtLimit = 'fail' | 'end' | 'own';
+type OnTimeout = 'fail' | 'end' | 'own';
 
 export type Perform = (
   command: Command,
   work: (settings: Settings) => Promise<number | void>,
-  atLimit?: AtLimit,
+  onTimeout?: OnTimeout,
 ) => Promise<void>;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -39,20 +39,24 @@ export class CommandRun {
    * An explicit `--timeout` applies to the whole command. The default applies only to each request, because it would
    * otherwise abort commands that legitimately send many slow requests.
    */
-  readonly perform: Perform = async (command, work, atLimit = 'fail') => {
+  readonly perform: Perform = async (command, work, onTimeout = 'fail') => {
     const { signal, terminal } = this;
     const settings = await this.settings(command);
-    const isLimited = atLimit !== 'own' && isLimitGiven(command);
-    const limit = new CommandLimit(isLimited ? settings.timeoutMs : 0);
-    const both = AbortSignal.any([signal, limit.signal]);
+    const hasTimeout = onTimeout !== 'own' && isTimeoutGiven(command);
+    const timeout = new CommandTimeout(hasTimeout ? settings.timeoutMs : 0);
+    const both = AbortSignal.any([signal, timeout.signal]);
     try {
-      const code = await work({ ...settings, signal: both, terminal: limit.sparing(terminal) });
+      const code = await work({
+        ...settings,
+        signal: both,
+        terminal: timeout.pausedDuringInput(terminal),
+      });
       this.code = code ?? 0;
     } catch (error) {
-      if (signal.aborted || !limit.signal.aborted) throw error;
-      if (atLimit === 'fail') throw limit.failure(error);
+      if (signal.aborted || !timeout.signal.aborted) throw error;
+      if (onTimeout === 'fail') throw timeout.failure(error);
     } finally {
-      limit.stop();
+      timeout.stop();
     }
   };
 

@@ -1,16 +1,16 @@
 /** Declares the commands, flags and help of `microctl`. Their actions are loaded on demand. */
 import { explainCommandError, visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
-import { adviceFor } from './advice.js';
+import { programNameRewriter } from './program-name.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
 import { groupOf, leaf, strict } from './command-line.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
-import { defineCare, defineDescribe, defineEvents } from './definitions/daemon.js';
+import { defineMaintenance, defineDescribe, defineEvents } from './definitions/daemon.js';
 import { defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineTokens } from './definitions/tokens.js';
-import { UnfinishedError } from './errors.js';
+import { InterruptedError } from './errors.js';
 import { CommandRun, type Environment, type GlobalOptions } from './perform.js';
 import type { Terminal } from './terminal.js';
 import { packageVersion } from './version.js';
@@ -39,12 +39,12 @@ export async function run(
   application: CommandLineOptions = {},
 ): Promise<number> {
   const name = application.name ?? NAME;
-  const advise = adviceFor(name, environment);
+  const withProgramName = programNameRewriter(name, environment);
   // Standard error carries only messages, never data, so it is safe to rewrite.
-  const terminal = { ...screen, err: (text: string) => screen.err(advise(text)) };
+  const terminal = { ...screen, err: (text: string) => screen.err(withProgramName(text)) };
   const command = new CommandRun(environment, terminal, signal);
   const program = createProgram(application, name, terminal);
-  const definitions = { name, perform: command.perform, advise };
+  const definitions = { name, perform: command.perform, withProgramName };
   defineCommands(program, definitions, terminal, application.commands);
   let isDebugging = false;
   program.hook('preAction', (_, action) => {
@@ -56,7 +56,7 @@ export async function run(
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     if (signal.aborted) {
-      const about = error instanceof UnfinishedError ? `; ${error.message}` : '';
+      const about = error instanceof InterruptedError ? `; ${error.message}` : '';
       terminal.err(`Interrupted${about}\n`);
       return INTERRUPTED;
     }
@@ -107,7 +107,7 @@ function defineCommands(
   defineCertificates(program, definitions);
   defineData(program, definitions);
   if (!isAdded('import')) defineImport(program, definitions);
-  defineCare(program, definitions);
+  defineMaintenance(program, definitions);
   defineCompletion(program, terminal);
   for (const command of added) defineAdded(program, definitions, command);
 }
@@ -128,14 +128,14 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
   }
   if (added.help !== undefined) command.addHelpText('after', `\n${added.help}`);
   command.action(() =>
-    perform(command, async (of) => {
+    perform(command, async (settings) => {
       const { withDaemon } = await import('./connection.js');
       const { timeout: _, ...options } = command.opts();
       return added.run({
-        ...of,
+        ...settings,
         args: command.args,
         options,
-        request: (...question) => withDaemon(of, (daemon) => daemon.request(...question)),
+        request: (...question) => withDaemon(settings, (daemon) => daemon.request(...question)),
       });
     }),
   );

@@ -5,7 +5,7 @@ import type { Settings } from './settings.js';
 const FRAMES = [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'];
 const FRAME_MS = 120;
 /** Operations that finish within this many milliseconds show no spinner. */
-const PATIENCE_MS = 400;
+const SPINNER_DELAY_MS = 400;
 const DETAIL_MS = 1_000;
 const CLEAR_LINE = '\r\u001B[2K';
 
@@ -56,7 +56,7 @@ async function draw(
   signal: AbortSignal,
 ): Promise<void> {
   const began = performance.now();
-  await pause(PATIENCE_MS, signal);
+  await pause(SPINNER_DELAY_MS, signal);
   for (let frame = 0; !signal.aborted; frame += 1) {
     const seconds = Math.floor((performance.now() - began) / 1_000);
     const words = detail() === '' ? label : `${label} (${detail()})`;
@@ -68,7 +68,7 @@ async function draw(
 async function observe(
   watch: (() => Promise<string>) | undefined,
   signal: AbortSignal,
-  tell: (text: string) => void,
+  onDetail: (text: string) => void,
 ): Promise<void> {
   if (watch === undefined) return;
   for (;;) {
@@ -78,7 +78,7 @@ async function observe(
       signal.addEventListener('abort', () => resolve(undefined), { once: true });
     });
     const text = await Promise.race([watch().catch(() => ''), ended]);
-    if (text !== undefined) tell(text);
+    if (text !== undefined) onDetail(text);
   }
 }
 

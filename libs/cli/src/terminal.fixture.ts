@@ -13,14 +13,14 @@ export interface RecordingTerminal extends Terminal {
 
 /**
  * @param options.input the content of standard input
- * @param options.whileWaitedFor called while the user answers, edits or types
+ * @param options.onWait called while the user answers, edits or types
  * @param options.editor the user's edit. By default the text is unchanged.
  * @param options.answers the answers to the prompts, in order. Setting this makes the terminal interactive.
  */
 export function recordingTerminal(
   options: {
     readonly input?: string;
-    readonly whileWaitedFor?: () => void;
+    readonly onWait?: () => void;
     readonly answers?: readonly string[];
     readonly editor?: (text: string) => string;
   } = {},
@@ -43,7 +43,7 @@ export function recordingTerminal(
       printed.err += text;
     },
     async readInput(signal) {
-      options.whileWaitedFor?.();
+      options.onWait?.();
       signal.throwIfAborted();
       return options.input ?? '';
     },
@@ -53,13 +53,13 @@ export function recordingTerminal(
     async ask(question, signal, { isSecret = false } = {}) {
       questions.push(question);
       if (isSecret) secrets.push(question);
-      options.whileWaitedFor?.();
+      options.onWait?.();
       signal.throwIfAborted();
       return left.shift() ?? '';
     },
     async edit(text, signal) {
       edited.push(text);
-      options.whileWaitedFor?.();
+      options.onWait?.();
       signal.throwIfAborted();
       return options.editor?.(text) ?? text;
     },

@@ -53,8 +53,8 @@ export const terminal: Terminal = {
   isInteractive: process.stdin.isTTY === true && process.stderr.isTTY === true,
   async ask(question, signal, options) {
     if (options?.isSecret === true) {
-      const { askSecret } = await import('./ask-secret.js');
-      return askSecret(question, signal);
+      const { promptSecret } = await import('./prompt-secret.js');
+      return promptSecret(question, signal);
     }
     const { createInterface } = await import('node:readline/promises');
     const lines = createInterface({ input: process.stdin, output: process.stderr });

@@ -25,7 +25,7 @@ export {
   MICROCLUSTER_ERRORS,
   type MicroclusterErrorCode,
   type MicroclusterErrorParameters,
-} from './errors/catalogue.js';
+} from './errors/catalog.js';
 export { ERROR_REASONS, type ErrorReason } from './errors/reasons.js';
 export {
   isMicroclusterError,

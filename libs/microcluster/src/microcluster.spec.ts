@@ -30,7 +30,7 @@ const asked = () =>
 
 describe('the calls on a state directory', () => {
   it('ask its daemon what the protocol says', async () => {
-    server.answer = ({ url }) => {
+    server.respond = ({ url }) => {
       if (url === '/core/1.0') return { text: success('{"name":"c1","extensions":[]}') };
       if (url === '/core/control/tokens') {
         return { text: success(server.requests.at(-1)?.method === 'POST' ? '"token"' : 'null') };
@@ -71,7 +71,7 @@ describe('the calls on a state directory', () => {
 
   it('wait for a daemon until it is ready', async () => {
     let questions = 0;
-    server.answer = () => {
+    server.respond = () => {
       questions += 1;
       return questions < 3 ? { status: 503, text: failure(503, 'Daemon is not ready yet') } : {};
     };
@@ -80,7 +80,7 @@ describe('the calls on a state directory', () => {
   });
 
   it('give up waiting at the limit and with the signal', async () => {
-    server.answer = () => ({ status: 503, text: failure(503, 'Daemon is not ready yet') });
+    server.respond = () => ({ status: 503, text: failure(503, 'Daemon is not ready yet') });
     await expect(app.ready({ timeoutMs: 2_000 })).rejects.toMatchObject({
       code: 'TIMEOUT',
       message:

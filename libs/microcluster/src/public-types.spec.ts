@@ -18,7 +18,7 @@ import type {
 import type { openApiDocument } from './core-api/openapi/describe-listener.js';
 import type { OpenApiDocument } from './core-api/openapi/openapi-document.js';
 import type { ServeOpenApiOptions } from './core-api/openapi/serve-openapi.js';
-import type { MicroclusterErrorCode } from './errors/catalogue.js';
+import type { MicroclusterErrorCode } from './errors/catalog.js';
 import type { MicroclusterModuleOptions } from './index.js';
 import { isMicroclusterError } from './errors/microcluster-error.js';
 import {

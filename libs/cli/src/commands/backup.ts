@@ -13,12 +13,12 @@ const selfSchema = z.object({ name: z.string(), address: z.string() });
 export async function backUp(
   settings: Settings,
   file = defaultName(new Date()),
-  isAgreed = false,
+  isConfirmed = false,
 ): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   if (file === '-') throw new Error('A backup is checked after it was written; name a file for it');
   if (existsSync(file)) {
-    await confirm(settings, `${file} exists. Replace it by a new backup?`, isAgreed);
+    await confirm(settings, `${file} exists. Replace it by a new backup?`, isConfirmed);
   }
   const app = await appOf(settings);
   await withProgress(settings, 'Writing the backup', () => app.backUp(file, { timeoutMs, signal }));
@@ -26,20 +26,24 @@ export async function backUp(
 }
 
 /** Verifies a backup, prompts for confirmation, and restores it. */
-export async function restore(settings: Settings, file: string, isAgreed: boolean): Promise<void> {
+export async function restore(
+  settings: Settings,
+  file: string,
+  isConfirmed: boolean,
+): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
-  if (!terminal.isInteractive && !isAgreed) {
+  if (!terminal.isInteractive && !isConfirmed) {
     throw new Error('Nobody can be asked here; pass --yes to replace the data of the cluster');
   }
   const app = await appOf(settings);
   const header = await app.checkBackup(file, { signal });
   terminal.err(describe(header));
-  if (terminal.isInteractive && !isAgreed) {
+  if (terminal.isInteractive && !isConfirmed) {
     // Name the cluster in the prompt, in case the user is in the wrong terminal window.
-    const answer = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
-    const { name, address } = parseAnswer(selfSchema, 'who this member is', answer);
+    const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
+    const { name, address } = parseAnswer(selfSchema, 'who this member is', response);
     const question = `Replace all data of the cluster of ${name} at ${address} by this backup?`;
-    await confirm(settings, question, isAgreed);
+    await confirm(settings, question, isConfirmed);
   }
   const { tables, rows } = await withProgress(settings, 'Restoring the backup', () =>
     app.restore(file, { timeoutMs, signal }),

@@ -7,7 +7,7 @@ import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
 /** Maps each member that does not have the certificate yet to the reason. Go members omit the field. */
-const answerSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
+const responseSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
 
 /** The files of a new key pair, all PEM. */
 export interface KeyPairFiles {
@@ -27,12 +27,12 @@ export async function setCertificate(
 ): Promise<void> {
   const request =
     files === undefined ? { query: { generate: '1' } } : { body: await wireOf(files) };
-  const answer = await withProgress(settings, 'Replacing the certificate on all members', () =>
+  const response = await withProgress(settings, 'Replacing the certificate on all members', () =>
     withDaemon(settings, (daemon) =>
       daemon.request('PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, request),
     ),
   );
-  const { members = {} } = parseAnswer(answerSchema, 'the new certificate', answer);
+  const { members = {} } = parseAnswer(responseSchema, 'the new certificate', response);
   for (const [member, reason] of Object.entries(members)) {
     settings.terminal.err(`${member}: ${reason}\n`);
   }

@@ -45,17 +45,17 @@ export async function editCluster(settings: Settings, options: EditOptions): Pro
 
 async function recover(
   settings: Settings,
-  { yes: isAgreed = false, lost = [] }: EditOptions,
+  { yes: isConfirmed = false, lost = [] }: EditOptions,
 ): Promise<RecoveryOutcome | undefined> {
   const { terminal, signal } = settings;
   // A list on standard input is deliberate, but a name on the command line may be a mistake.
-  if (!terminal.isInteractive && !isAgreed && lost.length > 0) {
+  if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
     throw new Error('Nobody can be asked here; pass --yes to change the cluster');
   }
   const app = await appOf(settings);
   const members = await app.getDqliteClusterMembers();
   const left = lost.length === 0 ? undefined : withoutVotes(members, lost);
-  if (terminal.isInteractive && !isAgreed) {
+  if (terminal.isInteractive && !isConfirmed) {
     terminal.err(WARNING);
     const answer = await terminal.ask('Do you want to proceed? (yes/no): ', signal);
     if (answer.trim() !== 'yes') {

@@ -32,18 +32,18 @@ export async function printMembers(
   format: Format,
 ): Promise<void> {
   const { terminal } = settings;
-  const answer = await daemon.request('GET', '/core/1.0/cluster', {
+  const response = await daemon.request('GET', '/core/1.0/cluster', {
     onAge: (seconds) =>
       terminal.err(
         `Warning: the database has no leader; names and roles are those of ${seconds} s ago\n`,
       ),
   });
-  const members = parseAnswer(z.array(member).nullable(), 'the list of members', answer) ?? [];
+  const members = parseAnswer(z.array(member).nullable(), 'the list of members', response) ?? [];
   terminal.out(
     await render(format, {
       header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],
       rows: members.map((m) => [m.name, m.address, m.role, fingerprint(m), m.status]),
-      objects: format === 'yaml' ? members.map(nestIdentity) : answer,
+      objects: format === 'yaml' ? members.map(nestIdentity) : response,
     }),
   );
 }

@@ -31,8 +31,8 @@ async function configurationOf(daemon: Connection): Promise<object> {
   const { isClientError } = await import('@microcluster/nest/client');
   try {
     // Go members ignore the parameter and return the stored configuration.
-    const answer = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);
-    return parseAnswer(configuration, `GET ${CONFIGURATION}`, answer);
+    const response = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);
+    return parseAnswer(configuration, `GET ${CONFIGURATION}`, response);
   } catch (error) {
     // Go members before 3.1 have no such endpoint.
     if (isClientError(error, 'REPLIED') && error.status === 404) return {};

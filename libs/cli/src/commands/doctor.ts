@@ -1,6 +1,6 @@
 /** `microctl doctor`: compares the state of all members, and prints each problem with the command that repairs it. */
 import type { Diagnosis, Finding, Fix } from '@microcluster/nest/client';
-import type { Advise } from '../advice.js';
+import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
 import { describeError } from '../errors.js';
@@ -25,7 +25,7 @@ export interface DoctorOptions {
 export async function doctor(
   settings: Settings,
   options: DoctorOptions,
-  advise: Advise,
+  withProgramName: RewriteProgramName,
 ): Promise<number> {
   const { format } = options;
   assertFormat(format);
@@ -45,8 +45,8 @@ export async function doctor(
   }
   const findings = diagnosis.findings.map((finding) => ({
     ...finding,
-    problem: advise(finding.problem),
-    repair: advise(finding.repair),
+    problem: withProgramName(finding.problem),
+    repair: withProgramName(finding.repair),
   }));
   if (format === 'table' || format === 'compact') printEngines(settings, diagnosis);
   await print(settings, format, { ...diagnosis, findings });

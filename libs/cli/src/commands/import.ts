@@ -2,7 +2,7 @@
 import { isClientError, type ImportOptions, type Microcluster } from '@microcluster/nest/client';
 import { visible } from '@microcluster/nest/operator-input';
 import { appOf } from '../connection.js';
-import { UnfinishedError } from '../errors.js';
+import { InterruptedError } from '../errors.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -67,7 +67,7 @@ async function runImport<T>(
       return start(app, { signal, onProgress });
     });
   } catch (error) {
-    if (signal.aborted) throw new UnfinishedError(error);
+    if (signal.aborted) throw new InterruptedError(error);
     throw isClientError(error) && error.status === 404 ? new ImportUnsupportedError(error) : error;
   }
 }

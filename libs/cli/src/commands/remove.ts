@@ -3,14 +3,14 @@ import type { RemovalPlan } from '@microcluster/nest/client';
 import { shellWord } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { assertAddress } from '../address.js';
-import type { Advise } from '../advice.js';
+import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf, parseAnswer, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
 /** The skipped steps with their reasons. Go members omit the field. */
-const answerSchema = z.object({
+const responseSchema = z.object({
   skipped: z.array(z.object({ step: z.string(), reason: z.string() })).optional(),
 });
 
@@ -34,12 +34,12 @@ export async function removeMember(
   settings: Settings,
   name: string,
   options: RemoveOptions,
-  advise: Advise,
+  withProgramName: RewriteProgramName,
 ): Promise<void> {
   const { terminal } = settings;
   if (options.address !== undefined) assertAddress(options.address);
   if (options.dryRun === true) {
-    terminal.out(advise(describePlan(await plan(settings, name))));
+    terminal.out(withProgramName(describePlan(await plan(settings, name))));
     return;
   }
   if (terminal.isInteractive && options.yes !== true) {
@@ -53,12 +53,12 @@ export async function removeMember(
     ...(options.address !== undefined && { address: options.address }),
   };
   const isOwn = await isMember(settings, name);
-  const answer = await withProgress(settings, `Removing ${name}`, () =>
+  const response = await withProgress(settings, `Removing ${name}`, () =>
     withDaemon(settings, (daemon) =>
       daemon.request('DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
     ),
   );
-  const { skipped = [] } = parseAnswer(answerSchema, 'the removal', answer);
+  const { skipped = [] } = parseAnswer(responseSchema, 'the removal', response);
   for (const { step, reason } of skipped) {
     terminal.err(`Warning: the step "${step}" was skipped: ${reason}\n`);
   }

@@ -59,17 +59,17 @@ async function runInOneRequest(
   await withDaemon(settings, async (daemon) => {
     if (statements === '.dump' || statements === '.schema') {
       const schema = statements === '.schema' ? '1' : '0';
-      const answer = await daemon.request('GET', PATH, { query: { schema } });
-      const dumped = parseAnswer(dump, 'the request for a dump', answer).text;
+      const response = await daemon.request('GET', PATH, { query: { schema } });
+      const dumped = parseAnswer(dump, 'the request for a dump', response).text;
       out(dumped);
       if (DUMPED_TOKEN.test(dumped)) err(HAS_TOKENS);
       return;
     }
-    const answer = await daemon.request('POST', PATH, {
+    const response = await daemon.request('POST', PATH, {
       body: { query: statements },
       query: transaction ? { transaction: '1' } : {},
     });
-    const results = parseAnswer(batch, 'the query', answer).Results ?? [];
+    const results = parseAnswer(batch, 'the query', response).Results ?? [];
     results.forEach((one, index) => {
       const text = describeResult(one);
       out(results.length > 1 ? `=> Query ${index}:\n\n${text}\n` : text);

@@ -27,24 +27,24 @@ export async function addToken(
     expire_after: lifetime(expireAfter),
     ...(anyName === true && { any_name: true }),
   };
-  const answer = await withDaemon(settings, (daemon) =>
+  const response = await withDaemon(settings, (daemon) =>
     daemon.request('POST', '/core/control/tokens', { body }),
   );
-  settings.terminal.out(`${parseAnswer(z.string(), 'the request for a token', answer)}\n`);
+  settings.terminal.out(`${parseAnswer(z.string(), 'the request for a token', response)}\n`);
 }
 
 /** Prints the tokens that are still valid. */
 export async function listTokens(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const answer = await withDaemon(settings, (daemon) =>
+  const response = await withDaemon(settings, (daemon) =>
     daemon.request('GET', '/core/control/tokens'),
   );
-  const tokens = parseAnswer(z.array(tokenRecord).nullable(), 'the list of tokens', answer) ?? [];
+  const tokens = parseAnswer(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
   settings.terminal.out(
     await render(format, {
       header: ['NAME', 'TOKENS', 'EXPIRES AT'],
       rows: tokens.map((t) => [t.name, t.token, goTime(t.expires_at)]),
-      objects: answer,
+      objects: response,
     }),
   );
 }

@@ -22,9 +22,9 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
         options: { readonly ca?: string },
         command: Command,
       ) =>
-        perform(command, async (of) => {
+        perform(command, async (settings) => {
           const { setCertificate } = await import('../commands/certificates.js');
-          return setCertificate(of, name, { certificate, key, ...options });
+          return setCertificate(settings, name, { certificate, key, ...options });
         }),
     );
 
@@ -41,11 +41,11 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
         options: { readonly cluster?: boolean },
         command: Command,
       ) =>
-        perform(command, async (of) => {
+        perform(command, async (settings) => {
           const { renewCertificate, setCertificate } = await import('../commands/certificates.js');
           const files = certificate === undefined ? undefined : withKey(certificate, key);
-          if (options.cluster === true) return setCertificate(of, 'cluster', files);
-          return renewCertificate(of, files);
+          if (options.cluster === true) return setCertificate(settings, 'cluster', files);
+          return renewCertificate(settings, files);
         }),
     );
 }

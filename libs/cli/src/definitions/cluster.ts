@@ -1,12 +1,12 @@
 /** The commands that create a cluster and change its membership. */
 import type { Command } from 'commander';
-import { commaList, groupOf, isLimitGiven, leaf } from '../command-line.js';
+import { commaList, groupOf, isTimeoutGiven, leaf } from '../command-line.js';
 import type { EditOptions } from '../commands/cluster-edit.js';
 import type { LoadFlags } from '../commands/cluster-load.js';
 import type { InitOptions } from '../commands/init.js';
 import type { RemoveOptions } from '../commands/remove.js';
 import type { Settings } from '../settings.js';
-import { at, FORMATS, type Definitions } from './definitions.js';
+import { withAddress, FORMATS, type Definitions } from './definitions.js';
 
 interface ListOptions {
   readonly local?: boolean;
@@ -32,14 +32,14 @@ export function defineInit(program: Command, { name, perform }: Definitions): vo
         'itself can be read by every user of the machine.',
     )
     .action((name: string, address: string, options: InitOptions, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { init } = await import('../commands/init.js');
-        return init(of, name, address, options);
+        return init(settings, name, address, options);
       }),
     );
 }
 
-export function defineCluster(program: Command, { perform, advise }: Definitions): void {
+export function defineCluster(program: Command, { perform, withProgramName }: Definitions): void {
   const cluster = groupOf(program.command('cluster').description('List and change the members'));
   leaf(cluster, 'list [address]', 'List the members of the cluster', '30s')
     .option('-l, --local', 'only what this machine knows, without asking the daemon')
@@ -55,11 +55,15 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
         throw new Error('--local shows what this machine knows; leave out the address');
       }
       return options.watch
-        ? perform(command, (of) => watchList(at(address, of), command, options), 'end')
-        : perform(command, async (of) => {
+        ? perform(
+            command,
+            (settings) => watchList(withAddress(address, settings), command, options),
+            'end',
+          )
+        : perform(command, async (settings) => {
             const { listMembers, listLocalMembers } = await import('../commands/cluster.js');
             return (options.local ? listLocalMembers : listMembers)(
-              at(address, of),
+              withAddress(address, settings),
               options.format,
             );
           });
@@ -74,9 +78,9 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
         '\nthat is no terminal.',
     )
     .action((options: EditOptions, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { editCluster } = await import('../commands/cluster-edit.js');
-        return editCluster(of, options);
+        return editCluster(settings, options);
       }),
     );
   leaf(cluster, 'load', 'Load the recovery archive of another member', '0')
@@ -87,9 +91,9 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
         '\nA daemon also loads the archive at its start, but never discards newer data.',
     )
     .action((flags: LoadFlags, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { loadArchive } = await import('../commands/cluster-load.js');
-        return loadArchive(of, flags);
+        return loadArchive(settings, flags);
       }),
     );
   leaf(cluster, 'remove <name>', 'Remove a member from the cluster', '5m')
@@ -98,16 +102,23 @@ export function defineCluster(program: Command, { perform, advise }: Definitions
     .option('--dry-run', 'only say what would happen to quorum and roles')
     .option('-y, --yes', 'do not ask; without a terminal nothing asks')
     .action((name: string, options: RemoveOptions, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { removeMember } = await import('../commands/remove.js');
-        return removeMember(of, name, options, advise);
+        return removeMember(settings, name, options, withProgramName);
       }),
     );
 }
 
 /** The default timeout is meant for a single list, so it does not apply to a watch. */
-async function watchList(of: Settings, command: Command, options: ListOptions): Promise<void> {
+async function watchList(
+  settings: Settings,
+  command: Command,
+  options: ListOptions,
+): Promise<void> {
   if (options.local) throw new Error('--watch asks the daemon, which --local does not');
   const { watchMembers } = await import('../commands/watch.js');
-  return watchMembers(isLimitGiven(command) ? of : { ...of, timeoutMs: 0 }, options.format);
+  return watchMembers(
+    isTimeoutGiven(command) ? settings : { ...settings, timeoutMs: 0 },
+    options.format,
+  );
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { DoctorOptions } from '../commands/doctor.js';
 import type { EventsOptions } from '../commands/events.js';
-import { at, FORMATS, type Definitions } from './definitions.js';
+import { withAddress, FORMATS, type Definitions } from './definitions.js';
 
 const EVENT_FORMATS = 'lines|json';
 const DESCRIPTION_FORMATS = 'yaml|json';
@@ -13,9 +13,9 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
     .option('-f, --format <format>', DESCRIPTION_FORMATS, 'yaml')
     .addHelpText('after', '\nWith an address, it is the member there; otherwise the local one.')
     .action((address: string | undefined, options: { readonly format: string }, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { describeMember } = await import('../commands/describe.js');
-        return describeMember(at(address, of), options.format);
+        return describeMember(withAddress(address, settings), options.format);
       }),
     );
 }
@@ -27,32 +27,35 @@ export function defineEvents(program: Command, { perform }: Definitions): void {
     .action((options: EventsOptions, command: Command) =>
       perform(
         command,
-        async (of) => {
+        async (settings) => {
           const { showEvents } = await import('../commands/events.js');
-          return showEvents(of, options);
+          return showEvents(settings, options);
         },
         'end',
       ),
     );
 }
 
-export function defineCare(program: Command, { perform, advise }: Definitions): void {
+export function defineMaintenance(
+  program: Command,
+  { perform, withProgramName }: Definitions,
+): void {
   leaf(program, 'doctor', 'Compare what all members know, and say how to repair it', '30s')
     .option('-f, --format <format>', FORMATS, 'table')
     .option('--fix', 'carry out the repairs that are safe')
     .option('-y, --yes', 'repair without asking; needed where nobody can be asked')
     .addHelpText('after', '\nExits with 0 when nothing is wrong, with 2 when something is.')
     .action((options: DoctorOptions, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { doctor } = await import('../commands/doctor.js');
-        return doctor(of, options, advise);
+        return doctor(settings, options, withProgramName);
       }),
     );
 
   leaf(program, 'shutdown', 'Stop the daemon', '2m').action((_options: unknown, command: Command) =>
-    perform(command, async (of) => {
+    perform(command, async (settings) => {
       const { shutdown } = await import('../commands/shutdown.js');
-      return shutdown(of);
+      return shutdown(settings);
     }),
   );
 
@@ -60,9 +63,9 @@ export function defineCare(program: Command, { perform, advise }: Definitions): 
     (_options: unknown, command: Command) =>
       perform(
         command,
-        async (of) => {
+        async (settings) => {
           const { waitReady } = await import('../commands/waitready.js');
-          return waitReady(of);
+          return waitReady(settings);
         },
         'own',
       ),

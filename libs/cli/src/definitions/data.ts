@@ -12,9 +12,9 @@ export function defineData(program: Command, { perform }: Definitions): void {
         'Input above 4 MiB is streamed, has no default time limit, and prints only a summary.',
     )
     .action((query: string, options: { readonly transaction?: boolean }, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { sql } = await import('../commands/sql.js');
-        return sql(of, query, options);
+        return sql(settings, query, options);
       }),
     );
 
@@ -25,17 +25,17 @@ export function defineData(program: Command, { perform }: Definitions): void {
       '\nThe cluster goes on writing. Where the daemon is stopped, the backup is made from its files.',
     )
     .action((file: string | undefined, options: { readonly yes?: boolean }, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { backUp } = await import('../commands/backup.js');
-        return backUp(of, file, options.yes === true);
+        return backUp(settings, file, options.yes === true);
       }),
     );
   leaf(program, 'restore <file>', 'Replace the data of the cluster by a backup', '0')
     .option('-y, --yes', 'do not ask; needed where nobody can be asked')
     .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { restore } = await import('../commands/backup.js');
-        return restore(of, file, options.yes === true);
+        return restore(settings, file, options.yes === true);
       }),
     );
 }
@@ -58,9 +58,9 @@ export function defineImport(program: Command, { perform }: Definitions): void {
         options: { readonly replace?: boolean; readonly exclude?: string[] },
         command: Command,
       ) =>
-        perform(command, async (of) => {
+        perform(command, async (settings) => {
           const { importDatabase } = await import('../commands/import.js');
-          return importDatabase(of, file, options);
+          return importDatabase(settings, file, options);
         }),
     );
 }

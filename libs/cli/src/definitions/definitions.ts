@@ -1,5 +1,5 @@
 /** Types and helpers that the command definitions share. */
-import type { Advise } from '../advice.js';
+import type { RewriteProgramName } from '../program-name.js';
 import type { Perform } from '../perform.js';
 import type { Settings } from '../settings.js';
 
@@ -8,12 +8,12 @@ export interface Definitions {
   /** The program name. */
   readonly name: string;
   readonly perform: Perform;
-  readonly advise: Advise;
+  readonly withProgramName: RewriteProgramName;
 }
 
 export const FORMATS = 'table|json|yaml|csv|compact';
 
 /** Returns settings that target the member at `address`, if one is given. */
-export function at(address: string | undefined, of: Settings): Settings {
-  return address === undefined ? of : { ...of, address };
+export function withAddress(address: string | undefined, settings: Settings): Settings {
+  return address === undefined ? settings : { ...settings, address };
 }

@@ -10,24 +10,24 @@ export function defineTokens(program: Command, { perform }: Definitions): void {
     .option('-e, --expire-after <duration>', 'how long the token is valid; 0 is for ever', '3h')
     .option('--any-name', 'let the machine that joins choose its name')
     .action((name: string, options: AddTokenOptions, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { addToken } = await import('../commands/tokens.js');
-        return addToken(of, name, options);
+        return addToken(settings, name, options);
       }),
     );
   leaf(tokens, 'list', 'List the tokens that can still be used', '30s')
     .option('-f, --format <format>', FORMATS, 'table')
     .action((options: { readonly format: string }, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { listTokens } = await import('../commands/tokens.js');
-        return listTokens(of, options.format);
+        return listTokens(settings, options.format);
       }),
     );
   leaf(tokens, 'revoke <name>', 'Make a token useless', '30s').action(
     (name: string, _options: unknown, command: Command) =>
-      perform(command, async (of) => {
+      perform(command, async (settings) => {
         const { revokeToken } = await import('../commands/tokens.js');
-        return revokeToken(of, name);
+        return revokeToken(settings, name);
       }),
   );
 }

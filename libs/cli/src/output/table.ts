@@ -44,7 +44,7 @@ function grid(header: Row, rows: readonly Row[], lineBetweenRows: boolean): stri
   );
   return (
     rule +
-    line(title, centre) +
+    line(title, center) +
     rule +
     printed.join(lineBetweenRows ? rule : '') +
     (printed.length > 0 ? rule : '')
@@ -93,7 +93,7 @@ function padEnd(text: string, width: number): string {
   return text + ' '.repeat(width - displayWidth(text));
 }
 
-function centre(text: string, width: number): string {
+function center(text: string, width: number): string {
   const gap = width - displayWidth(text);
   const left = Math.floor(gap / 2);
   return ' '.repeat(left) + text + ' '.repeat(gap - left);

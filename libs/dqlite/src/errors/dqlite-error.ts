@@ -5,7 +5,7 @@ import {
   type ErrorOutcome,
   type ErrorParameters,
   type RetryAdvice,
-} from './catalogue.js';
+} from './catalog.js';
 
 const BRAND = Symbol.for('@microcluster/dqlite/error');
 

@@ -5,6 +5,6 @@ export {
   type ErrorOutcome,
   type ErrorParameters,
   type RetryAdvice,
-} from './catalogue.js';
+} from './catalog.js';
 export { DqliteError, isDqliteError, type DqliteErrorDetails } from './dqlite-error.js';
 export { toError } from './to-error.js';

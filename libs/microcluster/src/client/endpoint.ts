@@ -4,7 +4,7 @@ import tls from 'node:tls';
 import { toError } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { Address } from '../protocol/address.js';
-import { switchIn } from '../protocol/operator-input/typed-word.js';
+import { parseEnvFlag } from '../protocol/operator-input/typed-word.js';
 import { certificateDer, dnsNamesOf } from '../state/certificates/inspect.js';
 import { describeConnectFailure } from './connect-failure.js';
 
@@ -53,7 +53,7 @@ export function endpointOf(target: ClientTarget): Endpoint {
 
 /** TLS 1.3, or 1.2 if `LXD_INSECURE_TLS` allows it (protocol.md, "TLS"). */
 export function minimumTlsVersion(): 'TLSv1.2' | 'TLSv1.3' {
-  return switchIn(process.env['LXD_INSECURE_TLS'] ?? '') === true ? 'TLSv1.2' : 'TLSv1.3';
+  return parseEnvFlag(process.env['LXD_INSECURE_TLS'] ?? '') === true ? 'TLSv1.2' : 'TLSv1.3';
 }
 
 function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
@@ -118,14 +118,14 @@ export function memberTls(
 
 function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endpoint {
   const parsed = Address.parse(address);
-  const dialled = Address.parse(via ?? address);
+  const destination = Address.parse(via ?? address);
   const label = parsed.toString();
   const certificates = typeof trusted === 'string' ? [trusted] : trusted;
   const pins = certificates.map((certificate) => readPinned(certificate).der);
   const options: tls.ConnectionOptions = {
     ...memberTls(certificates, identity),
-    host: dialled.host,
-    port: dialled.port,
+    host: destination.host,
+    port: destination.port,
   };
   return {
     label,
@@ -138,8 +138,8 @@ function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endp
       await established(socket, 'secureConnect', signal, (cause) =>
         describeConnectFailure(label, cause),
       );
-      const shown = socket.getPeerX509Certificate()?.raw;
-      if (shown === undefined || !pins.some((pin) => pin.equals(shown))) {
+      const presented = socket.getPeerX509Certificate()?.raw;
+      if (presented === undefined || !pins.some((pin) => pin.equals(presented))) {
         socket.destroy();
         throw MicroclusterClientError.local(
           'UNTRUSTED',

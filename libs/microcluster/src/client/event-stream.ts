@@ -11,7 +11,7 @@ import { readEnvelope } from './read-envelope.js';
 
 export const EVENTS_PATH = '/core/1.0/events';
 /** A daemon sends a keep-alive every 15 s. The stream fails after this many milliseconds without data. */
-const SILENCE_LIMIT_MS = 45_000;
+const IDLE_TIMEOUT_MS = 45_000;
 /** Far longer than any event. */
 const MAX_LINE_CHARACTERS = 1024 * 1024;
 
@@ -62,14 +62,14 @@ export async function* followEvents(
       if (event !== undefined) yield event;
     }
   } catch (error) {
-    throw brokenOff(error, endpoint, exchange);
+    throw describeInterruption(error, endpoint, exchange);
   } finally {
     reply.body.destroy();
   }
 }
 
 /** Reports any failure of an open stream as a lost connection, whichever error the HTTP parser raised. */
-function brokenOff(error: unknown, endpoint: Endpoint, exchange: Exchange): unknown {
+function describeInterruption(error: unknown, endpoint: Endpoint, exchange: Exchange): unknown {
   if (isClientError(error) || exchange.signal?.aborted === true) {
     return describeFailure(error, endpoint, exchange, new AbortController().signal);
   }
@@ -81,8 +81,8 @@ function brokenOff(error: unknown, endpoint: Endpoint, exchange: Exchange): unkn
 async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
   const decoder = new StringDecoder('utf8');
   const silence = setTimeout(() => {
-    body.destroy(new Error(`Nothing was heard for ${SILENCE_LIMIT_MS} ms`));
-  }, SILENCE_LIMIT_MS);
+    body.destroy(new Error(`Nothing was heard for ${IDLE_TIMEOUT_MS} ms`));
+  }, IDLE_TIMEOUT_MS);
   try {
     let rest = '';
     for await (const chunk of body) {

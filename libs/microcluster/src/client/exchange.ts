@@ -6,7 +6,7 @@ import type { Dispatcher } from 'undici';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import { stringifyJson } from '../protocol/json.js';
 import type { Endpoint } from './endpoint.js';
-import { Line, type KeptLine } from './line.js';
+import { HttpConnection, type KeepAliveConnection } from './http-connection.js';
 
 /** Marks a request as already fanned out (protocol.md, "Notifications"). */
 export const NOTIFIER_USER_AGENT = 'lxd-cluster-notifier';
@@ -66,10 +66,10 @@ export async function perform<T>(
   endpoint: Endpoint,
   exchange: Exchange,
   read: (reply: RawReply) => Promise<T>,
-  kept?: KeptLine,
+  keepAlive?: KeepAliveConnection,
 ): Promise<T> {
   const opened = await open(endpoint, exchange, {
-    kept: mayBeRepeated(exchange) ? kept : undefined,
+    keepAlive: isIdempotent(exchange) ? keepAlive : undefined,
   });
   try {
     return await read(opened.reply);
@@ -106,21 +106,24 @@ interface OpenExchange {
 async function open(
   endpoint: Endpoint,
   exchange: Exchange,
-  options: { readonly maxReplyBytes?: number; readonly kept?: KeptLine | undefined } = {},
+  options: {
+    readonly maxReplyBytes?: number;
+    readonly keepAlive?: KeepAliveConnection | undefined;
+  } = {},
 ): Promise<OpenExchange> {
-  const { maxReplyBytes = MAX_REPLY_BYTES, kept } = options;
+  const { maxReplyBytes = MAX_REPLY_BYTES, keepAlive } = options;
   const deadline = startDeadline(exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const signal = AbortSignal.any([
     deadline.signal,
     ...(exchange.signal === undefined ? [] : [exchange.signal]),
   ]);
   const connect = () =>
-    Line.to(endpoint, {
+    HttpConnection.to(endpoint, {
       maxReplyBytes: exchange.isEndless === true ? NO_LIMIT : maxReplyBytes,
-      staysOpen: kept !== undefined,
+      staysOpen: keepAlive !== undefined,
     });
-  const ask = () =>
-    line.request({
+  const send = () =>
+    connection.request({
       ...bodyOf(exchange, endpoint),
       method: exchange.method,
       path: pathOf(exchange),
@@ -128,42 +131,42 @@ async function open(
     });
   const describe = (error: unknown): unknown => {
     const failure = describeFailure(error, endpoint, exchange, deadline.signal);
-    const isUnanswered = isClientError(failure) && failure.code !== 'REPLIED';
-    return isUnanswered && line.hasConnected && !mayBeRepeated(exchange)
+    const hasNoResponse = isClientError(failure) && failure.code !== 'REPLIED';
+    return hasNoResponse && connection.hasConnected && !isIdempotent(exchange)
       ? MicroclusterClientError.outcomeUnknown(failure)
       : failure;
   };
-  let line = kept?.take() ?? (await connect());
+  let connection = keepAlive?.take() ?? (await connect());
   try {
-    const { statusCode, statusText, headers, body } = await ask().catch(async (error: unknown) => {
+    const { statusCode, statusText, headers, body } = await send().catch(async (error: unknown) => {
       // The server may close an idle connection just as the client reuses it.
-      if (line.isFresh || signal.aborted || !isConnectionLost(error)) throw error;
-      line.destroy();
-      line = await connect();
-      return ask();
+      if (connection.isFresh || signal.aborted || !isConnectionLost(error)) throw error;
+      connection.destroy();
+      connection = await connect();
+      return send();
     });
     exchange.onHeaders?.(headers);
     const reply = { status: statusCode, statusText, headers, body };
     const end = () => {
       deadline.clear();
-      if (kept !== undefined && body.readableEnded) kept.giveBack(line);
-      else line.destroy();
+      if (keepAlive !== undefined && body.readableEnded) keepAlive.release(connection);
+      else connection.destroy();
     };
     return { reply, describe, clearDeadline: deadline.clear, end };
   } catch (error) {
     deadline.clear();
-    line.destroy();
+    connection.destroy();
     throw describe(error);
   }
 }
 
 /** A heartbeat only reports state, so it is idempotent. */
-const REPEATABLE_POSTS: ReadonlySet<string> = new Set(['/core/internal/heartbeat']);
+const IDEMPOTENT_POSTS: ReadonlySet<string> = new Set(['/core/internal/heartbeat']);
 
 /** Whether the request can safely be sent twice. */
-function mayBeRepeated({ method, path, body }: Exchange): boolean {
+function isIdempotent({ method, path, body }: Exchange): boolean {
   if (body instanceof Readable) return false;
-  return method === 'GET' || (method === 'POST' && REPEATABLE_POSTS.has(path));
+  return method === 'GET' || (method === 'POST' && IDEMPOTENT_POSTS.has(path));
 }
 
 /** Whether undici or the system reports that the connection closed before a response arrived. */
@@ -229,10 +232,10 @@ export function describeFailure(
       : MicroclusterClientError.local('ABORTED', `The call ${call} was given up`, reason);
   }
   if (deadline.aborted) {
-    const limit = exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    const timeoutMs = exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     return MicroclusterClientError.local(
       'TIMEOUT',
-      `${endpoint.label} did not answer ${exchange.method} ${exchange.path} within ${limit} ms; check that the daemon is alive, or allow it more time`,
+      `${endpoint.label} did not answer ${exchange.method} ${exchange.path} within ${timeoutMs} ms; check that the daemon is alive, or allow it more time`,
       error,
     );
   }

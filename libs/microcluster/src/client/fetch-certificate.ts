@@ -25,13 +25,13 @@ export async function fetchPeerCertificate(
   via = address,
 ): Promise<string> {
   const parsed = Address.parse(address);
-  const dialled = Address.parse(via);
+  const destination = Address.parse(via);
   const label = parsed.toString();
   const timeout = timeLimit(TIMEOUT_MS);
   const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
   const socket = tls.connect({
-    host: dialled.host,
-    port: dialled.port,
+    host: destination.host,
+    port: destination.port,
     rejectUnauthorized: false,
     minVersion: minimumTlsVersion(),
   });

@@ -29,11 +29,11 @@ async function read(file: string): Promise<string> {
     return decodeText(await readFile(file));
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-    const todo =
+    const hint =
       code === 'EACCES'
         ? "use the daemon's account"
         : 'check the path of the state directory, and that the daemon belongs to a cluster';
-    const text = `Other members cannot be called: ${file} cannot be read; ${todo}`;
+    const text = `Other members cannot be called: ${file} cannot be read; ${hint}`;
     throw MicroclusterClientError.local('UNREACHABLE', text, cause);
   }
 }

@@ -81,7 +81,7 @@ async function rawServer(onConnection: (socket: net.Socket) => void): Promise<st
 describe('a call over the control socket', () => {
   it('returns the metadata, with exact integers beyond 2^53', async () => {
     const { server, client } = await local();
-    server.answer = () => ({ text: success('{"id":3297041220608546238}') });
+    server.respond = () => ({ text: success('{"id":3297041220608546238}') });
     expect(await client.request('GET', '/1.0/items')).toEqual({ id: 3297041220608546238n });
     expect(server.requests).toMatchObject([
       { method: 'GET', url: '/1.0/items', body: '', headers: { host: 'unix.socket' } },
@@ -91,7 +91,7 @@ describe('a call over the control socket', () => {
   it('finds an endpoint that other releases serve at another path', async () => {
     const { server, client } = await local();
     const notFound = { type: 'error', error_code: 404, error: 'not found' };
-    server.answer = ({ url }) =>
+    server.respond = ({ url }) =>
       url?.startsWith('/core/control/') === true
         ? { text: success('{}') }
         : { status: 404, text: JSON.stringify(notFound) };
@@ -136,7 +136,7 @@ describe('a call over the control socket', () => {
 
   it("rejects with the daemon's status and message", async () => {
     const { server, client } = await local();
-    server.answer = () => ({ status: 503, text: failure(503, 'Daemon is <not> ready yet') });
+    server.respond = () => ({ status: 503, text: failure(503, 'Daemon is <not> ready yet') });
     await expect(client.ready()).rejects.toMatchObject({
       name: 'MicroclusterClientError',
       code: 'REPLIED',
@@ -151,7 +151,7 @@ describe('a call over the control socket', () => {
     ['soon', undefined],
   ])('exposes Retry-After from a busy daemon: %s', async (header, expected) => {
     const { server, client } = await local();
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.setHeader('retry-after', header);
       return { status: 503, text: failure(503, 'Too many joins') };
     };
@@ -168,7 +168,7 @@ describe('a call over the control socket', () => {
 
   it('uses the HTTP status, not the one in the body', async () => {
     const { server, client } = await local();
-    server.answer = () => ({ status: 200, text: failure(500, 'late failure') });
+    server.respond = () => ({ status: 200, text: failure(500, 'late failure') });
     await expect(client.ready()).rejects.toMatchObject({ status: 200, message: 'late failure' });
   });
 
@@ -186,7 +186,7 @@ describe('a call over the control socket', () => {
     [200, '[]', 'BAD_REPLY', 502, 'is no Core API reply'],
   ])('reads the non-envelope %i %j', async (status, text, code, expected, message) => {
     const { server, client } = await local();
-    server.answer = () => ({ status, text });
+    server.respond = () => ({ status, text });
     await expect(client.ready()).rejects.toMatchObject({
       code,
       status: expected,
@@ -212,7 +212,7 @@ describe('a call over the control socket', () => {
 
   it('streams responses, including errors', async () => {
     const { server, client } = await local();
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.writeHead(418, { 'x-own': 'yes' });
       reply.write('a');
       reply.end('b');
@@ -226,7 +226,7 @@ describe('a call over the control socket', () => {
 
   it('applies the timeout only to the headers of a stream, and the signal also to its body', async () => {
     const { server, client } = await local();
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.writeHead(200);
       reply.write('first');
       return undefined;
@@ -329,7 +329,7 @@ describe('a call to a member', () => {
     );
     await expect(stalled.ready()).rejects.toMatchObject({ code: 'TIMEOUT', status: 504 });
     const { server, client } = await remote();
-    server.answer = () => undefined;
+    server.respond = () => undefined;
     await expect(client.ready({ timeoutMs: 300 })).rejects.toMatchObject({
       code: 'TIMEOUT',
       message: expect.stringContaining('did not answer GET /core/1.0/ready within 300 ms'),
@@ -340,7 +340,7 @@ describe('a call to a member', () => {
   it('is aborted by its signal and by closing the client', async () => {
     const { server, client } = await remote();
     const controller = new AbortController();
-    server.answer = () => {
+    server.respond = () => {
       controller.abort(new Error('enough'));
       return undefined;
     };
@@ -351,7 +351,7 @@ describe('a call to a member', () => {
     await expect(client.ready({ signal: AbortSignal.abort() })).rejects.toMatchObject({
       code: 'ABORTED',
     });
-    server.answer = () => {
+    server.respond = () => {
       void client.close();
       return undefined;
     };
@@ -361,12 +361,12 @@ describe('a call to a member', () => {
 
   it('reports DISCONNECTED if the connection closes before the response is complete', async () => {
     const { server, client } = await remote();
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.destroy();
       return undefined;
     };
     await expect(client.ready()).rejects.toMatchObject({ code: 'DISCONNECTED', status: 503 });
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.writeHead(200, { 'content-length': 100 });
       reply.write('{', () => reply.destroy());
       return undefined;
@@ -408,7 +408,7 @@ describe('typed calls', () => {
       leader_address: member.address,
       dqlite_roles: {},
     };
-    server.answer = ({ method, url }) => {
+    server.respond = ({ method, url }) => {
       if (method === 'POST' && url === '/core/control/tokens') return { text: success('"token"') };
       if (url === '/core/internal/sql?schema=1') return { text: success('{"text":"x"}') };
       if (url?.startsWith('/core/internal/sql')) return { text: success('{"Results":null}') };
@@ -484,7 +484,7 @@ describe('typed calls', () => {
       extensions: 'one',
       last_heartbeat: '0001-01-01T00:00:00Z',
     };
-    server.answer = ({ url }) => {
+    server.respond = ({ url }) => {
       if (url === '/core/1.0/cluster') return { text: success(JSON.stringify([json])) };
       if (url === '/core/control/tokens') return { text: success('null') };
       return {
@@ -501,25 +501,25 @@ describe('typed calls', () => {
   it('return the members that lack a new certificate', async () => {
     const { server, client } = await local();
     const pair = { cert: 'c', key: 'k', ca: '' };
-    server.answer = () => ({ text: success('{"members":{"c3":"is away"}}') });
+    server.respond = () => ({ text: success('{"members":{"c3":"is away"}}') });
     expect(await client.updateCertificate('cluster', pair)).toEqual({ c3: 'is away' });
-    server.answer = () => ({ text: success('{}') });
+    server.respond = () => ({ text: success('{}') });
     expect(await client.updateCertificate('cluster', pair)).toEqual({});
   });
 
   it('return the skipped steps of a removal, if the member reports them', async () => {
     const { server, client } = await local();
-    server.answer = () => ({
+    server.respond = () => ({
       text: success('{"skipped":[{"step":"reset","reason":"is away"}],"later":1}'),
     });
     expect(await client.removeMember('c3')).toEqual([{ step: 'reset', reason: 'is away' }]);
-    server.answer = () => ({ text: success('null') });
+    server.respond = () => ({ text: success('null') });
     expect(await client.removeMember('c3')).toEqual([]);
   });
 
   it('reject a malformed response with BAD_REPLY', async () => {
     const { server, client } = await local();
-    server.answer = () => ({ text: success('[1]') });
+    server.respond = () => ({ text: success('[1]') });
     await expect(client.clusterMembers()).rejects.toMatchObject({
       code: 'BAD_REPLY',
       status: 502,

@@ -18,7 +18,7 @@ import {
   type RawReply,
   type RequestOptions,
 } from './exchange.js';
-import type { KeptLine } from './line.js';
+import type { KeepAliveConnection } from './http-connection.js';
 import { isUnknownPath, otherPathOf } from './moved-paths.js';
 import { readEnvelope, type ReplyText } from './read-envelope.js';
 import { openWebSocket, type WebSocketOptions } from './web-socket.js';
@@ -51,14 +51,14 @@ export interface BodyOptions extends RequestOptions {
   readonly body?: unknown;
 }
 
-let setKept: (client: MicroclusterClient, kept: KeptLine) => void;
+let setKeepAlive: (client: MicroclusterClient, keepAlive: KeepAliveConnection) => void;
 
 /**
  * Makes a client between members use a keep-alive connection for reads and heartbeats. Those are retried if the peer
  * had closed the connection.
  */
-export function keepOpen(client: MicroclusterClient, kept: KeptLine): void {
-  setKept(client, kept);
+export function useKeepAlive(client: MicroclusterClient, keepAlive: KeepAliveConnection): void {
+  setKeepAlive(client, keepAlive);
 }
 
 /**
@@ -69,11 +69,11 @@ export class MicroclusterClient {
   readonly #endpoint: Endpoint;
   readonly #timeoutMs: number;
   readonly #closing = new AbortController();
-  #kept: KeptLine | undefined;
+  #keepAlive: KeepAliveConnection | undefined;
 
   static {
-    setKept = (client, kept) => {
-      client.#kept = kept;
+    setKeepAlive = (client, keepAlive) => {
+      client.#keepAlive = keepAlive;
     };
   }
 
@@ -95,17 +95,17 @@ export class MicroclusterClient {
    */
   async request(method: HttpMethod, path: string, options: BodyOptions = {}): Promise<unknown> {
     const other = otherPathOf(path);
-    return this.#ask(method, path, options).catch((error: unknown) => {
+    return this.#requestEnvelope(method, path, options).catch((error: unknown) => {
       if (other === undefined || !isUnknownPath(error)) throw error;
-      return this.#ask(method, other, options);
+      return this.#requestEnvelope(method, other, options);
     });
   }
 
-  async #ask(method: HttpMethod, path: string, options: BodyOptions): Promise<unknown> {
+  async #requestEnvelope(method: HttpMethod, path: string, options: BodyOptions): Promise<unknown> {
     const exchange = this.#exchange(method, path, options);
     const url = urlOf(this.#endpoint, exchange);
     const read = async (reply: RawReply) => readEnvelope(await textOf(reply), url);
-    return perform(this.#endpoint, exchange, read, this.#kept);
+    return perform(this.#endpoint, exchange, read, this.#keepAlive);
   }
 
   /**

@@ -15,7 +15,7 @@ export interface RecordedRequest {
   readonly clientCertificate: Buffer | undefined;
 }
 
-export interface Answer {
+export interface StubResponse {
   readonly status?: number;
   readonly text?: string;
 }
@@ -25,7 +25,7 @@ export interface RecordingServer {
   /** Sockets that connected so far. */
   readonly connections: Socket[];
   readonly port: number;
-  answer: (request: RecordedRequest, reply: http.ServerResponse) => Answer | undefined;
+  respond: (request: RecordedRequest, reply: http.ServerResponse) => StubResponse | undefined;
   close(): Promise<void>;
 }
 
@@ -47,10 +47,10 @@ export async function startRecordingServer(
     request.on('end', () => {
       const recorded = record(request, Buffer.concat(chunks).toString());
       server.requests.push(recorded);
-      const answer = server.answer(recorded, reply);
-      if (answer === undefined) return;
-      reply.writeHead(answer.status ?? 200, { 'content-type': 'application/json' });
-      reply.end(answer.text ?? success());
+      const stub = server.respond(recorded, reply);
+      if (stub === undefined) return;
+      reply.writeHead(stub.status ?? 200, { 'content-type': 'application/json' });
+      reply.end(stub.text ?? success());
     });
   };
   const listener =
@@ -76,7 +76,7 @@ export async function startRecordingServer(
     requests: [],
     connections,
     port: isAddressInfo(address) ? address.port : 0,
-    answer: () => ({}),
+    respond: () => ({}),
     async close() {
       const closed = once(listener, 'close');
       listener.close();

@@ -10,7 +10,7 @@ import { MicroclusterClientError } from '../errors/client-error.js';
 const FIRST_PAUSE_MS = 25;
 const LONGEST_PAUSE_MS = 500;
 /** The timeout of one poll, in milliseconds. After it expires, polling continues. */
-const QUESTION_MS = 30_000;
+const POLL_TIMEOUT_MS = 30_000;
 
 /** Options for waiting until a daemon is ready. */
 export interface WaitOptions {
@@ -18,40 +18,40 @@ export interface WaitOptions {
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   /** Called with the error message of each failed poll. */
-  readonly onAnswer?: (answer: string) => void;
+  readonly onAnswer?: (lastError: string) => void;
 }
 
 /**
- * Calls `ask` until it resolves.
+ * Calls `poll` until it resolves.
  *
  * @param ask polls once, with a timeout in milliseconds
  * @throws MicroclusterClientError `TIMEOUT` with the last error message, or `ABORTED`
  */
 export async function untilReady(
-  ask: (timeoutMs: number, signal: AbortSignal | undefined) => Promise<void>,
+  poll: (timeoutMs: number, signal: AbortSignal | undefined) => Promise<void>,
   options: WaitOptions,
 ): Promise<void> {
   const { signal, timeoutMs = 0 } = options;
   const deadline = timeoutMs > 0 ? performance.now() + timeoutMs : Infinity;
-  let answer = '';
+  let lastError = '';
   for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
     try {
       const left = Math.ceil(deadline - performance.now());
-      await ask(Math.max(1, Math.min(QUESTION_MS, left)), signal);
+      await poll(Math.max(1, Math.min(POLL_TIMEOUT_MS, left)), signal);
       return;
     } catch (error) {
       stopIfAborted(signal);
       const isOver = performance.now() + pause >= deadline;
       // The deadline may cut the last poll short. The daemon's previous message is then more useful.
-      if (!isOver || answer === '') answer = errorMessage(error);
+      if (!isOver || lastError === '') lastError = errorMessage(error);
       if (isOver) {
         throw MicroclusterClientError.local(
           'TIMEOUT',
-          `MicroCluster still not running after context deadline exceeded: ${answer}`,
+          `MicroCluster still not running after context deadline exceeded: ${lastError}`,
           error,
         );
       }
-      options.onAnswer?.(answer);
+      options.onAnswer?.(lastError);
     }
     await sleep(pause, undefined, signal === undefined ? {} : { signal }).catch(() => undefined);
     stopIfAborted(signal);

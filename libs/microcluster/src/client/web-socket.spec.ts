@@ -113,22 +113,22 @@ describe('a WebSocket', () => {
   });
 
   it("works over mutual TLS, with the client certificate, the member's Host and the notification header", async () => {
-    const asked: http.IncomingMessage[] = [];
+    const requests: http.IncomingMessage[] = [];
     const { client, address } = await remote((request, socket) => {
-      asked.push(request);
+      requests.push(request);
       echo(request, socket);
     });
     const socket = await client.webSocket('/1.0/events', { notification: true });
     socket.send('hi');
     expect(await message(socket)).toBe('/1.0/events hi');
-    const [request] = asked;
+    const [request] = requests;
     expect(request?.headers).toMatchObject({
       host: address,
       'user-agent': 'lxd-cluster-notifier',
     });
-    const shown = request?.socket;
-    if (!(shown instanceof TLSSocket)) throw new Error('not a TLS connection');
-    expect(shown.getPeerX509Certificate()?.toString()).toBe(identity.certificate);
+    const presented = request?.socket;
+    if (!(presented instanceof TLSSocket)) throw new Error('not a TLS connection');
+    expect(presented.getPeerX509Certificate()?.toString()).toBe(identity.certificate);
   });
 
   it('receives a message that arrives with the upgrade response', async () => {
@@ -161,8 +161,8 @@ describe('a WebSocket', () => {
     await expect(client.webSocket('/1.0/events', { timeoutMs: 50 })).rejects.toMatchObject({
       code: 'TIMEOUT',
     });
-    const nobody = new MicroclusterClient({ socketPath: path.join(directory, 'none') });
-    await expect(nobody.webSocket('/1.0/events')).rejects.toMatchObject({ code: 'UNREACHABLE' });
+    const noDaemon = new MicroclusterClient({ socketPath: path.join(directory, 'none') });
+    await expect(noDaemon.webSocket('/1.0/events')).rejects.toMatchObject({ code: 'UNREACHABLE' });
   });
 
   it('outlives its timeout, and is closed by its signal or with the client', async () => {

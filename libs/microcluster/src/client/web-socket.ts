@@ -12,7 +12,7 @@ import {
   type Exchange,
   type RequestOptions,
 } from './exchange.js';
-import { handOver } from './line.js';
+import { connectSocket } from './http-connection.js';
 import { readEnvelope } from './read-envelope.js';
 
 /** Options for opening a WebSocket. */
@@ -22,7 +22,7 @@ export interface WebSocketOptions extends RequestOptions {
 }
 
 /** The maximum number of bytes to read from the response to a rejected upgrade. */
-const MAX_REFUSAL_BYTES = 64 * 1024;
+const MAX_ERROR_BODY_BYTES = 64 * 1024;
 
 /**
  * Opens a WebSocket.
@@ -42,7 +42,7 @@ export async function openWebSocket(
   let connection: Socket | undefined;
   const client = new undici.Client('http://daemon', {
     connect: (_options, callback) =>
-      void handOver(endpoint, signal, (...outcome) => {
+      void connectSocket(endpoint, signal, (...outcome) => {
         connection = outcome[1] ?? undefined;
         callback(...outcome);
       }),
@@ -56,10 +56,10 @@ export async function openWebSocket(
     client.destroy().catch(() => undefined);
   };
   try {
-    const refusal = new Refusal(endpoint, urlOf(endpoint, exchange));
+    const handshake = new HandshakeMonitor(endpoint, urlOf(endpoint, exchange));
     const opened = new undici.WebSocket(`ws://daemon${pathOf(exchange)}`, {
       protocols: [...protocols],
-      dispatcher: client.compose((dispatch) => refusal.watch(dispatch)),
+      dispatcher: client.compose((dispatch) => handshake.watch(dispatch)),
       headers: { ...exchange.headers, 'user-agent': userAgentOf(exchange) },
     });
     opened.addEventListener('close', end, { once: true });
@@ -67,7 +67,7 @@ export async function openWebSocket(
     if (signal.aborted) end();
     await new Promise<void>((resolve, reject) => {
       opened.addEventListener('open', () => resolve(), { once: true });
-      opened.addEventListener('error', ({ error }) => reject(refusal.reason ?? error), {
+      opened.addEventListener('error', ({ error }) => reject(handshake.reason ?? error), {
         once: true,
       });
     });
@@ -80,7 +80,7 @@ export async function openWebSocket(
 }
 
 /** Records why the handshake failed, which undici's WebSocket does not expose. */
-class Refusal {
+class HandshakeMonitor {
   /** The error, or `undefined` if there has been none. */
   reason: unknown;
 
@@ -102,7 +102,7 @@ class Refusal {
     let size = 0;
     let status = 0;
     let statusText = '';
-    const refuse = (controller: Dispatcher.DispatchController) => {
+    const fail = (controller: Dispatcher.DispatchController) => {
       try {
         const text = Buffer.concat(chunks).toString('utf8');
         readEnvelope({ status, statusText, text }, this.url);
@@ -123,9 +123,9 @@ class Refusal {
       },
       onResponseData: (_controller, chunk) => {
         size += chunk.length;
-        if (size <= MAX_REFUSAL_BYTES) chunks.push(chunk);
+        if (size <= MAX_ERROR_BODY_BYTES) chunks.push(chunk);
       },
-      onResponseEnd: refuse,
+      onResponseEnd: fail,
       onResponseError: (controller, error) => {
         this.reason ??= error;
         handler.onResponseError?.(controller, error);

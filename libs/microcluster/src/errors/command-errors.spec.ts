@@ -29,10 +29,10 @@ it.each([
   ],
   ['This "core_cluster_members" entry already exists (same certificate)', 'delete server.crt'],
   ['CoreTokenRecord not found', 'microctl tokens list'],
-])('appends a hint to %j', (text, todo) => {
+])('appends a hint to %j', (text, hint) => {
   const advice = explainCommandError(new Error(text), true);
   expect(advice.startsWith(`${text}; `)).toBe(true);
-  expect(advice).toContain(todo);
+  expect(advice).toContain(hint);
 });
 
 it('appends nothing for scripts, which compare the messages', () => {

@@ -1,7 +1,7 @@
 /** Maps any thrown error to the status, message and code of a response. */
 import { STATUS_CODES } from 'node:http';
 import { HttpException } from '@nestjs/common';
-import { MICROCLUSTER_ERRORS } from './catalogue.js';
+import { MICROCLUSTER_ERRORS } from './catalog.js';
 import { causesOf, errorMessage } from './causes.js';
 import { isClientError } from './client-error.js';
 import { findReason } from './hints.js';
@@ -46,8 +46,8 @@ export function describeError(error: unknown): ErrorReport {
   }
   const known = firstKnown(error);
   if (known === undefined) {
-    const speaks = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
-    return { status: 500, text: speaks ? error.message : DEFECT_TEXT, isDefect: true };
+    const hasUsefulMessage = error instanceof Error && !PROGRAMMING_ERRORS.has(error.name);
+    return { status: 500, text: hasUsefulMessage ? error.message : DEFECT_TEXT, isDefect: true };
   }
   const outermost = known.depth === 0 ? known.text : textOf(error);
   return {

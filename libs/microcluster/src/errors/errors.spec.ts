@@ -3,7 +3,7 @@ import { BadRequestException, HttpException, NotFoundException } from '@nestjs/c
 import { DqliteError } from '@microcluster/dqlite';
 import { EntityNotFoundError, QueryFailedError } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { MICROCLUSTER_ERRORS } from './catalogue.js';
+import { MICROCLUSTER_ERRORS } from './catalog.js';
 import { MicroclusterClientError } from './client-error.js';
 import { describeError, messageOf, statusOf } from './error-mapping.js';
 import { InvalidValueError } from './invalid-value-error.js';

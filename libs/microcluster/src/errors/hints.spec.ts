@@ -21,7 +21,7 @@ describe('withFileHint', () => {
     ['EIO', 'dmesg'],
     ['EMFILE', 'LimitNOFILE'],
     ['ENFILE', 'fs.file-max'],
-  ])('appends a hint to %s', (code, todo) => {
+  ])('appends a hint to %s', (code, hint) => {
     const cause = systemError(code);
     const error = new MicroclusterError(
       'FAILED',
@@ -32,7 +32,7 @@ describe('withFileHint', () => {
     const advised = withFileHint(error);
 
     expect(advised.message).toContain(`Failed: ${code}: refused, open '/state/server.key'; `);
-    expect(advised.message).toContain(todo);
+    expect(advised.message).toContain(hint);
     expect(advised.cause).toBe(error);
   });
 
@@ -54,10 +54,10 @@ describe.skipIf(process.getuid?.() !== 0)('a state directory on a read-only file
     const directory = await mkdtemp(path.join(tmpdir(), 'read-only-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro,size=1m,mode=755', 'tmpfs', directory]);
     try {
-      const refusal = await StateDirectory.open(directory).catch(withFileHint);
+      const rejection = await StateDirectory.open(directory).catch(withFileHint);
 
-      expect(String(refusal)).toContain(`${path.join(directory, 'node.lock')}`);
-      expect(String(refusal)).toContain('its file system is mounted read-only');
+      expect(String(rejection)).toContain(`${path.join(directory, 'node.lock')}`);
+      expect(String(rejection)).toContain('its file system is mounted read-only');
       expect(await readdir(directory)).toEqual([]);
     } finally {
       execFileSync('umount', [directory]);

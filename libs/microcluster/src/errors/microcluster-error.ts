@@ -3,7 +3,7 @@ import {
   MICROCLUSTER_ERRORS,
   type MicroclusterErrorCode,
   type MicroclusterErrorParameters,
-} from './catalogue.js';
+} from './catalog.js';
 import type { ErrorReason } from './reasons.js';
 import { fillTemplate } from './template.js';
 

@@ -5,7 +5,7 @@
  * `npm run docs` adds every entry that has a doc comment to `docs/troubleshooting.md`. `@message` is what the operator
  * sees, and `@remedy` is Markdown that replaces the hint on that page.
  */
-import type { MicroclusterErrorCode } from './catalogue.js';
+import type { MicroclusterErrorCode } from './catalog.js';
 
 /** What the process was doing when a system call failed. The same `errno` needs different advice in each case. */
 export type SystemOperation =

@@ -9,9 +9,9 @@ import { QueryFailedError } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { TargetProxy } from '../core-api/target-proxy.js';
-import { answerError } from '../protocol/raw-answer.js';
+import { respondWithError } from '../protocol/raw-response.js';
 import { describeError } from './error-mapping.js';
-import { describeEscaped } from './escaped-error.js';
+import { describeUncaught } from './uncaught-error.js';
 import { MicroclusterError } from './microcluster-error.js';
 import { noLeader } from './no-leader.js';
 
@@ -37,7 +37,7 @@ describe('a database error', () => {
     for (const outer of WRAPPERS) {
       for (const inner of WRAPPERS) {
         const wrapped = outer(inner(error));
-        for (const report of [describeError(wrapped), describeEscaped(wrapped)]) {
+        for (const report of [describeError(wrapped), describeUncaught(wrapped)]) {
           const isUnknown = report?.status === UNKNOWN.status && report.code === UNKNOWN.code;
           expect(isUnknown).toBe(outcome === 'unknown');
         }
@@ -83,7 +83,7 @@ describe('a request to another member', () => {
     ['dies', dies],
     ['is still working when the caller aborts', (cancel) => () => cancel.abort()],
     ['dies in its response', () => (_, reply) => reply.write('{', () => reply.destroy())],
-    ['reports an unknown outcome', () => (_, reply) => answerError(reply, unknown)],
+    ['reports an unknown outcome', () => (_, reply) => respondWithError(reply, unknown)],
     [
       'reports it without an envelope',
       () => (_, reply) => reply.writeHead(500).end('{"errorCode":"OUTCOME_UNKNOWN"}'),
@@ -93,7 +93,7 @@ describe('a request to another member', () => {
     const error = await forward(await clientOf(member(cancel)), 'POST', cancel.signal);
     expect(error).toMatchObject({ cause: { status: 500, reason: 'OUTCOME_UNKNOWN' } });
     expect(describeError(error)).toMatchObject(UNKNOWN);
-    expect(describeEscaped(error)).toMatchObject(UNKNOWN);
+    expect(describeUncaught(error)).toMatchObject(UNKNOWN);
   });
 
   it('keeps the code and the cause of its failure', async () => {

@@ -97,7 +97,7 @@ const body = fc.oneof(
 );
 
 /** @returns the error message, or `undefined` if the input was accepted */
-function refusalOf(parse: () => void): string | undefined {
+function rejectionOf(parse: () => void): string | undefined {
   const fault = faultOf(parse);
   if (fault === undefined) return undefined;
   if (!isInvalidValueError(fault)) throw fault;
@@ -108,12 +108,12 @@ describe.each(known)('%s', (_, schema) => {
   it('accepts a body that round-trips, or rejects it with a short message', () => {
     fc.assert(
       fc.property(body, (text) => {
-        const refusal = refusalOf(() => {
+        const rejection = rejectionOf(() => {
           const read = parseBody(schema, text, 'Body');
           const written = encodeBody(schema, read);
           expect(parseBody(schema, written, 'Body')).toEqual(read);
         });
-        expect((refusal ?? '').length).toBeLessThan(MAX_TEXT);
+        expect((rejection ?? '').length).toBeLessThan(MAX_TEXT);
       }),
       casesOf(0.5),
     );
@@ -123,8 +123,8 @@ describe.each(known)('%s', (_, schema) => {
     const long = 'x'.repeat(1_000_000);
     for (const name of ['name', 'address', 'certificate', 'last_heartbeat', long]) {
       const text = JSON.stringify({ [name]: { [long]: long }, address: long, extensions: [1] });
-      const refusal = refusalOf(() => parseBody(schema, text, 'Body')) ?? '';
-      expect(refusal.length).toBeLessThan(MAX_TEXT);
+      const rejection = rejectionOf(() => parseBody(schema, text, 'Body')) ?? '';
+      expect(rejection.length).toBeLessThan(MAX_TEXT);
     }
   });
 });
@@ -138,11 +138,11 @@ describe('parseJson', () => {
           faultOf(() => {
             expected = JSON.parse(text);
           }) === undefined;
-        const refusal = refusalOf(() => {
+        const rejection = rejectionOf(() => {
           const read = parseJson(text);
           expect(withNumbers(read)).toEqual(expected);
         });
-        expect(refusal === undefined).toBe(isJson);
+        expect(rejection === undefined).toBe(isJson);
       }),
     );
   });

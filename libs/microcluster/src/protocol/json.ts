@@ -171,10 +171,10 @@ function writeEntries(value: object, parents: object[]): string {
 }
 
 /** The characters that may need different output than `JSON.stringify` produces: surrogates, U+2028 and U+2029. */
-const WRITTEN_OTHERWISE = /[\u2028\u2029\ud800-\udfff]/;
+const NEEDS_GO_ESCAPING = /[\u2028\u2029\ud800-\udfff]/;
 
 function quote(text: string): string {
-  if (!WRITTEN_OTHERWISE.test(text)) return JSON.stringify(text);
+  if (!NEEDS_GO_ESCAPING.test(text)) return JSON.stringify(text);
   return JSON.stringify(text.replace(/\p{Surrogate}/gu, '\ufffd')).replace(
     /[\u2028\u2029]/g,
     escapeUnicode,

@@ -5,10 +5,10 @@ import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { Address } from './address.js';
 
 /** Multicast and broadcast addresses. */
-const OF_GROUPS = new BlockList();
-OF_GROUPS.addSubnet('224.0.0.0', 4, 'ipv4');
-OF_GROUPS.addSubnet('ff00::', 8, 'ipv6');
-OF_GROUPS.addAddress('255.255.255.255', 'ipv4');
+const MULTICAST_OR_BROADCAST = new BlockList();
+MULTICAST_OR_BROADCAST.addSubnet('224.0.0.0', 4, 'ipv4');
+MULTICAST_OR_BROADCAST.addSubnet('ff00::', 8, 'ipv6');
+MULTICAST_OR_BROADCAST.addAddress('255.255.255.255', 'ipv4');
 
 const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4');
@@ -23,10 +23,10 @@ LOOPBACK.addAddress('::1', 'ipv6');
  */
 export function parseMemberAddress(text: string, examples: readonly string[] = []): Address {
   const address = Address.parse(text);
-  const isOfGroup = OF_GROUPS.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
-  if (!address.isWildcard && !isOfGroup) return address;
+  const isMulticast = MULTICAST_OR_BROADCAST.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
+  if (!address.isWildcard && !isMulticast) return address;
   throw new InvalidValueError(
-    `Invalid address "${text}": it means ${isOfGroup ? 'a group of machines' : 'every address of a machine'}; give the one at which the other members reach it${suchAs(examples, address)}.`,
+    `Invalid address "${text}": it means ${isMulticast ? 'a group of machines' : 'every address of a machine'}; give the one at which the other members reach it${suchAs(examples, address)}.`,
   );
 }
 

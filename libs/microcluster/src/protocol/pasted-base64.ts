@@ -6,7 +6,7 @@ const INVISIBLE = /[\s\p{Cf}]+/gu;
 const AROUND = /^[^A-Za-z0-9+/]+|[^A-Za-z0-9+/=]+$/gu;
 /** The prefix that mail programs add to quoted lines. */
 const QUOTATION = /^[\s>]+/gm;
-const FOREIGN = /[^A-Za-z0-9+/]/u;
+const NON_BASE64 = /[^A-Za-z0-9+/]/u;
 
 /** The result of decoding pasted text. */
 export type Pasted =
@@ -22,7 +22,7 @@ export function readPastedBase64(text: string): Pasted {
     .replace(AROUND, '')
     .replace(/=+$/, '');
   if (digits === '') return { fault: 'it is empty' };
-  const [foreign] = FOREIGN.exec(digits) ?? [];
+  const [foreign] = NON_BASE64.exec(digits) ?? [];
   if (foreign === '=') return { fault: 'something follows its end, perhaps a second one' };
   if (foreign !== undefined) {
     return { fault: `it is not base64, since it has ${JSON.stringify(foreign)} in it` };

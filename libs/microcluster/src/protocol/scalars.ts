@@ -39,7 +39,7 @@ export const durationSchema = z
 
 /** An RFC 3339 time in JSON, a `Date` here. */
 export const timeSchema = z.codec(text, z.date(), {
-  decode: (value, context) => refuseInvalid(context, value, () => parseTime(value)) ?? z.NEVER,
+  decode: (value, context) => parseOrAddIssue(context, value, () => parseTime(value)) ?? z.NEVER,
   encode: formatTime,
 });
 
@@ -47,7 +47,7 @@ export const timeSchema = z.codec(text, z.date(), {
 export const addressSchema = z
   .codec(text, text, {
     decode: (value, context) =>
-      refuseInvalid(context, value, () => canonicalAddress(value)) ?? z.NEVER,
+      parseOrAddIssue(context, value, () => canonicalAddress(value)) ?? z.NEVER,
     encode: (address) => address,
   })
   .default('');
@@ -58,7 +58,7 @@ export const listenAddressSchema = z
     decode: (value, context) =>
       value === ''
         ? ''
-        : (refuseInvalid(context, value, () =>
+        : (parseOrAddIssue(context, value, () =>
             Address.parse(value, { defaultPort: DEFAULT_PORT }).toString(),
           ) ?? z.NEVER),
     encode: (address) => address,
@@ -128,7 +128,7 @@ export function encodeExtensions(extensions: readonly string[]): string | string
 }
 
 /** Runs a parser. If it throws an {@link InvalidValueError}, adds a Zod issue and returns `undefined`. */
-function refuseInvalid<T>(
+function parseOrAddIssue<T>(
   context: z.core.ParsePayload,
   input: unknown,
   parse: () => T,

@@ -47,7 +47,7 @@ function requests(): readonly (readonly string[])[] {
 }
 
 function reject(member: RecordingServer | undefined): void {
-  if (member) member.answer = () => ({ status: 403, text: failure(403, 'not authorized') });
+  if (member) member.respond = () => ({ status: 403, text: failure(403, 'not authorized') });
 }
 
 describe('a joiner', () => {

@@ -3,13 +3,13 @@ import type { Socket } from 'node:net';
 import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { endpointOf, type MemberTarget } from '../../client/endpoint.js';
-import { MicroclusterClient, keepOpen } from '../../client/microcluster-client.js';
+import { MicroclusterClient, useKeepAlive } from '../../client/microcluster-client.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { PeerLines } from './peer-lines.js';
+import { PeerConnectionPool } from './peer-connection-pool.js';
 
 /** The result of a call to one member. */
 export type PeerAnswer<T> =
@@ -18,7 +18,7 @@ export type PeerAnswer<T> =
 
 /** Creates clients that present this member's certificate and trust the cluster certificate. */
 export class Peers implements OnApplicationShutdown {
-  private readonly lines = new PeerLines();
+  private readonly connections = new PeerConnectionPool();
 
   constructor(
     private readonly identity: MemberIdentity,
@@ -34,8 +34,8 @@ export class Peers implements OnApplicationShutdown {
     const members = new Set(this.trust.list().map((member) => member.address));
     const timeoutMs = this.args.timeouts.request;
     const client = new MicroclusterClient({ ...target, timeoutMs });
-    const line = this.lines.to(address, credentials, members);
-    if (line !== undefined) keepOpen(client, line);
+    const connection = this.connections.to(address, credentials, members);
+    if (connection !== undefined) useKeepAlive(client, connection);
     return client;
   }
 
@@ -47,7 +47,7 @@ export class Peers implements OnApplicationShutdown {
 
   /** Closes the keep-alive connections. Later calls each use a separate connection. */
   onApplicationShutdown(): void {
-    this.lines.close();
+    this.connections.close();
   }
 
   private target(address: string) {

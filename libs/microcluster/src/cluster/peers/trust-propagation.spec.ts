@@ -59,7 +59,7 @@ afterEach(async () => {
 
 describe('removing a trusted member', () => {
   it('succeeds if a peer has already removed it', async () => {
-    peer.answer = () => ({
+    peer.respond = () => ({
       status: 500,
       text: failure(500, 'No truststore entry found for node with name "c3"'),
     });
@@ -71,7 +71,7 @@ describe('removing a trusted member', () => {
   });
 
   it('logs a warning if a peer fails', async () => {
-    peer.answer = () => ({ status: 500, text: failure(500, 'The disk is full') });
+    peer.respond = () => ({ status: 500, text: failure(500, 'The disk is full') });
     await propagation.forget('c3');
     expect(warnings).toMatchObject([{ event: 'truststore-remove-failed', member: 'c2' }]);
   });

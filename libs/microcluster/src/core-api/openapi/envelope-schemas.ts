@@ -3,7 +3,7 @@ import { STATUS_CODES } from 'node:http';
 import { ERROR_REASONS } from '../../errors/reasons.js';
 import type { AccessRule } from '../../http/access/access-rule.js';
 import { UNIX_LISTENER } from '../../http/access/listener-names.js';
-import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-answer.js';
+import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-response.js';
 import type { OpenApiOperation, OpenApiReference, OpenApiResponse } from './openapi-document.js';
 import type { JsonSchema } from './wire-schema.js';
 

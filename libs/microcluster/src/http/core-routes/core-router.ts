@@ -6,7 +6,7 @@ import { errorMessage } from '../../errors/causes.js';
 import { describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSystemError } from '../../errors/system-error.js';
-import { answerReport, answerSuccess } from '../../protocol/raw-answer.js';
+import { respondWithReport, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
 import type { RequestContext } from '../access/request-context.js';
@@ -139,7 +139,7 @@ export class CoreRouter {
       };
       const result = await this.run(route, coreRequest);
       if (result instanceof RawReply) await sendRaw(response, result);
-      else answerSuccess(response, result);
+      else respondWithSuccess(response, result);
     } catch (error) {
       this.fail(request, response, target, error);
     }
@@ -183,7 +183,7 @@ export class CoreRouter {
       );
     }
     if (response.headersSent) response.destroy();
-    else answerReport(response, report);
+    else respondWithReport(response, report);
   }
 
   private async runAfterReply(

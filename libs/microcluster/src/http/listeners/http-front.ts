@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { enforceTimeouts } from '../../compat/node/http-server.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { errorEnvelope } from '../../protocol/envelope.js';
-import { answerError } from '../../protocol/raw-answer.js';
+import { respondWithError } from '../../protocol/raw-response.js';
 import { endLingering, lingerOnClose } from './lingering-close.js';
 import type { ListenerLimits } from './listener-limits.js';
 import type { ApplicationServer } from './public-front.js';
@@ -68,7 +68,7 @@ function isWithoutHost(request: IncomingMessage): boolean {
 /** Answers a request that is never dispatched, and ends its connection. */
 function refuseRequest(response: ServerResponse, status: number, reason: string): void {
   response.setHeader('Connection', 'close');
-  answerError(response, new MicroclusterError('BAD_REQUEST', { reason }, { status }));
+  respondWithError(response, new MicroclusterError('BAD_REQUEST', { reason }, { status }));
 }
 
 /** A request line whose method Node's parser does not know. */

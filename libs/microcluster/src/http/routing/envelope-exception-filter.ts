@@ -10,7 +10,7 @@ import {
 import { BaseExceptionFilter } from '@nestjs/core';
 import type { FastifyRequest } from 'fastify';
 import { stackOf, errorMessage } from '../../errors/causes.js';
-import { describeEscaped, type EscapedError } from '../../errors/escaped-error.js';
+import { describeUncaught, type UncaughtErrorReport } from '../../errors/uncaught-error.js';
 import { requestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
@@ -49,7 +49,7 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     }
     const request: FastifyRequest | FastifyRequest['raw'] = host.switchToHttp().getRequest();
     const response: unknown = host.switchToHttp().getResponse();
-    const known = isOnPublicServer(request) ? outageIn(exception) : describeEscaped(exception);
+    const known = isOnPublicServer(request) ? outageIn(exception) : describeUncaught(exception);
     const body =
       known === undefined
         ? bodyOfNest(this, exception)
@@ -70,9 +70,9 @@ function isLeftToNest(host: ArgumentsHost, adapter: HttpServer): boolean {
 }
 
 /** Everything but what the cluster cannot do or refuses is a defect there, as in any Nest application. */
-function outageIn(exception: unknown): EscapedError | undefined {
-  const known = describeEscaped(exception);
-  return known?.readers === 'nobody' ? undefined : known;
+function outageIn(exception: unknown): UncaughtErrorReport | undefined {
+  const known = describeUncaught(exception);
+  return known?.visibleTo === 'none' ? undefined : known;
 }
 
 function isOnPublicServer(request: FastifyRequest | FastifyRequest['raw']): boolean {
@@ -86,11 +86,14 @@ function isHttp(host: ArgumentsHost): boolean {
   return ('raw' in response ? response.raw : response) instanceof ServerResponse;
 }
 
-function bodyOf({ status, text, code, readers }: EscapedError, isTrusted: boolean): ErrorBody {
-  const isReader = readers === 'everybody' || (readers === 'trusted' && isTrusted);
+function bodyOf(
+  { status, text, code, visibleTo }: UncaughtErrorReport,
+  isTrusted: boolean,
+): ErrorBody {
+  const isVisible = visibleTo === 'all' || (visibleTo === 'trusted' && isTrusted);
   return {
     statusCode: status,
-    message: isReader ? text : textOfStatus(status),
+    message: isVisible ? text : textOfStatus(status),
     ...(code !== undefined && { errorCode: code }),
   };
 }
@@ -113,6 +116,6 @@ function logDefect(what: string, exception: unknown): void {
 }
 
 /** The client has only read the text of the status. */
-function logUnread(what: string, { status, text }: EscapedError): void {
+function logUnread(what: string, { status, text }: UncaughtErrorReport): void {
   logger.warn(`${what} was answered ${status}: ${text}`);
 }

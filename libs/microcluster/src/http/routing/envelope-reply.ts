@@ -2,10 +2,10 @@
 import { STATUS_CODES } from 'node:http';
 import { StreamableFile } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { MICROCLUSTER_ERRORS } from '../../errors/catalogue.js';
+import { MICROCLUSTER_ERRORS } from '../../errors/catalog.js';
 import { messageOfBody, type ErrorReport } from '../../errors/error-mapping.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../../protocol/envelope.js';
-import { errorHeaders } from '../../protocol/raw-answer.js';
+import { errorHeaders } from '../../protocol/raw-response.js';
 import { publicServerOf, routeAccessOf } from './route-access.js';
 
 /** An error reply with details for programs. */

@@ -10,7 +10,7 @@ import { patchInstance } from '../../compat/fastify/patch-instance.js';
 import { closeAfterResponse } from '../../compat/node/detached-response.js';
 import { isUpgrade } from '../../compat/node/http-server.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { answerError } from '../../protocol/raw-answer.js';
+import { respondWithError } from '../../protocol/raw-response.js';
 import { checkedJsonParser } from '../core-routes/json-text.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { limitServer } from '../listeners/public-front.js';
@@ -119,7 +119,7 @@ function routeForPlugin(
 function sendFrameworkError(error: FastifyError, reply: FastifyReply): void {
   reply.hijack();
   const isMalformedUrl = error.statusCode === 400;
-  answerError(
+  respondWithError(
     reply.raw,
     isMalformedUrl ? new MicroclusterError('MALFORMED_URL', {}, { cause: error }) : error,
   );

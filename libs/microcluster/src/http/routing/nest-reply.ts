@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import type { FastifyReply } from 'fastify';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../../protocol/envelope.js';
-import { errorHeaders } from '../../protocol/raw-answer.js';
+import { errorHeaders } from '../../protocol/raw-response.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { isEnvelopable, reportOfBody } from './envelope-reply.js';
 import { notedAccessOf, publicServerOf, routeAccessOf } from './route-access.js';

@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
 import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { answerError, answerSuccess } from '../../protocol/raw-answer.js';
+import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
@@ -87,7 +87,7 @@ export class RequestDispatch {
 
     // 5. Reject everything else after the application has closed.
     if (router.isClosed) {
-      answerError(response, new MicroclusterError('SHUTTING_DOWN', {}));
+      respondWithError(response, new MicroclusterError('SHUTTING_DOWN', {}));
       return;
     }
 
@@ -95,7 +95,7 @@ export class RequestDispatch {
     const gateway = gateways.findPolled(request, listener);
     if (gateway === undefined && target.path === '/' && !routes.hasPath('/', listener.name)) {
       noteRoute(request, '/');
-      answerSuccess(response, ROOT_RESPONSE);
+      respondWithSuccess(response, ROOT_RESPONSE);
       return;
     }
 
@@ -103,7 +103,7 @@ export class RequestDispatch {
     if (gateway !== undefined) {
       const rejection = refusalOfGateway(gateway, request, views.application);
       if (rejection === undefined) applicationServer.emit('request', request, response);
-      else answerError(response, rejection);
+      else respondWithError(response, rejection);
       return;
     }
 
@@ -131,7 +131,7 @@ export class RequestDispatch {
   route(request: IncomingMessage, response: ServerResponse, listener: ListenerIdentity): void {
     const { router } = this.deps;
     if (listener.isPublic !== true) {
-      router.route(request, response, answerError);
+      router.route(request, response, respondWithError);
       return;
     }
     // Tracked this late so that the long polls of public Socket.IO clients do not appear in the request metrics.
@@ -154,5 +154,5 @@ export class RequestDispatch {
 }
 
 function sendNotFound(response: ServerResponse): void {
-  answerError(response, new MicroclusterError('NOT_FOUND', {}));
+  respondWithError(response, new MicroclusterError('NOT_FOUND', {}));
 }

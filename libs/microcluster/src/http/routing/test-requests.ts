@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { answerError } from '../../protocol/raw-answer.js';
+import { respondWithError } from '../../protocol/raw-response.js';
 import { isTestProcess } from '../../settings/test-process.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { INJECTED, markRequest, type ListenerIdentity } from '../listeners/listener-identity.js';
@@ -44,7 +44,7 @@ export class TestRequests {
     };
     // The choice of listener depends on the routes, so all of them must be known.
     if (!router.needsLoading) dispatch();
-    else void router.afterLoading(dispatch, (error) => answerError(response, error));
+    else void router.afterLoading(dispatch, (error) => respondWithError(response, error));
   }
 
   /** Dispatches a request from another connection. Unless it is a test's, it gets no listener and is rejected. */

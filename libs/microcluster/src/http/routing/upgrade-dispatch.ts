@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { answerError } from '../../protocol/raw-answer.js';
+import { respondWithError } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
 import { targetOf } from '../access/proxy-target.interceptor.js';
 import { requestContext } from '../access/request-context.js';
@@ -213,7 +213,7 @@ const TUNNEL_ROUTE = defineCoreRoute(
 
 function reject({ request, socket }: Upgrade, error: unknown): void {
   respondDetached(request, socket, (response) => {
-    answerError(response, error);
+    respondWithError(response, error);
   });
 }
 

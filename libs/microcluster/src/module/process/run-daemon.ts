@@ -14,7 +14,7 @@ import {
 } from '../../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { Health } from '../../operations/health/health.js';
-import { switchIn, visible } from '../../protocol/operator-input/typed-word.js';
+import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -168,7 +168,7 @@ function adapterFrom({ adapter, http }: RunDaemonOptions): MicroclusterAdapter {
 }
 
 function fromEnvironment(text = ''): boolean | string {
-  return switchIn(text) ?? text;
+  return parseEnvFlag(text) ?? text;
 }
 
 /** Says whether the schema updates can be applied. @returns the exit status */

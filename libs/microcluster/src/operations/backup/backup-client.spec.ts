@@ -23,7 +23,7 @@ describe('the backup timeout', () => {
     const socketPath = path.join(target, 'control.socket');
     const server = await startRecordingServer({ path: socketPath });
     try {
-      server.answer = (_request, response) => {
+      server.respond = (_request, response) => {
         response.writeHead(200);
         response.write('half of a back');
         return undefined;

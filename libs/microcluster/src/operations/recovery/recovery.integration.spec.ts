@@ -220,7 +220,7 @@ describe('the check for running members', () => {
       await writeFile(path.join(state, `${name}.key`), keyPair.privateKey);
     }
     const peer = await startRecordingServer({ keyPair });
-    peer.answer = () => (status === 200 ? {} : { status, text: failure(status, 'no') });
+    peer.respond = () => (status === 200 ? {} : { status, text: failure(status, 'no') });
     try {
       const members = [
         { name: 'c1', address: '127.0.0.1:1' },

@@ -10,7 +10,7 @@ import { casesOf } from '../../../../dqlite/test/fuzz/cases.fixture.js';
 import { mutated } from '../../../../dqlite/test/fuzz/mutated.fixture.js';
 import { interruptedInitialization } from '../../cluster/join/initialization-journal.js';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
-import type { MicroclusterErrorCode } from '../../errors/catalogue.js';
+import type { MicroclusterErrorCode } from '../../errors/catalog.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { generateKeyPair } from '../../state/certificates/generate.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';

@@ -25,7 +25,7 @@ export function decodeWithoutLoss(bytes: Uint8Array, source: string): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw undecodable(source, encoding, firstForeignLine(bytes));
+    throw undecodable(source, encoding, firstInvalidLine(bytes));
   }
 }
 
@@ -45,7 +45,7 @@ export async function* decodeChunksWithoutLoss(
     } catch {
       // A chunk can start with the last bytes of a character.
       const whole = bytes.subarray(bytes.findIndex((byte) => (byte & 0xc0) !== 0x80));
-      throw undecodable(source, encoding, linesBefore + firstForeignLine(whole));
+      throw undecodable(source, encoding, linesBefore + firstInvalidLine(whole));
     }
   };
   for await (const chunk of chunks) {
@@ -76,7 +76,7 @@ function encodingOf([first, second]: Uint8Array): Encoding {
  * The number of the first line that is not valid UTF-8. Splitting at newline bytes is safe, because no multi-byte
  * character contains one.
  */
-function firstForeignLine(bytes: Uint8Array): number {
+function firstInvalidLine(bytes: Uint8Array): number {
   let line = 1;
   let start = 0;
   for (let end = bytes.indexOf(NEWLINE); end !== -1; end = bytes.indexOf(NEWLINE, start)) {

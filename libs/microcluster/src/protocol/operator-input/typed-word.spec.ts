@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { quoted, shellWord, switchIn } from './typed-word.js';
+import { quoted, shellWord, parseEnvFlag } from './typed-word.js';
 
 it.each([
   ['10.0.0.1:9000', '"10.0.0.1:9000"'],
@@ -18,7 +18,7 @@ it.each([
   [['', '0', 'False', 'no', 'off '], false],
   [['2', 'monday.mcb'], undefined],
 ])('%j parses as the boolean %s', (words, meaning) => {
-  for (const word of words) expect(switchIn(word)).toBe(meaning);
+  for (const word of words) expect(parseEnvFlag(word)).toBe(meaning);
 });
 
 it.each([

@@ -12,7 +12,7 @@ export function wordFault(word: string): string | undefined {
 }
 
 /** Parses a boolean environment variable in the usual spellings. Returns `undefined` for any other value. */
-export function switchIn(text: string): boolean | undefined {
+export function parseEnvFlag(text: string): boolean | undefined {
   const word = text.trim().toLowerCase();
   if (['1', 'true', 'yes', 'on'].includes(word)) return true;
   return ['', '0', 'false', 'no', 'off'].includes(word) ? false : undefined;

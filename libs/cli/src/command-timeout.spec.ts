@@ -99,7 +99,7 @@ describe('time spent waiting for input', () => {
     const terminal = recordingTerminal({
       answers: ['yes'],
       editor: (text) => text.replace('role: voter', 'role: spare'),
-      whileWaitedFor: anHourPasses,
+      onWait: anHourPasses,
     });
     const { code, err } = await edit(terminal);
     expect({ code, err }).toEqual({
@@ -109,7 +109,7 @@ describe('time spent waiting for input', () => {
   });
 
   it('counts while a program writes to standard input', async () => {
-    const terminal = recordingTerminal({ input: LIST, whileWaitedFor: anHourPasses });
+    const terminal = recordingTerminal({ input: LIST, onWait: anHourPasses });
     const { code, err } = await edit(terminal, '--yes');
     expect({ code, err }).toEqual({
       code: 1,

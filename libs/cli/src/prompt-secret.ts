@@ -11,7 +11,7 @@ const PASTE_MS = 50;
  * @returns the input, including the line breaks of pasted text, or an empty string at the end of input (Ctrl-D)
  * @throws the reason of `signal`
  */
-export async function askSecret(
+export async function promptSecret(
   question: string,
   signal: AbortSignal,
   input: NodeJS.ReadableStream = process.stdin,

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateKeyPair, type KeyPair } from '../state/certificates/generate.js';
-import { KeptLine } from './line.js';
-import { MicroclusterClient, keepOpen } from './microcluster-client.js';
+import { KeepAliveConnection } from './http-connection.js';
+import { MicroclusterClient, useKeepAlive } from './microcluster-client.js';
 import {
   failure,
   startRecordingServer,
@@ -13,37 +13,37 @@ import {
 
 let keyPair: KeyPair;
 let server: RecordingServer;
-let kept: KeptLine;
+let keepAlive: KeepAliveConnection;
 let client: MicroclusterClient;
 
 beforeEach(async () => {
   keyPair = await generateKeyPair({ commonName: 'cluster' });
   server = await startRecordingServer({ keyPair });
-  kept = new KeptLine();
-  client = clientOnKept();
+  keepAlive = new KeepAliveConnection();
+  client = keepAliveClient();
 });
 afterEach(async () => {
-  kept.close();
+  keepAlive.close();
   await client.close();
   await server.close();
 });
 
-function clientOnKept(): MicroclusterClient {
+function keepAliveClient(): MicroclusterClient {
   const address = `127.0.0.1:${server.port}`;
   const made = new MicroclusterClient({ address, trusted: keyPair.certificate, timeoutMs: 10_000 });
-  keepOpen(made, kept);
+  useKeepAlive(made, keepAlive);
   return made;
 }
 
 const read = () => client.request('GET', '/core/1.0/x');
 
-describe('KeptLine', () => {
+describe('KeepAliveConnection', () => {
   it('is reused for sequential requests, across clients and after an error response', async () => {
     await read();
-    server.answer = () => ({ status: 404, text: failure(404, 'not found') });
+    server.respond = () => ({ status: 404, text: failure(404, 'not found') });
     await expect(read()).rejects.toMatchObject({ status: 404 });
-    server.answer = () => ({ text: success('1') });
-    const other = clientOnKept();
+    server.respond = () => ({ text: success('1') });
+    const other = keepAliveClient();
     expect(await other.request('GET', '/core/1.0/x')).toBe(1);
     await other.close();
     expect(await read()).toBe(1);
@@ -54,7 +54,7 @@ describe('KeptLine', () => {
     await read();
     const waiting: (() => void)[] = [];
     const both = new Promise<void>((resolve) => {
-      server.answer = (_request, reply) => {
+      server.respond = (_request, reply) => {
         waiting.push(() => reply.end(success()));
         if (waiting.length === 2) resolve();
         return undefined;
@@ -62,7 +62,7 @@ describe('KeptLine', () => {
     });
     const calls = [read(), read()];
     await both;
-    for (const answer of waiting) answer();
+    for (const respond of waiting) respond();
     await Promise.all(calls);
     expect(server.connections).toHaveLength(2);
   });
@@ -77,8 +77,8 @@ describe('KeptLine', () => {
 
   it('retries a request if the server closes the reused connection without responding', async () => {
     await read();
-    server.answer = (_request, reply) => {
-      server.answer = () => ({ text: success('"again"') });
+    server.respond = (_request, reply) => {
+      server.respond = () => ({ text: success('"again"') });
       reply.socket?.destroy();
       return undefined;
     };
@@ -87,7 +87,7 @@ describe('KeptLine', () => {
   });
 
   it('does not retry a request on a new connection', async () => {
-    server.answer = (_request, reply) => {
+    server.respond = (_request, reply) => {
       reply.socket?.destroy();
       return undefined;
     };
@@ -104,8 +104,8 @@ describe('KeptLine', () => {
   });
 
   it('closes a connection that is in use once its request finishes', async () => {
-    server.answer = () => {
-      kept.close();
+    server.respond = () => {
+      keepAlive.close();
       return { text: success() };
     };
     await read();

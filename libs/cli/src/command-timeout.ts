@@ -2,8 +2,8 @@
 import type { Terminal } from './terminal.js';
 
 /** The command's `--timeout` has expired. */
-export class CommandLimitError extends Error {
-  override readonly name = 'CommandLimitError';
+export class CommandTimeoutError extends Error {
+  override readonly name = 'CommandTimeoutError';
 
   /** @param what the start of the message, which says what did not finish */
   constructor(what: string, ms: number, options?: ErrorOptions) {
@@ -13,7 +13,7 @@ export class CommandLimitError extends Error {
 }
 
 /** Runs from construction until {@link stop}, and aborts its signal when it expires. */
-export class CommandLimit {
+export class CommandTimeout {
   readonly #controller = new AbortController();
   readonly #ms: number;
   #leftMs: number;
@@ -27,15 +27,15 @@ export class CommandLimit {
     this.#start();
   }
 
-  /** Aborted with a {@link CommandLimitError} when the timeout expires. */
+  /** Aborted with a {@link CommandTimeoutError} when the timeout expires. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
   /** Wraps `error` in a timeout error, unless it already is one. */
-  failure(error: unknown): CommandLimitError {
-    if (error instanceof CommandLimitError) return error;
-    return new CommandLimitError('The command was not done', this.#ms, { cause: error });
+  failure(error: unknown): CommandTimeoutError {
+    if (error instanceof CommandTimeoutError) return error;
+    return new CommandTimeoutError('The command was not done', this.#ms, { cause: error });
   }
 
   /** Stops the timer without aborting the signal. */
@@ -45,7 +45,7 @@ export class CommandLimit {
   }
 
   /** Wraps `terminal` so that the timeout pauses while the user answers, edits or types. */
-  sparing(terminal: Terminal): Terminal {
+  pausedDuringInput(terminal: Terminal): Terminal {
     return {
       ...terminal,
       ask: (question, signal, options) =>
@@ -62,7 +62,7 @@ export class CommandLimit {
     if (this.#ms === 0 || this.signal.aborted) return;
     this.#startedAt = performance.now();
     this.#timer = setTimeout(() => {
-      this.#controller.abort(new CommandLimitError('The command was not done', this.#ms));
+      this.#controller.abort(new CommandTimeoutError('The command was not done', this.#ms));
     }, this.#leftMs);
   }
 

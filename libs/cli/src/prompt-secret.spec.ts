@@ -1,13 +1,13 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { askSecret } from './ask-secret.js';
+import { promptSecret } from './prompt-secret.js';
 
 const { signal } = new AbortController();
 
 /** Prompts and types `keys`. Each element arrives as one chunk. */
 async function answerWith(...keys: readonly string[]) {
   const [input, output] = [new PassThrough(), new PassThrough()];
-  const answer = askSecret('Token: ', signal, input, output);
+  const answer = promptSecret('Token: ', signal, input, output);
   for (const key of keys) input.write(key);
   return { answer: await answer, shown: String(output.read()) };
 }
@@ -33,7 +33,7 @@ it('treats the end of input as an empty answer', async () => {
 it('rejects when aborted, and restores the terminal', async () => {
   const over = new AbortController();
   const input = new PassThrough();
-  const answer = askSecret('Token: ', over.signal, input, new PassThrough());
+  const answer = promptSecret('Token: ', over.signal, input, new PassThrough());
   over.abort(new Error('too late'));
   await expect(answer).rejects.toThrow('too late');
   expect(input.isPaused()).toBe(true);

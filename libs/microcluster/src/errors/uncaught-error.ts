@@ -6,19 +6,19 @@ import { isInvalidValueError } from './invalid-value-error.js';
 import { isMicroclusterError } from './microcluster-error.js';
 
 /** A framework error and the clients that may see its message. Other clients get the HTTP status text. */
-export interface EscapedError extends Omit<ErrorReport, 'isDefect'> {
-  readonly readers: 'everybody' | 'trusted' | 'nobody';
+export interface UncaughtErrorReport extends Omit<ErrorReport, 'isDefect'> {
+  readonly visibleTo: 'all' | 'trusted' | 'none';
 }
 
 /** The database rejected a value, which probably came from the client. */
-const REFUSED_VALUES = new Set(['CONSTRAINT', 'INVALID_PARAMETER']);
+const INVALID_VALUE_CODES = new Set(['CONSTRAINT', 'INVALID_PARAMETER']);
 
 /**
  * Describes an error that the framework threw, even if TypeORM or the application has wrapped it.
  *
  * @returns `undefined` for any other error. That is a bug in the application, whatever `code` or `status` it has.
  */
-export function describeEscaped(error: unknown): EscapedError | undefined {
+export function describeUncaught(error: unknown): UncaughtErrorReport | undefined {
   for (const cause of causesOf(error)) {
     const known = describeKnown(cause);
     if (known !== undefined) return known;
@@ -26,22 +26,22 @@ export function describeEscaped(error: unknown): EscapedError | undefined {
   return undefined;
 }
 
-function describeKnown(error: unknown): EscapedError | undefined {
+function describeKnown(error: unknown): UncaughtErrorReport | undefined {
   if (isDatabaseError(error)) return describeDatabaseError(error);
-  if (isInvalidValueError(error)) return { ...describeError(error), readers: 'everybody' };
-  if (isClientError(error)) return { ...describeError(error), readers: 'trusted' };
+  if (isInvalidValueError(error)) return { ...describeError(error), visibleTo: 'all' };
+  if (isClientError(error)) return { ...describeError(error), visibleTo: 'trusted' };
   if (!isMicroclusterError(error)) return undefined;
   // FAILED includes the message of an arbitrary cause, and 5xx messages are meant for operators.
   const isAboutRequest = error.status < 500 && error.code !== 'FAILED';
-  return { ...describeError(error), readers: isAboutRequest ? 'everybody' : 'trusted' };
+  return { ...describeError(error), visibleTo: isAboutRequest ? 'all' : 'trusted' };
 }
 
-function describeDatabaseError(error: Error): EscapedError {
+function describeDatabaseError(error: Error): UncaughtErrorReport {
   const report = describeError(error);
   const { status, code = '' } = report;
-  if (REFUSED_VALUES.has(code)) return { ...report, readers: 'nobody' };
+  if (INVALID_VALUE_CODES.has(code)) return { ...report, visibleTo: 'none' };
   const isOutage = status === 503 || code === 'OUTCOME_UNKNOWN';
   return isOutage
-    ? { ...report, readers: 'trusted' }
-    : { ...report, status: 500, readers: 'nobody' };
+    ? { ...report, visibleTo: 'trusted' }
+    : { ...report, status: 500, visibleTo: 'none' };
 }

@@ -2,14 +2,14 @@
  * Keep-alive connections to other members. A connection is reused as long as the credentials of both sides are
  * unchanged.
  */
-import { KeptLine } from '../../client/line.js';
+import { KeepAliveConnection } from '../../client/http-connection.js';
 
 interface Entry {
   readonly credentials: readonly string[];
-  readonly line: KeptLine;
+  readonly connection: KeepAliveConnection;
 }
 
-export class PeerLines {
+export class PeerConnectionPool {
   private readonly entries = new Map<string, Entry>();
   private isClosed = false;
 
@@ -25,15 +25,15 @@ export class PeerLines {
     address: string,
     credentials: readonly string[],
     members: ReadonlySet<string>,
-  ): KeptLine | undefined {
+  ): KeepAliveConnection | undefined {
     for (const known of this.entries.keys()) if (!members.has(known)) this.drop(known);
     if (this.isClosed || !members.has(address)) return undefined;
     const known = this.entries.get(address);
-    if (known !== undefined && isSame(known.credentials, credentials)) return known.line;
+    if (known !== undefined && isSame(known.credentials, credentials)) return known.connection;
     this.drop(address);
-    const line = new KeptLine();
-    this.entries.set(address, { credentials, line });
-    return line;
+    const connection = new KeepAliveConnection();
+    this.entries.set(address, { credentials, connection });
+    return connection;
   }
 
   /** Closes idle connections now, and the others when their calls finish. Idempotent. */
@@ -43,7 +43,7 @@ export class PeerLines {
   }
 
   private drop(address: string): void {
-    this.entries.get(address)?.line.close();
+    this.entries.get(address)?.connection.close();
     this.entries.delete(address);
   }
 }

@@ -27,27 +27,31 @@ export function errorHeaders({
 const MAX_UNREAD_BODY = 16 * 1024 * 1024;
 
 /** Sends a success envelope. Does nothing if the response has already started. */
-export function answerSuccess(response: ServerResponse, metadata: unknown, status = 200): void {
-  answer(response, status, successEnvelope(metadata, status));
+export function respondWithSuccess(
+  response: ServerResponse,
+  metadata: unknown,
+  status = 200,
+): void {
+  respond(response, status, successEnvelope(metadata, status));
 }
 
 /** Sends the error envelope for `error`, and returns its report. */
-export function answerError(response: ServerResponse, error: unknown): ErrorReport {
+export function respondWithError(response: ServerResponse, error: unknown): ErrorReport {
   const report = describeError(error);
-  answerReport(response, report);
+  respondWithReport(response, report);
   return report;
 }
 
 /** Sends the error envelope for an existing report. */
-export function answerReport(response: ServerResponse, report: ErrorReport): void {
+export function respondWithReport(response: ServerResponse, report: ErrorReport): void {
   if (response.headersSent || response.writableEnded) return;
   response.setHeader('X-Content-Type-Options', 'nosniff');
   for (const [name, value] of errorHeaders(report)) response.setHeader(name, value);
-  answer(response, report.status, errorEnvelope(report.status, report.text));
+  respond(response, report.status, errorEnvelope(report.status, report.text));
   discardBody(response.req);
 }
 
-function answer(response: ServerResponse, status: number, text: string): void {
+function respond(response: ServerResponse, status: number, text: string): void {
   if (response.headersSent || response.writableEnded) return;
   response.statusCode = status;
   response.setHeader('Content-Type', ENVELOPE_CONTENT_TYPE);

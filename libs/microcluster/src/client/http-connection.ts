@@ -8,17 +8,17 @@ import type { Endpoint } from './endpoint.js';
 /** An idle connection is closed after this many milliseconds. Heartbeats are more frequent, so they keep it open. */
 const IDLE_MS = 30_000;
 
-export interface LineOptions {
+export interface HttpConnectionOptions {
   /** The maximum size of a response in bytes, or -1 for no limit. */
   readonly maxReplyBytes: number;
   /** Whether further requests may follow on the same connection. */
   readonly staysOpen: boolean;
 }
 
-type LineRequest = Dispatcher.RequestOptions & { readonly signal: AbortSignal };
+type ConnectionRequest = Dispatcher.RequestOptions & { readonly signal: AbortSignal };
 
 /** Connects on the first request, and reconnects on a later one if the server has closed the socket. */
-export class Line {
+export class HttpConnection {
   /** Whether the latest request opened a new socket. */
   isFresh = false;
   /** Whether a socket was ever connected. Until then, the server has received nothing. */
@@ -26,19 +26,19 @@ export class Line {
 
   private constructor(
     private readonly client: Client,
-    private readonly limit: { signal: AbortSignal },
+    private readonly current: { signal: AbortSignal },
   ) {}
 
-  static async to(endpoint: Endpoint, options: LineOptions): Promise<Line> {
+  static async to(endpoint: Endpoint, options: HttpConnectionOptions): Promise<HttpConnection> {
     const { Client } = await import('undici');
-    const limit = { signal: AbortSignal.abort() };
+    const current = { signal: AbortSignal.abort() };
     const client = new Client('http://daemon', {
       connect: (_options, callback) => {
-        line.isFresh = true;
+        connection.isFresh = true;
         // A keep-alive connection serves later requests too, so it must not inherit this request's async context.
         void inRootContext(() =>
-          handOver(endpoint, limit.signal, (...outcome) => {
-            line.hasConnected ||= outcome[0] === null;
+          connectSocket(endpoint, current.signal, (...outcome) => {
+            connection.hasConnected ||= outcome[0] === null;
             callback(...outcome);
           }),
         );
@@ -51,13 +51,13 @@ export class Line {
       bodyTimeout: 0,
       maxResponseSize: options.maxReplyBytes,
     });
-    const line: Line = new Line(client, limit);
-    return line;
+    const connection: HttpConnection = new HttpConnection(client, current);
+    return connection;
   }
 
-  async request(request: LineRequest): Promise<Dispatcher.ResponseData> {
+  async request(request: ConnectionRequest): Promise<Dispatcher.ResponseData> {
     this.isFresh = false;
-    this.limit.signal = request.signal;
+    this.current.signal = request.signal;
     return this.client.request(request);
   }
 
@@ -68,21 +68,21 @@ export class Line {
 }
 
 /** Holds one idle connection to a daemon between requests. Concurrent requests open additional connections. */
-export class KeptLine {
-  private idle: Line | undefined;
+export class KeepAliveConnection {
+  private idle: HttpConnection | undefined;
   private isClosed = false;
 
   /** Takes the idle connection, if there is one. The caller has exclusive use of it until it releases it. */
-  take(): Line | undefined {
-    const line = this.idle;
+  take(): HttpConnection | undefined {
+    const connection = this.idle;
     this.idle = undefined;
-    return line;
+    return connection;
   }
 
   /** Keeps a connection whose last response was read completely. */
-  giveBack(line: Line): void {
-    if (this.isClosed || this.idle !== undefined) line.destroy();
-    else this.idle = line;
+  release(connection: HttpConnection): void {
+    if (this.isClosed || this.idle !== undefined) connection.destroy();
+    else this.idle = connection;
   }
 
   /** Closes the connection now or, if it is in use, when its request finishes. */
@@ -93,7 +93,7 @@ export class KeptLine {
 }
 
 /** Connects to `endpoint`, and passes the socket or the error to undici's callback. */
-export async function handOver(
+export async function connectSocket(
   endpoint: Endpoint,
   signal: AbortSignal,
   callback: (...outcome: [error: Error, socket: null] | [error: null, socket: Socket]) => void,

@@ -1,7 +1,7 @@
 /** Rewrites the program name in suggested commands, so that the user can paste them. */
 
 /** Replaces `microctl` in a message with the name that the user typed. */
-export type Advise = (text: string) => string;
+export type RewriteProgramName = (text: string) => string;
 
 /**
  * Messages from the CLI, the framework and the daemon all say `microctl`, because their authors do not know what an
@@ -10,10 +10,10 @@ export type Advise = (text: string) => string;
  * @param name the application's name for the program
  * @param environment shows whether npx started the program, in which case it is not on the shell's `PATH`
  */
-export function adviceFor(
+export function programNameRewriter(
   name: string,
   environment: Readonly<Record<string, string | undefined>>,
-): Advise {
+): RewriteProgramName {
   const [started] = (environment['npm_lifecycle_script'] ?? '').replaceAll("'", '').split(' ');
   const isByNpx = environment['npm_lifecycle_event'] === 'npx' && started === name;
   const typed = isByNpx ? `npx ${name}` : name;
