@@ -197,7 +197,7 @@ describe('a member', () => {
       const failure = await failureOf(first);
 
       expect(failure).toContain(
-        `Error: Failed to re-establish cluster connection: ${join(database, 'metadata1')}: it is missing or cut off`,
+        `Error: Failed to re-establish cluster connection: ${join(database, 'metadata1')}: it is missing or truncated`,
       );
       expect(failure).toContain('remove this node from the cluster and rejoin it');
       expect(await contentOf(first)).toEqual(before);

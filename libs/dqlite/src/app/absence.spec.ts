@@ -1,18 +1,18 @@
-/** When a node may believe that it was removed. */
+/** Tests when a node concludes that it was removed. */
 import { describe, expect, it } from 'vitest';
 import { observeAbsence, type Absence } from './absence.js';
 
-describe('absence from the leader list', () => {
+describe("absence from the leader's member list", () => {
   it.each([
     [[[0, true]], false, 'it is listed'],
-    [[[0, false]], false, 'one look proves nothing'],
+    [[[0, false]], false, 'one check proves nothing'],
     [
       [
         [0, false],
         [999, false],
       ],
       false,
-      'an old leader may still be talking',
+      'a stale leader may still be responding',
     ],
     [
       [
@@ -20,7 +20,7 @@ describe('absence from the leader list', () => {
         [1000, false],
       ],
       true,
-      'no leader lists it any more',
+      'no leader lists it anymore',
     ],
     [
       [

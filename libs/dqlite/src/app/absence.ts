@@ -1,17 +1,20 @@
-/** Tells that the cluster removed this node, which nobody announces (dqlite-protocol.md, "Membership"). */
+/**
+ * Detects that this node was removed from the cluster, which the leader does not announce (dqlite-protocol.md,
+ * "Membership").
+ */
 
-/** Since when the leader's list has lacked this node, by a monotonic clock in milliseconds. */
+/** When this node was first missing from the leader's member list, in milliseconds on a monotonic clock. */
 export type Absence = { readonly since: number } | undefined;
 
 export interface AbsenceOptions {
   /**
-   * How long the leader's list must lack the node. Longer than an election timeout: a leader that was
-   * cut off may not yet know that the node was added, and steps down within that time.
+   * How long the node must be missing from the leader's list. This must exceed the election timeout: a partitioned
+   * leader may not know yet that the node was added, and steps down within that time.
    */
   readonly graceMs: number;
 }
 
-/** What another look at the leader's list means. */
+/** Updates the state after another check of the leader's list. */
 export function observeAbsence(
   before: Absence,
   isListed: boolean,

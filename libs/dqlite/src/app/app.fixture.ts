@@ -1,4 +1,4 @@
-/** Clusters of real members, each with its node in a process of its own, for tests. */
+/** Test support: clusters of real members, each with its node in a separate process. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { freeAddress, temporaryDirectory } from '../native/node.fixture.js';
 import { DqliteProcess } from '../process/index.js';
@@ -6,10 +6,10 @@ import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/index.js';
 import { DqliteApp, type AppEvent, type DqliteAppOptions } from './index.js';
 
-/** Short, so that elections take some 0.5 s; the spread of the two machines' cores needs no more. */
+/** Low, so that an election takes about 0.5 s. */
 const LATENCY_MS = 30;
 
-/** One member: its place on disk and in the network survives its app. */
+/** One member. Its directory and address outlive its app. */
 export interface TestMember {
   readonly address: string;
   readonly directory: string;
@@ -18,7 +18,7 @@ export interface TestMember {
   readonly host: DqliteProcess;
 }
 
-/** Opens and closes members; dispose of it to close all and delete their files. */
+/** Opens and closes members. Dispose of it to close all members and delete their files. */
 export class TestCluster implements AsyncDisposable {
   readonly #directories: { remove(): void }[] = [];
   readonly #apps = new Set<DqliteApp>();
@@ -27,8 +27,9 @@ export class TestCluster implements AsyncDisposable {
   constructor(readonly defaults: Partial<DqliteAppOptions> = {}) {}
 
   /**
-   * A cluster of `size` ready members with the votes that they will have, the first one bootstrapped and the others
-   * joined in turn. A joiner may leave votes to the leader's next round, when a member is slow to answer.
+   * A cluster of `size` ready members with their final voters. The first member bootstraps, and the others join in
+   * order. This waits for the voters, because a joining node may leave promotions to the leader's next round if a
+   * member responds slowly.
    */
   static async of(size: number, defaults: Partial<DqliteAppOptions> = {}): Promise<TestCluster> {
     const cluster = new TestCluster(defaults);
@@ -42,7 +43,7 @@ export class TestCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Opens a new member that knows the first one, if there is one, and waits until it is ready. */
+  /** Opens a new member, which joins the existing ones if there are any, and waits until it is ready. */
   async join(options: Partial<DqliteAppOptions> = {}): Promise<TestMember> {
     const directory = temporaryDirectory();
     this.#directories.push(directory);
@@ -56,7 +57,7 @@ export class TestCluster implements AsyncDisposable {
     return member;
   }
 
-  /** Opens a member on an address and a directory, new or used before. */
+  /** Opens a member on a new or previously used address and directory. */
   async open(
     address: string,
     directory: string,
@@ -87,7 +88,7 @@ export class TestCluster implements AsyncDisposable {
     return again;
   }
 
-  /** The member that leads, when it and all others agree on it. */
+  /** The leader, as the first open member reports it. */
   async leader(): Promise<TestMember> {
     const [first] = this.members.filter(({ app }) => app.status === 'open');
     const leader = await first?.app.leader(timeLimit(60_000));
@@ -119,7 +120,7 @@ export class TestCluster implements AsyncDisposable {
   }
 }
 
-/** Roles in the order of `members`, `-` for one that the leader does not list. */
+/** The roles in the order of `members`, with `-` for a member that the leader does not list. */
 export async function rolesOf(cluster: TestCluster, through: DqliteApp): Promise<string[]> {
   const listed = await through.members(timeLimit(10_000));
   return cluster.members.map(
@@ -127,7 +128,7 @@ export async function rolesOf(cluster: TestCluster, through: DqliteApp): Promise
   );
 }
 
-/** Polls until `check` says true; fails, naming `what`, after `deadlineMs`. */
+/** Polls until `check` returns true. After `deadlineMs`, it fails with an error that names `what`. */
 export async function eventually(
   what: string,
   check: () => Promise<boolean>,

@@ -1,4 +1,4 @@
-/** Members on real nodes: how a cluster forms, keeps its roles through failures, and shrinks. */
+/** Tests with real nodes how a cluster forms, maintains its roles through failures, and shrinks. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
@@ -10,7 +10,7 @@ import { REQUEST_TYPE } from '../wire/constants.js';
 import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 import type { AppRound } from './index.js';
 
-/** Whether a request gives somebody a vote: its type follows a word's half, and the role comes after the node. */
+/** Whether a request promotes a node to voter. The request type is at byte 4, and the role follows the node id. */
 const givesVote = (request: Buffer): boolean =>
   request[4] === REQUEST_TYPE.assign && request.readBigUInt64LE(16) === 0n;
 
@@ -51,14 +51,14 @@ describe('a new cluster', () => {
   });
 
   it.each(['gave', 'gives'])(
-    'has three voters at once, though another %s the second its vote',
+    'has three voters at once, even if another client %s the second member its vote',
     async (when) => {
       await using cluster = await TestCluster.of(2, { adjustIntervalMs: 3_600_000 });
       const [first, second] = cluster.members;
       if (first === undefined || second === undefined) throw new Error('no members');
       const promoteSecond = async () => {
         const leader = await DqliteConnection.connect({ dial: dialTcp, address: first.address });
-        // Refused where the joiner is faster after all.
+        // This is rejected if the joining node is faster.
         const ended = Promise.allSettled([
           leader.assign(second.app.id, 'voter').finally(() => leader.close()),
         ]);
@@ -69,7 +69,7 @@ describe('a new cluster', () => {
 
       await cluster.join({
         onEvent: ({ type }) => void (hasJoined ||= type === 'joined'),
-        // The joiner probes the members after it has read their roles.
+        // The joining node probes the members after it has read their roles.
         dial: async (address, signal) => {
           if (hasJoined && address === second.address) await (promotion ??= promoteSecond());
           return dialTcp(address, signal);
@@ -110,7 +110,7 @@ describe('a member that fails', () => {
         ({ address }) => listed.find((node) => node.address === address)?.role === 'voter',
       );
     });
-    await eventually('the lost one votes no more', async () => {
+    await eventually('the failed member is demoted', async () => {
       const listed = await survivor.app.members();
       return listed.find(({ id }) => id === lost.app.id)?.role === 'spare';
     });
@@ -125,7 +125,7 @@ describe('a member that fails', () => {
     expect(rows.rows).toEqual([[1]]);
   });
 
-  it('comes back after a kill of its database process, with the cluster writing on', async () => {
+  it('comes back after its database process is killed, while the cluster keeps accepting writes', async () => {
     await using cluster = await TestCluster.of(3);
     const leader = await cluster.leader();
     const other = cluster.members.find((member) => member !== leader);
@@ -146,7 +146,7 @@ describe('a member that fails', () => {
 });
 
 describe('a restart of all members', () => {
-  it('finds its data and its leader again', async () => {
+  it('preserves the data and elects a leader', async () => {
     await using cluster = await TestCluster.of(3);
     const [first] = cluster.members;
     if (first === undefined) throw new Error('no member');
@@ -175,7 +175,7 @@ describe('rounds', () => {
     expect(new Set(rounds.map(({ leader }) => leader.address))).toEqual(new Set([first?.address]));
   });
 
-  it('call it also while a member takes long to get its vote', async () => {
+  it('keep calling the hook during a slow promotion', async () => {
     let calls = 0;
     await using cluster = await TestCluster.of(3, {
       onRound: ({ isLeader }) => void (calls += isLeader ? 1 : 0),
@@ -204,7 +204,7 @@ describe('rounds', () => {
     await expect.poll(() => rolesOf(cluster, app)).toEqual(['voter', 'voter', 'voter']);
   });
 
-  it('survive a hook that fails, and close does not wait for one that hangs', async () => {
+  it('survive a hook that fails, and close() does not wait for a hook that hangs', async () => {
     let calls = 0;
     await using cluster = await TestCluster.of(1, {
       onRound: () => {

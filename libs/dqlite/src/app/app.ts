@@ -1,4 +1,4 @@
-/** A member of a dqlite cluster: its node, its files, its role, and its way in and out. */
+/** A member of a dqlite cluster. It manages the node, its files and its role, and joins and leaves the cluster. */
 import { timeLimit } from '../time-limit.js';
 import { DEFAULT_DEADLINE_MS } from '../client/deadline.js';
 import { LeaderConnector, DqliteClient, type DqliteClientOptions } from '../client/index.js';
@@ -24,22 +24,22 @@ import { mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
 
-/** What a call that waits accepts. */
+/** Options for calls that wait. */
 export interface AppWaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
 const CHANGE_TIMEOUT_MS = 60_000;
 
-/** `open`, then `removed` when the cluster removed this node, then `closed`. */
+/** `open` at first, `removed` once this node has been removed from the cluster, and `closed` after `close()`. */
 export type AppStatus = 'open' | 'removed' | 'closed';
 
 /**
- * A member of a cluster. Opening it starts the node; a loop in the background joins the cluster, keeps
- * the list of members fresh, and, on the leader, adjusts everybody's roles.
+ * A member of a cluster. Opening it starts the node. A background loop then joins the cluster and keeps the member list
+ * up to date. On the leader, it also adjusts the members' roles.
  *
- * All methods reject with a `DqliteError`: `CLOSED` after {@link close}, `NODE_REMOVED` once the cluster
- * removed this node.
+ * Methods reject with a `DqliteError`: `CLOSED` after {@link close}, and `NODE_REMOVED` once this node has been
+ * removed.
  */
 export class DqliteApp {
   readonly #context: MemberContext;
@@ -89,8 +89,8 @@ export class DqliteApp {
   }
 
   /**
-   * Starts the node: a new cluster's first, one that joins, or one that was here before, as the
-   * directory says. Resolves when the node runs; {@link ready} tells when it has its place in the cluster.
+   * Starts the node. Depending on the directory and the options, it bootstraps a cluster, joins one, or restarts.
+   * Resolves when the node is running. Use {@link ready} to wait until it has joined and assumed its role.
    *
    * @throws DqliteError `STATE_FILES`, `NODE_REMOVED`, `DIRECTORY_LOCKED`, `NODE_START_FAILED`, `MISUSE`
    */
@@ -120,12 +120,12 @@ export class DqliteApp {
     return app;
   }
 
-  /** Identifier of this node in the Raft configuration. */
+  /** This node's id in the Raft configuration. */
   get id(): bigint {
     return this.#context.id;
   }
 
-  /** Address of this node in the Raft configuration. */
+  /** This node's address in the Raft configuration. */
   get address(): string {
     return this.#context.address;
   }
@@ -134,22 +134,24 @@ export class DqliteApp {
     return this.#status;
   }
 
-  /** The members as last heard from a leader, without asking anybody. */
+  /** The cached member list, as a leader last reported it. */
   get knownMembers(): readonly NodeInfo[] {
     return this.#context.store.members;
   }
 
-  /** Resolves after the first complete round: the node is a member, and has taken a role if one was free. */
+  /**
+   * Resolves after the first complete round, when the node is a member and has assumed a vacant role, if there was one.
+   */
   async ready(signal?: AbortSignal): Promise<void> {
     await this.#readiness.wait(signal, `Waiting until the node at ${this.address} is ready`);
   }
 
-  /** The leader, or `undefined` when none is found within 20 s. */
+  /** The leader, or `undefined` if none is found within 20 s. */
   async leader(signal?: AbortSignal): Promise<NodeInfo | undefined> {
     return (await this.view(signal))?.leader;
   }
 
-  /** The leader with the members as it knows them now; `undefined` when there is no leader right now. */
+  /** The leader and its current member list, or `undefined` if there is no leader. */
   async view(signal?: AbortSignal): Promise<ClusterView | undefined> {
     try {
       return await this.#ask(signal, (session) => session.view());
@@ -159,18 +161,20 @@ export class DqliteApp {
     }
   }
 
-  /** The members as the leader knows them now. */
+  /** The leader's current member list. */
   async members(signal?: AbortSignal): Promise<NodeInfo[]> {
     return this.#ask(signal, async (session) => [...((await session.view())?.members ?? [])]);
   }
 
-  /** Whether this node leads in its own eyes: a leader that was cut off believes it for one election timeout more. */
+  /** Whether this node considers itself the leader. A partitioned leader still does for one election timeout. */
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     this.#checkOpen();
     return believesToLead(this.#dial, this.address, this.id, signal);
   }
 
-  /** A client of `database` that follows the leader. Closed with the app, or before by its user. */
+  /**
+   * Creates a client for `database` that follows the leader. It is closed with the app, unless you close it earlier.
+   */
   client(
     database: string,
     options: Omit<DqliteClientOptions, 'dial' | 'servers' | 'database'> = {},
@@ -193,7 +197,9 @@ export class DqliteApp {
     return client;
   }
 
-  /** Adds a node as a spare; it need not run yet. Success also when it is a member under this address already. */
+  /**
+   * Adds a node as a spare. The node need not be running yet. Also succeeds if it is already a member at this address.
+   */
   async add(node: Pick<NodeInfo, 'id' | 'address'>, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, (limit) =>
       persist(limit, () => this.#ask(limit, (session) => session.add(node.id, node.address))),
@@ -201,9 +207,9 @@ export class DqliteApp {
   }
 
   /**
-   * Gives a role to a member; waits until a new voter has the whole log.
+   * Assigns a role to a member. For a new voter, it waits until the node has the whole log.
    *
-   * @throws DqliteError `LAST_VOTER` when the cluster could not work without its vote, `MEMBERSHIP`
+   * @throws DqliteError `LAST_VOTER` if the cluster needs the member's vote, or `MEMBERSHIP`
    */
   async assign(id: bigint, role: NodeRole, signal?: AbortSignal): Promise<void> {
     const change = (limit: AbortSignal): Promise<void> =>
@@ -220,10 +226,10 @@ export class DqliteApp {
   }
 
   /**
-   * Removes a member: transfers leadership away from it, replaces its vote where needed, demotes it,
-   * removes it. Nothing to do when it is none.
+   * Removes a member. As needed, it first transfers leadership away from the member, promotes a replacement voter, and
+   * demotes the member. Does nothing if `id` is not a member.
    *
-   * @throws DqliteError `REMOVAL_REFUSED` when the others could not go on without it
+   * @throws DqliteError `REMOVAL_REFUSED` if the remaining members would have no quorum
    */
   async remove(id: bigint, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, (limit) => removeMember(this.#context, id, limit));
@@ -243,20 +249,20 @@ export class DqliteApp {
   }
 
   /**
-   * Restarts the node with what libdqlite takes only then. Another voter leads from then on, where there is one; otherwise
-   * clients wait meanwhile.
+   * Restarts the node to apply settings that libdqlite reads only at startup. A leader first transfers leadership to
+   * another voter. If there is none, clients wait during the restart.
    *
-   * @throws DqliteError when that is not possible; the node is as it was then
+   * @throws DqliteError if the restart is not possible. The node then keeps its previous settings.
    */
   async restart(change: NodeChange, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, (limit) => restartNode(this.#context, change, limit));
   }
 
   /**
-   * Gives this node's role and leadership to others, as far as there are any, before it stops. The main
-   * loop rests from then on.
+   * Prepares a graceful shutdown by transferring this node's role and leadership to other members, if there are any.
+   * The background loop stays paused afterward.
    *
-   * @param timeoutMs - default 60,000. Whatever was done until then is a working state.
+   * @param timeoutMs - Default 60,000. If it expires, the steps completed so far leave the cluster in a working state.
    */
   async handover({
     signal,
@@ -273,18 +279,20 @@ export class DqliteApp {
     }
   }
 
-  /** Runs the next round now instead of at its time. */
+  /** Runs the next round now instead of at its scheduled time. */
   refresh(): void {
     this.#loop.wake();
   }
 
-  /** Calls `listener` when the cluster removed this node, after it was stopped; returns an unsubscribe function. */
+  /**
+   * Calls `listener` after this node has been removed from the cluster and stopped. Returns an unsubscribe function.
+   */
   onRemoved(listener: () => void): () => void {
     this.#removalListeners.add(listener);
     return () => this.#removalListeners.delete(listener);
   }
 
-  /** Stops the loop, drains and closes clients, stops the node. Idempotent. */
+  /** Stops the loop, drains and closes the clients, and stops the node. Idempotent. */
   async close(): Promise<void> {
     if (this.#status === 'open') this.#readiness.reject(this.#closedError());
     this.#status = 'closed';
@@ -308,7 +316,10 @@ export class DqliteApp {
     for (const result of closed) if (result.status === 'rejected') throw result.reason;
   }
 
-  /** The cluster removed this node: it stops for good. Called from within a round, which must end first. */
+  /**
+   * Stops the node permanently after its removal. It cannot wait for the stop, because the calling round must end
+   * first.
+   */
   #leave(): void {
     if (this.#status !== 'open') return;
     this.#status = 'removed';
@@ -323,7 +334,7 @@ export class DqliteApp {
     };
     const leaving = async (): Promise<void> => {
       await attempt(() => context.directory.markRemoved());
-      // Also when the directory cannot remember it, a node that is no member must not go on.
+      // A removed node must stop even if the marker could not be written.
       await attempt(() => this.#stop());
       context.emit({ type: 'removed' });
       for (const listener of this.#removalListeners) await attempt(listener);
@@ -333,12 +344,12 @@ export class DqliteApp {
 
   #ask<T>(signal: AbortSignal | undefined, work: Parameters<typeof askLeader<T>>[2]): Promise<T> {
     this.#checkOpen();
-    // Twice the search, so that 'no leader' is told apart from a leader that does not answer.
+    // Twice the leader discovery timeout, to distinguish a missing leader from one that does not respond.
     const limit = signal ?? timeLimit(2 * DEFAULT_DEADLINE_MS);
     return askLeader(this.#context, limit, work, DEFAULT_DEADLINE_MS);
   }
 
-  /** Runs a change of the membership while the main loop rests, so that there is one change at a time. */
+  /** Runs a membership change while the background loop is paused, so that only one change runs at a time. */
   async #change(
     signal: AbortSignal | undefined,
     work: (signal: AbortSignal) => Promise<void>,
@@ -367,7 +378,7 @@ export class DqliteApp {
   }
 }
 
-/** Starts the native node; a first start that fails leaves no file behind. */
+/** Starts the native node. A failed first start leaves no files behind. */
 async function startNode(
   options: ResolvedOptions,
   directory: NodeDirectory,
@@ -389,7 +400,7 @@ async function startNode(
       signal,
     );
   } catch (error) {
-    // Another node's files must not be touched, and a failed start must not hide behind a failed clean-up.
+    // Never touch the files of a node that holds the lock, and do not let a cleanup error hide the original one.
     if (plan.kind !== 'restart' && !isDqliteError(error, 'DIRECTORY_LOCKED')) {
       await directory.revokeStart().catch(() => undefined);
     }
@@ -398,7 +409,7 @@ async function startNode(
   try {
     await directory.confirmStart();
   } catch (error) {
-    // The caller gets no app that it could close.
+    // The caller gets no app to close, so stop the node here.
     await host.stop().catch(() => undefined);
     throw error;
   }

@@ -1,4 +1,4 @@
-/** Members that leave: hand-over before a stop, removal, and what the removed one notices; on real nodes. */
+/** Tests with real nodes how members leave: handover before a stop, removal, and detecting one's own removal. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -23,9 +23,9 @@ async function failureDomainAt(address: string): Promise<bigint> {
   }
 }
 
-// These wait for seconds, each with a cluster of its own.
+// These tests wait for seconds, so each runs concurrently on a separate cluster.
 describe.concurrent('a restart with another failure domain', () => {
-  it('lets another voter lead, and fails no transaction', async () => {
+  it('transfers leadership to another voter, and fails no transaction', async () => {
     // An election takes 15 s or more, so that a transaction that has to wait for one fails.
     await using cluster = await TestCluster.of(3, { networkLatencyMs: 1000 });
     const leader = await cluster.leader();
@@ -49,7 +49,7 @@ describe.concurrent('a restart with another failure domain', () => {
     expect(await cluster.leader()).not.toBe(leader);
   });
 
-  it('keeps the clients of a single member waiting', async () => {
+  it('makes the clients of a single member wait', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = cluster.members;
     if (only === undefined) throw new Error('no member');
@@ -88,7 +88,7 @@ describe.concurrent('a rolling restart', () => {
 
     const writing = write();
     for (const member of cluster.members.slice()) {
-      // As in a daemon, whose own client is connected.
+      // Connect the member's own client, as a daemon does.
       await member.app.client('test').query('SELECT 1');
       await member.app.handover();
       const again = await cluster.reopen(member);
@@ -103,7 +103,7 @@ describe.concurrent('a rolling restart', () => {
 });
 
 describe.concurrent('without a quorum', () => {
-  it('nobody leads, which is an answer and no error', async () => {
+  it('reports that there is no leader instead of throwing', async () => {
     await using cluster = await TestCluster.of(2);
     const [first, second] = cluster.members;
     await first?.app.close();
@@ -113,8 +113,8 @@ describe.concurrent('without a quorum', () => {
   });
 });
 
-describe('hand-over', () => {
-  it('gives leadership and the vote to others, without a pause for writers', async () => {
+describe('handover', () => {
+  it('transfers leadership and the voter role without interrupting writers', async () => {
     await using cluster = await TestCluster.of(4);
     const leaving = await cluster.leader();
     const [other] = cluster.members.filter((member) => member !== leaving);
@@ -141,7 +141,7 @@ describe('hand-over', () => {
     expect(listed.find(({ id }) => id === leaving.app.id)?.role).not.toBe('voter');
   });
 
-  it('moves the only vote of two members, so that the other one works on alone', async () => {
+  it('moves the only voter role of two members, so that the other stays available alone', async () => {
     await using cluster = await TestCluster.of(2);
     const [first, second] = cluster.members;
     if (first === undefined || second === undefined) throw new Error('no members');
@@ -164,10 +164,10 @@ describe('hand-over', () => {
     expect(await only.app.isLeader()).toBe(true);
   });
 
-  it('passes over a member that is stopping, and waits for nobody once the majority has stopped', async () => {
+  it('skips a member that is stopping, and fails early once the quorum is lost', async () => {
     await using cluster = await TestCluster.of(3);
     const leader = await cluster.leader();
-    // Whom the leader would choose first, and the other one.
+    // The leader's first choice, and the remaining member.
     const [heir, third] = cluster.members
       .filter((member) => member !== leader)
       .toSorted((a, b) => (a.app.id < b.app.id ? -1 : 1));
@@ -183,21 +183,21 @@ describe('hand-over', () => {
     expect((await third.app.leader())?.address).toBe(third.address);
 
     await Promise.all([heir.app.close(), leader.app.close()]);
-    await eventually('it leads no more', async () => !(await third.app.isLeader()));
+    await eventually('it has stepped down', async () => !(await third.app.isLeader()));
     const alone = third.app.handover({ timeoutMs: 600_000 });
     await expect(alone).rejects.toMatchObject({
       code: 'NO_LEADER',
-      message: expect.stringContaining('1 of 3 voters answer, which is no majority'),
+      message: expect.stringContaining('only 1 of 3 voters respond, which is not a quorum'),
     });
   });
 
-  it('waits for no successor that stops while it is promoted', async () => {
-    // Milliseconds between the two; which of them meets the promotion depends on the machine.
+  it('does not wait for a successor that stops during its promotion', async () => {
+    // The delays between the two handovers. Which delay coincides with the promotion depends on the machine.
     const outcomes = [15, 30, 45].map(async (between) => {
       await using cluster = await TestCluster.of(2);
       const ends = cluster.members.map(async ({ app }, at) => {
         await pause(at * between);
-        // The leader would give the promotion up after 30 s.
+        // The leader would abandon the promotion only after 30 s.
         const end = await app.handover({ timeoutMs: 20_000 }).then(() => 'done', codeOf);
         await app.close();
         return end;
@@ -215,7 +215,7 @@ describe('hand-over', () => {
     const [first, second, third] = cluster.members;
     if (first === undefined) throw new Error('no member');
     await Promise.all([second?.app.close(), third?.app.close()]);
-    await eventually('it leads no more', async () => !(await first.app.isLeader()));
+    await eventually('it has stepped down', async () => !(await first.app.isLeader()));
 
     const outcome = await first.app.handover({ timeoutMs: 1000 }).then(() => 'done', codeOf);
 
@@ -224,7 +224,7 @@ describe('hand-over', () => {
 });
 
 describe('removal', () => {
-  it('takes out a voter, which stops and refuses to start again', async () => {
+  it('removes a voter, which stops and cannot start again', async () => {
     await using cluster = await TestCluster.of(3);
     const leader = await cluster.leader();
     const [target, stays] = cluster.members.filter((member) => member !== leader);
@@ -242,11 +242,11 @@ describe('removal', () => {
     await expect(cluster.open(target.address, target.directory).catch(codeOf)).resolves.toBe(
       'NODE_REMOVED',
     );
-    // Removing what is gone is done.
+    // Removal is idempotent.
     await leader.app.remove(target.app.id);
   });
 
-  it('stops the removed node also when its directory cannot remember the removal', async () => {
+  it('stops the removed node even if the marker cannot be written', async () => {
     await using cluster = await TestCluster.of(2);
     const [leader, target] = cluster.members;
     if (leader === undefined || target === undefined) throw new Error('no members');
@@ -267,7 +267,7 @@ describe('removal', () => {
     ]);
   });
 
-  it('takes out the leader, asked by anybody, down to one member', async () => {
+  it("removes the leader at another member's request, down to one member", async () => {
     await using cluster = await TestCluster.of(2);
     const [first, second] = cluster.members;
     if (first === undefined || second === undefined) throw new Error('no members');
@@ -283,7 +283,7 @@ describe('removal', () => {
     await expect(second.app.remove(second.app.id).catch(codeOf)).resolves.toBe('REMOVAL_REFUSED');
   });
 
-  it('refuses to demote the last voter', async () => {
+  it('rejects the demotion of the last voter', async () => {
     await using cluster = await TestCluster.of(2);
     const [first] = cluster.members;
     if (first === undefined) throw new Error('no member');
@@ -294,7 +294,7 @@ describe('removal', () => {
 });
 
 describe('opening and closing', () => {
-  it('answers CLOSED on every method after close, which may be repeated', async () => {
+  it('rejects every method with CLOSED after close(), which is idempotent', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = cluster.members;
     if (only === undefined) throw new Error('no member');
@@ -334,7 +334,7 @@ describe('opening and closing', () => {
     const host = new DqliteProcess();
     host.onStatus((status) => {
       if (status !== 'running') return;
-      // A directory in the place of the marker cannot be unlinked.
+      // Replace the marker with a directory, which cannot be unlinked.
       rmSync(join(directory, 'first-start'));
       mkdirSync(join(directory, 'first-start'));
     });
@@ -345,7 +345,7 @@ describe('opening and closing', () => {
     expect(host.status).toBe('stopped');
   });
 
-  it('refuses a second app on the same directory and leaves the first one alone', async () => {
+  it('rejects a second app on the same directory without affecting the first', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = cluster.members;
     if (only === undefined) throw new Error('no member');

@@ -1,4 +1,4 @@
-/** Gives this node's role and leadership to others before it stops. */
+/** Transfers this node's role and leadership to other members before it stops. */
 import { isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import { declareWeight } from './local-node.js';
@@ -9,18 +9,20 @@ import { untilQuorumLost } from './quorum-watch.js';
 import { decideSuccession, LEAVING_WEIGHT, mayRetire, type MemberState } from './roles/index.js';
 import { giveUpLeadership } from './transfer.js';
 
-/** Bound of telling this node's own engine its weight, milliseconds. */
+/** Timeout for setting the local node's weight. */
 const WEIGHT_LIMIT_MS = 1_000;
-/** Pause before each look at who is being promoted, milliseconds. */
+/** The interval between probes of the node that is being promoted. */
 const LOOK_PAUSE_MS = 250;
 
 /**
- * Promotes a successor, transfers leadership, and retires, as far as there is somebody to take over.
- * A node that nobody can replace keeps its role. Others that hand over at the same time choose somebody else, since
- * this node says that it leaves; without a majority of the voters the hand-over ends, for it would wait in vain.
+ * Promotes a successor, transfers leadership, and demotes this node, as far as other members can take over. A node that
+ * has no replacement keeps its role.
  *
- * @param signal - its abort ends the hand-over wherever it is, which is always a working state
- * @throws DqliteError `NO_LEADER` when none can be elected any more
+ * The node first marks itself as leaving, so that members that hand over at the same time do not choose it. If the
+ * cluster loses its quorum, the handover fails early instead of waiting for its timeout.
+ *
+ * @param signal - aborts the handover. Every intermediate step leaves the cluster in a working state.
+ * @throws DqliteError `NO_LEADER` if no leader can be elected anymore
  */
 export async function handOver(context: MemberContext, signal: AbortSignal): Promise<void> {
   await sayWeight(context, LEAVING_WEIGHT, signal);
@@ -28,7 +30,7 @@ export async function handOver(context: MemberContext, signal: AbortSignal): Pro
   const hopeless = new AbortController();
   const watched = untilQuorumLost(context, AbortSignal.any([signal, watching.signal])).then(
     (reason) => hopeless.abort(reason),
-    // The hand-over came to its end first.
+    // The handover finished first.
     () => undefined,
   );
   try {
@@ -47,7 +49,7 @@ async function passOn(context: MemberContext, signal: AbortSignal): Promise<void
   const isReplaced = await persist(signal, () =>
     askLeader(context, signal, (session) => promoteSuccessor(context, session, signal)),
   );
-  // Where nobody takes it, leadership stays until this node stops.
+  // If no other member can take over, this node remains the leader until it stops.
   await giveUpLeadership(context, signal);
   if (!isReplaced) return;
   await persist(signal, () => askLeader(context, signal, (session) => retire(context, session)));
@@ -74,7 +76,7 @@ async function promoteSuccessor(
       if (step.role !== 'spare') return true;
     }
   } catch (error) {
-    // Nobody could take over: the role stays, leadership can still go.
+    // No candidate could be promoted. The node keeps its role, but can still transfer leadership.
     if (isDqliteError(error, 'MEMBERSHIP')) return false;
     throw error;
   } finally {
@@ -82,7 +84,10 @@ async function promoteSuccessor(
   }
 }
 
-/** The leader waits half a minute for a node that it promotes, also for one that has stopped meanwhile. */
+/**
+ * Resolves when a candidate goes offline. The leader would otherwise wait 30 s for the promotion of a node that has
+ * stopped.
+ */
 async function untilOneStops(
   { prober }: MemberContext,
   candidates: readonly MemberState[],
@@ -94,17 +99,19 @@ async function untilOneStops(
   }
 }
 
-/** Who votes decides whether there is a majority while this node looks for the next leader. An old list will do. */
+/** Refreshes the cached voters, which the quorum check uses while this node looks for the next leader. Best effort. */
 async function noteMembers({ store }: MemberContext, session: LeaderSession): Promise<void> {
   try {
     const view = await session.view();
     if (view !== undefined) await store.update(view.members);
   } catch {
-    // The promotion is done, and must not be repeated for the sake of this.
+    // The promotion has succeeded, so this failure must not cause a retry.
   }
 }
 
-/** A courtesy to the others: an engine that cannot be asked has nothing to hand over. */
+/**
+ * Best effort, because the weight is only a hint for other members, and an unresponsive node has nothing to hand over.
+ */
 async function sayWeight(
   { address, options: { host } }: MemberContext,
   weight: bigint,

@@ -1,18 +1,21 @@
-/** Makes room for a change of the leader: nobody is in the middle of something then. */
+/** Pauses clients during a leadership transfer, so that no statement or transaction is in flight. */
 import type { DqliteClient } from '../client/index.js';
 
-/** Longest wait for those who are, milliseconds. Lower: slow queries fail. Higher: they keep others waiting. */
+/**
+ * How long to wait for work in flight. A lower value makes slow queries fail, and a higher one blocks other callers
+ * longer.
+ */
 const HOLD_LIMIT_MS = 5000;
 
 /**
- * Holds back whoever wants to use one of `clients`, and writers on all members, until the returned function is called.
- * Where somebody takes too long to come to his end, his database is left alone.
+ * Blocks new calls on `clients`, and writers on all members, until the returned function is called. If a client's work
+ * does not finish within the timeout, its database is not held.
  */
 export async function holdClients(
   clients: Iterable<DqliteClient>,
   signal: AbortSignal,
 ): Promise<() => Promise<void>> {
-  // To hold a database that nobody has used would create it.
+  // Holding an unused database would create it.
   const used = [...clients].filter(
     ({ stats }) => stats.idleConnections + stats.usedConnections > 0,
   );

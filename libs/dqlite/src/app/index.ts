@@ -1,4 +1,4 @@
-/** A member of a dqlite cluster: node, files, roles, and the ways in, out and back. */
+/** A member of a dqlite cluster: its node, files and roles, and joining, leaving and recovery. */
 export { DqliteApp, type AppStatus, type AppWaitOptions } from './app.js';
 export { NodeDirectory } from './files/index.js';
 export type { AppEvent, AppRound, DqliteAppOptions } from './options.js';

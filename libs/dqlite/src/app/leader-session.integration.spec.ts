@@ -1,4 +1,4 @@
-/** Changes of the membership that somebody else has made first, as the leader's adjustment may at any time. */
+/** Tests membership changes that were already made by another client, as the leader's adjustment can do at any time. */
 import { expect, it } from 'vitest';
 import { LeaderConnector } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
@@ -7,7 +7,7 @@ import { TestCluster } from './app.fixture.js';
 import { withLeader } from './leader-session.js';
 import { Prober } from './probe.js';
 
-it('succeed, and are not made to the next candidate instead', async () => {
+it('treats a change that was already made as successful, and does not try the next candidate', async () => {
   await using cluster = await TestCluster.of(3, {
     adjustIntervalMs: 3_600_000,
     networkLatencyMs: 200,

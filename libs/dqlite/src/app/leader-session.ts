@@ -1,16 +1,16 @@
-/** One conversation with the leader about the membership: who belongs to the cluster, and changes of it. */
+/** A connection to the leader for reading and changing the membership. */
 import { isDqliteError } from '../errors/index.js';
 import type { DqliteConnection, LeaderConnector } from '../client/index.js';
 import type { NodeInfo, NodeRole } from '../values.js';
 import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
 
-/** Bound of a question to the leader, milliseconds. */
+/** Timeout of a request to the leader. */
 const QUESTION_TIMEOUT_MS = 10_000;
 /** A promotion waits until the node has the whole log (dqlite-protocol.md, "Membership"). */
 const PROMOTION_TIMEOUT_MS = 60_000;
 
-/** What the leader says about the cluster. */
+/** The cluster as the leader reports it. */
 export interface ClusterView {
   readonly leader: NodeInfo;
   readonly members: readonly NodeInfo[];
@@ -20,11 +20,11 @@ export interface LeaderSessionOptions {
   readonly connector: LeaderConnector;
   readonly prober: Prober;
   readonly signal: AbortSignal;
-  /** Bound of the search for the leader, milliseconds. */
+  /** Timeout of leader discovery. */
   readonly searchTimeoutMs: number;
 }
 
-/** Connects to the leader, lets `work` talk to it, and hangs up. Rejects with NO_LEADER when there is none. */
+/** Connects to the leader, runs `work`, and disconnects. Rejects with NO_LEADER if there is no leader. */
 export async function withLeader<T>(
   options: LeaderSessionOptions,
   work: (session: LeaderSession) => Promise<T>,
@@ -49,19 +49,19 @@ export class LeaderSession {
     this.#signal = signal;
   }
 
-  /** Address of the leader. */
+  /** The leader's address. */
   get address(): string {
     return this.#connection.address;
   }
 
-  /** The members as the leader knows them; `undefined` while it does not list itself yet. */
+  /** The leader's member list, or `undefined` while the leader does not list itself yet. */
   async view(): Promise<ClusterView | undefined> {
     const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
     const leader = members.find(({ address }) => address === this.address);
     return leader === undefined ? undefined : { leader, members };
   }
 
-  /** The members with what a probe of each finds out. */
+  /** The members, with the result of probing each one. */
   async states(): Promise<{ leader: NodeInfo; members: MemberState[] }> {
     const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
     const states = await this.#prober.probe(members, this.#signal);
@@ -69,20 +69,20 @@ export class LeaderSession {
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
   }
 
-  /** Adds a spare; success also where a member has this identifier and address. */
+  /** Adds a spare. Also succeeds if a member already has this id and address. */
   async add(id: bigint, address: string): Promise<void> {
     const change = this.#connection.add(id, address, this.#wait(QUESTION_TIMEOUT_MS));
     await this.#achieve(change, id, (member) => member?.address === address);
   }
 
-  /** Success also where the member has this role. */
+  /** Also succeeds if the member already has this role. */
   async assign(id: bigint, role: NodeRole): Promise<void> {
     const timeout = role === 'spare' ? QUESTION_TIMEOUT_MS : PROMOTION_TIMEOUT_MS;
     const change = this.#connection.assign(id, role, this.#wait(timeout));
     await this.#achieve(change, id, (member) => member?.role === role);
   }
 
-  /** Success also where it is no member. */
+  /** Also succeeds if the node is not a member. */
   async remove(id: bigint): Promise<void> {
     const change = this.#connection.remove(id, this.#wait(QUESTION_TIMEOUT_MS));
     await this.#achieve(change, id, (member) => member === undefined);
@@ -93,10 +93,10 @@ export class LeaderSession {
   }
 
   /**
-   * Gives the step's role to the first candidate for which the leader accepts it, and returns that one.
-   * Another error than a refusal (leadership lost, a change in progress) ends it at once.
+   * Assigns the step's role to the first candidate that the leader accepts, and returns that candidate. Any error other
+   * than a rejection, such as lost leadership or another change in progress, is thrown immediately.
    *
-   * @throws DqliteError `MEMBERSHIP` when the leader refused all candidates
+   * @throws DqliteError `MEMBERSHIP` if the leader rejects all candidates
    */
   async take(step: RoleStep): Promise<MemberState> {
     let refusal: unknown;
@@ -112,7 +112,10 @@ export class LeaderSession {
     throw refusal;
   }
 
-  /** Raft refuses a change that has been made: by an attempt whose answer was lost, or by another member. */
+  /**
+   * Makes a change idempotent. Raft rejects a change that was already made, by another member or by an attempt whose
+   * response was lost.
+   */
   async #achieve(
     change: Promise<void>,
     id: bigint,

@@ -1,4 +1,4 @@
-/** What this node itself says, asked over a connection to its own engine. */
+/** Requests to the local node, over a connection through its host. */
 import { DqliteConnection, type WaitOptions } from '../client/index.js';
 import type { NodeHost } from '../node-host.js';
 import type { Dial } from '../values.js';
@@ -9,7 +9,7 @@ export function dialWithLocal(host: NodeHost, ownAddress: string, dial: Dial): D
     address === ownAddress ? host.dialLocal(signal) : dial(address, signal);
 }
 
-/** Whether node `id` at `address` leads in its own eyes; false when it does not answer in time. */
+/** Whether node `id` at `address` considers itself the leader. False if it does not respond in time. */
 export async function believesToLead(
   dial: Dial,
   address: string,
@@ -28,7 +28,7 @@ export async function believesToLead(
   }
 }
 
-/** Tells this node's engine its weight, which it keeps until it restarts. */
+/** Sets the local node's weight, which it keeps until it restarts. */
 export async function declareWeight(
   host: NodeHost,
   address: string,

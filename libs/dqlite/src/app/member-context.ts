@@ -1,4 +1,4 @@
-/** What all work of a member on its cluster shares. */
+/** The dependencies that a member's cluster operations share. */
 import type { LeaderConnector } from '../client/index.js';
 import type { NodeDirectory } from './files/index.js';
 import { withLeader, type LeaderSession } from './leader-session.js';
@@ -8,9 +8,9 @@ import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
 
 export interface MemberContext {
-  /** Identifier of this node. */
+  /** This node's id. */
   readonly id: bigint;
-  /** Address of this node. */
+  /** This node's address. */
   readonly address: string;
   readonly options: ResolvedOptions;
   readonly directory: NodeDirectory;
@@ -19,13 +19,13 @@ export interface MemberContext {
   readonly prober: Prober;
   readonly emit: (event: AppEvent) => void;
   /**
-   * Keeps this app's clients from using the database, and everybody from writing, until the returned function is called.
-   * Whoever takes too long to come to his end is not waited for.
+   * Blocks this app's clients, and writers on all members, until the returned function is called. It waits only a
+   * limited time for work in flight.
    */
   readonly holdClients: (signal: AbortSignal) => Promise<() => Promise<void>>;
 }
 
-/** {@link withLeader} with the parts of `context`; `searchTimeoutMs` bounds the search for the leader. */
+/** Calls {@link withLeader} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
 export function askLeader<T>(
   { connector, prober }: MemberContext,
   signal: AbortSignal,
@@ -35,7 +35,7 @@ export function askLeader<T>(
   return withLeader({ connector, prober, signal, searchTimeoutMs }, work);
 }
 
-/** Takes a step and reports it. */
+/** Applies a role change, and emits an event for it. */
 export async function takeStep(
   { emit }: MemberContext,
   session: LeaderSession,
@@ -48,6 +48,6 @@ export async function takeStep(
 
 function requireCandidate(step: RoleStep, id: bigint): MemberState {
   const found = step.candidates.find((candidate) => candidate.id === id);
-  if (found === undefined) throw new Error(`node ${id} is no candidate of the step`);
+  if (found === undefined) throw new Error(`node ${id} is not a candidate of the step`);
   return found;
 }

@@ -1,4 +1,4 @@
-/** The members as last heard from a leader, in memory and in `cluster.yaml`. */
+/** Caches the member list that a leader last reported, in memory and in `cluster.yaml`. */
 import type { NodeInfo } from '../values.js';
 import type { NodeDirectory } from './files/index.js';
 
@@ -6,7 +6,7 @@ export class MemberStore {
   readonly #directory: NodeDirectory;
   #members: readonly NodeInfo[];
 
-  /** @param members - what `cluster.yaml` holds now */
+  /** @param members - the current contents of `cluster.yaml` */
   constructor(directory: NodeDirectory, members: readonly NodeInfo[]) {
     this.#directory = directory;
     this.#members = members;
@@ -16,7 +16,7 @@ export class MemberStore {
     return this.#members;
   }
 
-  /** Takes a newer list; the file is written only when something changed. */
+  /** Stores a newer list. The file is written only if the list has changed. */
   async update(members: readonly NodeInfo[]): Promise<void> {
     if (isSame(members, this.#members)) return;
     await this.#directory.writeServers(members);

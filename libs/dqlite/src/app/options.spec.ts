@@ -1,4 +1,4 @@
-/** Options out of range are refused before anything is started. */
+/** Options that are out of range are rejected before anything starts. */
 import { describe, expect, it } from 'vitest';
 import { InProcessNode } from '../process/index.js';
 import { dialTcp } from '../transport/index.js';
@@ -32,7 +32,7 @@ describe('options', () => {
     [{ failureDomain: -1n }, 'failureDomain'],
     [{ weight: 2n ** 64n }, 'weight'],
     [{ weight: 2n ** 64n - 1n }, 'weight'],
-  ])('refuse %o', (wrong, name) => {
+  ])('reject %o', (wrong, name) => {
     expect(() => resolveOptions({ ...given, ...wrong })).toThrow(`Option ${name}: it must be`);
   });
 });

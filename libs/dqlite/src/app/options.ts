@@ -1,20 +1,20 @@
-/** What a `DqliteApp` is made from, with defaults and their validation. */
+/** The options of `DqliteApp`, with their defaults and validation. */
 import { DqliteError } from '../errors/index.js';
 import type { NodeHost, NodeTransport } from '../node-host.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { LEAVING_WEIGHT } from './roles/index.js';
 
-/** A pass of the main loop, as {@link DqliteAppOptions.onRound} sees it. */
+/** A round of the background loop, as passed to {@link DqliteAppOptions.onRound}. */
 export interface AppRound {
   readonly leader: NodeInfo;
   readonly members: readonly NodeInfo[];
-  /** This node leads. */
+  /** Whether this node is the leader. */
   readonly isLeader: boolean;
-  /** Fires when the app is closed or hands over; the hook is no longer waited for then. */
+  /** Aborts when the app closes or hands over. The loop then stops waiting for the hook. */
   readonly signal: AbortSignal;
 }
 
-/** Something that an operator may want to see in the log. */
+/** An event that an operator may want to see in the log. */
 export type AppEvent =
   | { readonly type: 'joined'; readonly leader: string }
   | { readonly type: 'ready'; readonly role: NodeRole }
@@ -31,39 +31,54 @@ export type AppEvent =
   | { readonly type: 'removed' };
 
 export interface DqliteAppOptions {
-  /** Existing directory for Raft's files and ours. One per node. */
+  /** An existing directory for Raft's files and the node's own. Each node needs a separate one. */
   readonly directory: string;
-  /** `ip:port`, under which the other members reach this node for ever. */
+  /** The `ip:port` at which other members reach this node. It must stay the same across restarts. */
   readonly address: string;
-  /** Members of the cluster to join. None: a new cluster. Ignored once the node exists. */
+  /** The addresses of the members to join. Omit it to bootstrap a new cluster. Ignored if the node already exists. */
   readonly join?: readonly string[];
-  /** Runs the native node. Owned by the app from then on. */
+  /** Runs the native node. The app takes ownership of it. */
   readonly host: NodeHost;
-  /** Reaches the other members. This node's own engine is dialled through `host`. */
+  /** Connects to other members. The local node is reached through `host`. */
   readonly dial: Dial;
-  /** How Raft reaches the peers. Default plain TCP. */
+  /** How Raft connects to its peers. Default: plain TCP. */
   readonly transport?: NodeTransport;
-  /** Wanted voters: odd, 3 or more. Default 3. Higher: more failures are survived, writes are slower. */
+  /**
+   * The target number of voters, which must be odd and at least 3. Default 3. More voters tolerate more failures, but
+   * slow down writes.
+   */
   readonly voters?: number;
-  /** Wanted stand-bys: 0 or more. Default 3. They have the log already when a voter has to be replaced. */
+  /**
+   * The target number of stand-bys, at least 0. Default 3. A stand-by already has the log when a voter must be
+   * replaced.
+   */
   readonly standBys?: number;
-  /** Nodes of one domain are expected to fail together. Default 0. */
+  /** Nodes in the same failure domain are expected to fail together. Default 0. */
   readonly failureDomain?: bigint;
-  /** Nodes of lower weight are preferred as voters. Default 0; the greatest of 64 bits says that a node is stopping. */
+  /**
+   * Nodes with a lower weight are preferred as voters. Default 0. The largest 64-bit value is reserved for a node that
+   * is stopping.
+   */
   readonly weight?: bigint;
-  /** Milliseconds between two rounds. Default 30,000. Lower: roles follow failures faster, more probes. */
+  /**
+   * The interval between rounds. Default 30,000. A lower value adjusts roles sooner after a failure, but sends more
+   * probes.
+   */
   readonly adjustIntervalMs?: number;
-  /** Expected one-way latency, milliseconds. Default 200; the election timeout is 15 times it. */
+  /** The expected one-way network latency. Default 200. The election timeout is 15 times this value. */
   readonly networkLatencyMs?: number;
-  /** Log entries between two snapshots and kept after one. Default: what suits the size of the data at the start. */
+  /**
+   * How many log entries trigger a snapshot, and how many are kept after it. The default depends on the size of the
+   * data at startup.
+   */
   readonly snapshot?: { readonly threshold: number; readonly trailing: number };
-  /** Called after each round once the node is ready; the next round waits for it. */
+  /** Called after each round once the node is ready. The next round waits for it. */
   readonly onRound?: (round: AppRound) => void | Promise<void>;
-  /** Called for each event; must not throw. */
+  /** Called for each event. It must not throw. */
   readonly onEvent?: (event: AppEvent) => void;
 }
 
-/** The options with their defaults. */
+/** The options with their defaults applied. */
 export type ResolvedOptions = Required<Omit<DqliteAppOptions, 'onRound' | 'onEvent' | 'snapshot'>> &
   Pick<DqliteAppOptions, 'onRound' | 'onEvent' | 'snapshot'>;
 
@@ -86,7 +101,7 @@ export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
   }
   if (!Number.isInteger(standBys) || standBys < 0) throw misuse('standBys', 'a number, 0 or more');
   if (!(adjustIntervalMs >= 1)) throw misuse('adjustIntervalMs', 'milliseconds, 1 or more');
-  if (!isUnsigned(failureDomain)) throw misuse('failureDomain', 'an unsigned integer of 64 bits');
+  if (!isUnsigned(failureDomain)) throw misuse('failureDomain', 'an unsigned 64-bit integer');
   if (!isUnsigned(weight) || weight === LEAVING_WEIGHT) {
     throw misuse('weight', `an unsigned integer below ${LEAVING_WEIGHT}`);
   }

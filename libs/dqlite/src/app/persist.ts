@@ -1,13 +1,13 @@
-/** Repeats work on the membership while its failures are of the passing kind. */
+/** Retries membership operations that fail with transient errors. */
 import { isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 
 const PAUSE_MS = 250;
 
 /**
- * Runs `work` until it succeeds, `signal` aborts, or it fails for good. Passing failures are elections,
- * lost connections and changes in progress; `work` must look at the cluster anew each time, since an
- * attempt whose answer was lost may have succeeded.
+ * Runs `work` until it succeeds, `signal` aborts, or it fails permanently. Elections, lost connections and changes in
+ * progress are transient. `work` must reread the cluster's state each time, because an attempt whose response was lost
+ * may have succeeded.
  */
 export async function persist<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
   for (;;) {

@@ -1,4 +1,4 @@
-/** Which members count as online, with a real node and a network that loses some connections. */
+/** Tests which members count as online, with a real node and a network that drops some connections. */
 import { describe, expect, it } from 'vitest';
 import { dialTcp } from '../transport/index.js';
 import type { Dial, NodeInfo } from '../values.js';
@@ -32,7 +32,7 @@ async function watched(cluster: TestCluster) {
 }
 
 describe('a member', () => {
-  it('is online when it answers the second question, having missed the first', async () => {
+  it('is online if it responds to the second probe after missing the first', async () => {
     await using cluster = await TestCluster.of(1);
     const { network, isOnline } = await watched(cluster);
     network.lost = 1;
@@ -41,7 +41,7 @@ describe('a member', () => {
     expect(network.dials).toBe(2);
   });
 
-  it('is offline when it misses both, and is then asked once until it answers again', async () => {
+  it('is offline if it misses both probes, and then gets single probes until it responds again', async () => {
     await using cluster = await TestCluster.of(1);
     const { network, isOnline } = await watched(cluster);
     network.lost = 3;
@@ -52,10 +52,10 @@ describe('a member', () => {
     expect(network.dials).toBe(3);
     expect(await isOnline()).toBe(true);
     network.lost = 1;
-    expect(await isOnline(), 'two questions again').toBe(true);
+    expect(await isOnline(), 'two probes again').toBe(true);
   });
 
-  it('is not judged once the caller has lost interest', async () => {
+  it('gets no verdict once the caller aborts', async () => {
     const prober = new Prober(() => Promise.reject(new Error('lost')));
     const ending = new AbortController();
     const probing = prober.probe([{ id: 1n, address: 'c1', role: 'voter' }], ending.signal);

@@ -1,24 +1,24 @@
-/** Finds out which members are online and what they say of themselves. */
+/** Probes which members are online, and reads their failure domains and weights. */
 import { availableParallelism } from 'node:os';
 import { DqliteConnection, type NodeMetadata, type WaitOptions } from '../client/index.js';
 import { sleep as pause } from '../timers.js';
 import type { Dial, NodeInfo } from '../values.js';
 import type { MemberState } from './roles/index.js';
 
-/** A node that does not answer within this time has missed a question. */
+/** A probe fails if the node does not respond within this time. */
 const PROBE_TIMEOUT_MS = 2000;
-/** Pause before a second question, milliseconds. */
+/** The delay before a failed probe is retried. */
 const SECOND_LOOK_MS = 500;
 
 /**
- * Asks members for their metadata, and remembers it for when they are offline.
+ * Requests the members' metadata, and caches it for when they are offline.
  *
- * A member counts as offline only when it misses two questions in a row: roles follow, and a vote is moved (with the
- * whole database, to a spare) for more than one pause of a busy machine or one lost packet.
+ * A member counts as offline only after two failed probes in a row. Roles depend on the result, and one pause of a busy
+ * machine or one lost packet should not move a vote, which copies the whole database to a spare.
  */
 export class Prober {
   readonly #known = new Map<bigint, NodeMetadata>();
-  /** Who was offline the last time is asked once. */
+  /** The members that were offline at the last probe. Their probes are not retried. */
   readonly #offline = new Set<bigint>();
   readonly #dial: Dial;
 
@@ -26,7 +26,7 @@ export class Prober {
     this.#dial = dial;
   }
 
-  /** The state of all `members`, in their order. Rejects only when `signal` aborts. */
+  /** The states of all `members`, in the same order. Rejects only if `signal` aborts. */
   async probe(members: readonly NodeInfo[], signal: AbortSignal): Promise<MemberState[]> {
     const answers = new Map<bigint, NodeMetadata>();
     const waiting = [...members];
@@ -36,7 +36,7 @@ export class Prober {
         if (metadata !== undefined) answers.set(member.id, metadata);
       }
     };
-    // At least four: one dead node must not delay the others on a small machine.
+    // Use at least four workers, so that one offline node does not delay the others on a small machine.
     const workers = Math.max(4, availableParallelism());
     await Promise.all(Array.from({ length: workers }, work));
     signal.throwIfAborted();
@@ -47,13 +47,15 @@ export class Prober {
     });
   }
 
-  /** Whether a node sees itself as a voter; false when it does not answer in time. */
+  /** Whether a node sees itself as a voter. False if it does not respond in time. */
   async knowsItsVote({ id, address }: NodeInfo, signal: AbortSignal): Promise<boolean> {
     const members = await this.membersKnownTo(address, signal);
     return members?.some((member) => member.id === id && member.role === 'voter') === true;
   }
 
-  /** The members as a node has them in its log, agreed on or not; `undefined` when it does not answer in time. */
+  /**
+   * The configuration in a node's own log, whether committed or not. `undefined` if the node does not respond in time.
+   */
   membersKnownTo(address: string, signal: AbortSignal): Promise<NodeInfo[] | undefined> {
     return this.#ask(address, signal, (node, wait) => node.cluster(wait));
   }

@@ -1,18 +1,18 @@
-/** Finds out that no leader can be elected any more, for those who would wait for one in vain. */
+/** Detects that the cluster has lost its quorum, so that callers can stop waiting for a leader. */
 import { DqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import type { MemberContext } from './member-context.js';
 import { quorumOf } from './roles/index.js';
 
-/** So many looks in a row must agree, with this pause before each in milliseconds: a node may just be restarting. */
+/** How many checks in a row must agree, because a node may only be restarting. */
 const LOOKS = 2;
 const PAUSE_MS = 500;
 
 /**
- * Resolves with an error that says so once fewer voters than a majority answer. Who votes, this node's own log says: a
- * promotion counts from the moment in which it is there, whether or not the promoted one lived to confirm it.
+ * Resolves with a `NO_LEADER` error once fewer than a quorum of the voters respond. The voters come from this node's
+ * own log, because a promotion counts as soon as it is in the log, even if the promoted node never confirmed it.
  *
- * @param signal - ends the watch; it rejects then
+ * @param signal - stops the watch, which then rejects
  */
 export async function untilQuorumLost(
   { address, store, prober }: Pick<MemberContext, 'address' | 'store' | 'prober'>,
@@ -26,7 +26,7 @@ export async function untilQuorumLost(
     agreed = online < quorumOf(voters.length) ? agreed + 1 : 0;
     if (agreed < LOOKS) continue;
     const servers = voters.map((voter) => voter.address).join(', ') || 'no servers';
-    const reason = `${online} of ${voters.length} voters answer, which is no majority`;
+    const reason = `only ${online} of ${voters.length} voters respond, which is not a quorum`;
     return new DqliteError('NO_LEADER', { servers, reason });
   }
 }

@@ -1,11 +1,11 @@
-/** Something that becomes ready once, or never, and can be waited for with a signal. */
+/** A state that becomes ready at most once, and that callers can wait for with a signal. */
 import { DqliteError } from '../errors/index.js';
 import { untilAbort } from '../until-abort.js';
 
 export class Readiness {
   readonly #promise: Promise<void>;
   readonly resolve: () => void;
-  /** Has no effect once it is ready. */
+  /** Has no effect once the state is ready. */
   readonly reject: (error: DqliteError) => void;
 
   constructor() {
@@ -17,11 +17,11 @@ export class Readiness {
     });
     this.resolve = resolve;
     this.reject = reject;
-    // Nobody has to wait; a rejection is then of no consequence.
+    // Prevent an unhandled rejection if no caller waits.
     this.#promise.catch(() => undefined);
   }
 
-  /** @throws DqliteError `ABORTED` naming `what` when `signal` aborts first, or what it was rejected with */
+  /** @throws DqliteError `ABORTED` naming `what` if `signal` aborts first, or the error passed to `reject` */
   async wait(signal: AbortSignal | undefined, what: string): Promise<void> {
     if (signal === undefined) return this.#promise;
     if (!(await untilAbort(this.#promise, signal))) {

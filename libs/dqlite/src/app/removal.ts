@@ -1,4 +1,4 @@
-/** Takes a member out of the cluster, one safe step after the other (dqlite-protocol.md, "Membership"). */
+/** Removes a member from the cluster, one safe step at a time (dqlite-protocol.md, "Membership"). */
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
@@ -7,15 +7,15 @@ import { persist } from './persist.js';
 import { decideRemoval, type Departure } from './roles/index.js';
 import { transferLeadership } from './transfer.js';
 
-/** A member that did not answer in time may only have been busy: so many looks decide, with a pause between them. */
+/** How many times a rejected removal is attempted, because a member that missed a probe may only have been busy. */
 const LOOKS = 3;
 const PAUSE_MS = 500;
 
 /**
- * Removes member `id`; nothing to do when it is none. Looks at the cluster anew before each step, so
- * that it may be repeated, from any member, after a failure.
+ * Removes member `id`, or does nothing if it is not a member. It rereads the cluster's state before each step, so any
+ * member can retry it after a failure.
  *
- * @throws DqliteError `REMOVAL_REFUSED` when the cluster could not work without it
+ * @throws DqliteError `REMOVAL_REFUSED` if the cluster could not work without the member
  */
 export async function removeMember(
   context: MemberContext,
@@ -38,7 +38,7 @@ export async function removeMember(
   }
 }
 
-/** Takes the next step; returns whether the removal is complete. */
+/** Takes the next step, and returns whether the removal is complete. */
 async function removalStep(
   context: MemberContext,
   session: LeaderSession,
@@ -67,7 +67,7 @@ async function removalStep(
       return false;
     case 'transfer':
       if (await transferLeadership(context, session, step.candidates, signal)) return false;
-      throw new DqliteError('REMOVAL_REFUSED', { id, reason: 'nobody else could take leadership' });
+      throw new DqliteError('REMOVAL_REFUSED', { id, reason: 'no other member could take over leadership' });
   }
 }
 

@@ -1,24 +1,24 @@
-/** Restarts this node with other settings, so that those who use the cluster notice as little as possible. */
+/** Restarts this node with new settings, with as little disruption to clients as possible. */
 import { DqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
 import type { MemberContext } from './member-context.js';
 import { resolveOptions } from './options.js';
 import { giveUpLeadership } from './transfer.js';
 
-/** @throws DqliteError when it cannot be restarted so; it is as it was then */
+/** @throws DqliteError if the node cannot be restarted with these settings. It then keeps the previous ones. */
 export async function restartNode(
   context: MemberContext,
   change: NodeChange,
   signal: AbortSignal,
 ): Promise<void> {
   const { host } = context.options;
-  // Refuses a value that no node may start with, before anybody notices.
+  // Reject invalid settings before anything is disrupted.
   resolveOptions({ ...context.options, ...change });
   if (host.restart === undefined) {
     throw new DqliteError('MISUSE', { what: 'The node', reason: 'its host cannot restart it' });
   }
   const isLeading = await giveUpLeadership(context, signal);
-  // Whoever else leads serves everybody meanwhile.
+  // If another member is the leader, it serves the clients during the restart.
   const goOn = isLeading ? await context.holdClients(signal) : undefined;
   try {
     await host.restart(change, signal);

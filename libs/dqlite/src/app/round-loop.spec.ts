@@ -1,4 +1,4 @@
-/** The loop that runs rounds: never two at a time, none after a stop. */
+/** The loop never runs two rounds at a time, and none after a stop. */
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { timeLimit } from '../time-limit.js';
@@ -11,7 +11,7 @@ const aborted = (signal: AbortSignal): Promise<number> =>
   });
 
 describe('a round loop', () => {
-  it('repeats rounds, also after one that failed, which it reports', async () => {
+  it('repeats rounds, and reports a failed round and continues', async () => {
     let rounds = 0;
     const errors: unknown[] = [];
     const loop = new RoundLoop({
@@ -31,7 +31,7 @@ describe('a round loop', () => {
     expect(errors).toEqual([new Error('round 2')]);
   });
 
-  it('waits for ever where a round says so', async () => {
+  it('schedules no further round if a round returns Infinity', async () => {
     let rounds = 0;
     const loop = new RoundLoop({
       round: async () => {
@@ -48,7 +48,7 @@ describe('a round loop', () => {
     expect(rounds).toBe(1);
   });
 
-  it('runs one more round when it is woken during one', async () => {
+  it('runs one more round if it is woken during a round', async () => {
     let rounds = 0;
     let finish = (): void => undefined;
     const loop = new RoundLoop({
@@ -68,7 +68,7 @@ describe('a round loop', () => {
     await loop.stop();
   });
 
-  it('interrupts the running round on a pause, and goes on when all pauses are over', async () => {
+  it('interrupts the current round on a pause, and resumes when all pauses have ended', async () => {
     let rounds = 0;
     const errors: unknown[] = [];
     const loop = new RoundLoop({
@@ -89,10 +89,10 @@ describe('a round loop', () => {
     await eventually('the next round', async () => rounds === 2);
     await loop.stop();
 
-    expect(errors, 'an interruption is no failure').toEqual([]);
+    expect(errors, 'an interruption is not a failure').toEqual([]);
   });
 
-  it('waits on stop for the end of the round and starts no other', async () => {
+  it('waits for the current round on stop, and starts no other', async () => {
     let rounds = 0;
     let isOver = false;
     const loop = new RoundLoop({

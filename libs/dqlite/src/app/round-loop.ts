@@ -1,16 +1,22 @@
-/** Runs rounds one after the other in the background: paused, woken, and stopped without leaving one behind. */
+/**
+ * Runs rounds one at a time in the background. The loop can be paused, woken and stopped without leaving a round
+ * running.
+ */
 import { inRootContext } from '../root-context.js';
 import { timerMs } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 
-/** One round; returns the milliseconds until the next. A rejection means: once more, after the retry delay. */
+/**
+ * Runs one round, and returns the milliseconds until the next. If it rejects, the next round starts after the retry
+ * delay.
+ */
 export type Round = (signal: AbortSignal) => Promise<number>;
 
 export interface RoundLoopOptions {
   readonly round: Round;
-  /** Pause after a round that failed, milliseconds. Default 1000. */
+  /** The delay after a failed round. Default 1000. */
   readonly retryDelayMs?: number;
-  /** Told of each failure that is not due to a pause or the end. */
+  /** Called for each failed round, unless it failed because the loop was paused or stopped. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -26,7 +32,7 @@ export class RoundLoop {
     this.#options = options;
   }
 
-  /** Runs a round now, or again after the one that is running. */
+  /** Runs a round now, or right after the current one. */
   wake(): void {
     if (this.#isStopped || this.#pauses > 0 || this.#running !== undefined) {
       this.#isWoken = true;
@@ -38,10 +44,7 @@ export class RoundLoop {
     this.#running = { controller, done: inRootContext(() => this.#run(controller.signal)) };
   }
 
-  /**
-   * Interrupts the running round, waits for its end, and starts no other until the returned function
-   * was called.
-   */
+  /** Interrupts the current round and waits for it to end. No round starts until the returned function is called. */
   async pause(): Promise<() => void> {
     this.#pauses += 1;
     await this.#interrupt();
@@ -54,7 +57,7 @@ export class RoundLoop {
     };
   }
 
-  /** Interrupts the running round, waits for its end, and never starts another. Idempotent. */
+  /** Interrupts the current round, waits for it to end, and never starts another. Idempotent. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#interrupt();
@@ -79,7 +82,7 @@ export class RoundLoop {
     else this.#timer = setTimeout(() => this.wake(), timerMs(delay));
   }
 
-  /** Turns what a round throws at once into a rejection. */
+  /** Turns a synchronous exception from a round into a rejection. */
   async #call(signal: AbortSignal): Promise<number> {
     return this.#options.round(signal);
   }

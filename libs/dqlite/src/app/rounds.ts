@@ -1,4 +1,4 @@
-/** What a member does about its cluster in each round of the main loop. */
+/** The cluster maintenance that a member performs in each round of the background loop. */
 import { performance } from 'node:perf_hooks';
 import { isDqliteError } from '../errors/index.js';
 import type { NodeInfo } from '../values.js';
@@ -11,17 +11,19 @@ import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
 import { untilAbort } from '../until-abort.js';
 
-/** Pause before another look, milliseconds, while something is not as it should be. */
+/** The delay before the next round while the leader does not list both itself and this node. */
 const RETRY_MS = 1000;
-/** How long a starting node waits for a change of roles that is in the way of its own, and between two looks; milliseconds. */
+/**
+ * How long a starting node retries while another role change conflicts with its own, and the delay between attempts.
+ */
 const COLLISION_LIMIT_MS = 10_000;
 const COLLISION_PAUSE_MS = 100;
-/** Raft's election timeout in units of the latency (dqlite-protocol.md, "Members in Go"). */
+/** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Members in Go"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
 
 export interface RoundsOptions {
   readonly context: MemberContext;
-  /** The node still has to be added to the cluster. */
+  /** Whether the node still has to be added to the cluster. */
   readonly joining: boolean;
   readonly onReady: (self: NodeInfo) => void;
   readonly onRemoved: () => void;
@@ -32,7 +34,7 @@ export class Rounds {
   #isJoining: boolean;
   #isReady = false;
   #absence: Absence;
-  /** Who was listed in the round before: who was not has just joined. */
+  /** The members that were listed in the previous round. Any other member has just joined. */
   #settled: ReadonlySet<bigint> = new Set();
 
   constructor(options: RoundsOptions) {
@@ -40,7 +42,7 @@ export class Rounds {
     this.#isJoining = options.joining;
   }
 
-  /** One round; returns the milliseconds until the next. */
+  /** Runs one round, and returns the milliseconds until the next. */
   async run(signal: AbortSignal): Promise<number> {
     const { context } = this.#options;
     await this.#declareWeight(signal);
@@ -55,7 +57,7 @@ export class Rounds {
     return context.options.adjustIntervalMs;
   }
 
-  /** The cluster after this round's changes, or `undefined` when this node has no place in it (yet). */
+  /** Returns the cluster after this round's changes, or `undefined` if this node is not listed. */
   async #visit(session: LeaderSession, signal: AbortSignal): Promise<ClusterView | undefined> {
     const { context } = this.#options;
     if (this.#isJoining) await this.#join(session);
@@ -82,7 +84,7 @@ export class Rounds {
     emit({ type: 'joined', leader: session.address });
   }
 
-  /** Whether the leader lists this node. Reports a removal once the list has lacked it long enough. */
+  /** Whether the leader lists this node. Reports a removal once the node has been missing for long enough. */
   #checkMembership(view: ClusterView): boolean {
     const { id, options } = this.#options.context;
     const isListed = view.members.some((member) => member.id === id);
@@ -93,7 +95,7 @@ export class Rounds {
     return isListed;
   }
 
-  /** Takes a role by itself; returns whether roles may have changed. */
+  /** Assumes a vacant role, and returns whether any role may have changed. */
   async #assume(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
     const { context } = this.#options;
     const patience = timeLimit(COLLISION_LIMIT_MS);
@@ -105,7 +107,8 @@ export class Rounds {
         return hasCollided || steps.length > 0;
       } catch (error) {
         if (patience.aborted || !isDqliteError(error, 'BUSY', 'MEMBERSHIP')) {
-          // A second voter that cannot be had must not keep this node out: the leader's adjustment sees to the rest.
+          // A failure to promote the second voter must not block this node's start. The leader's adjustment does the
+          // rest.
           if (steps.length === 1 || !isDqliteError(error)) throw error;
           return true;
         }
@@ -115,10 +118,10 @@ export class Rounds {
     }
   }
 
-  /** Corrects roles, one change at a time, until nothing is left to do; returns whether it changed something. */
+  /** Adjusts roles, one change at a time, until they match the targets. Returns whether it changed anything. */
   async #adjust(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
     const { context } = this.#options;
-    // Enough for any correction; a cluster that changes under our eyes is looked at again next round.
+    // Enough for any adjustment. If the cluster keeps changing meanwhile, the next round continues.
     const limit = 4 * context.store.members.length;
     for (let changes = 0; changes < limit; changes += 1) {
       signal.throwIfAborted();
@@ -128,7 +131,7 @@ export class Rounds {
       try {
         await this.#withHook(takeStep(context, session, step), view, signal);
       } catch (error) {
-        // A member that answers but cannot follow the log must not keep the round from its end, and the others from theirs.
+        // A member that responds but cannot replicate the log must not keep the round, and its hook, from completing.
         if (!isDqliteError(error, 'BUSY', 'MEMBERSHIP', 'TIMEOUT')) throw error;
         context.emit({ type: 'round-failed', error });
         return changes > 0;
@@ -137,7 +140,10 @@ export class Rounds {
     return true;
   }
 
-  /** Waits for a change, for which a member may first need the whole database, and calls the hook as often as always. */
+  /**
+   * Waits for a change, which may have to copy the whole database first, and keeps calling the hook at the usual
+   * interval.
+   */
   async #withHook(change: Promise<unknown>, view: ClusterView, signal: AbortSignal): Promise<void> {
     const { adjustIntervalMs } = this.#options.context.options;
     const isOver = () => untilAbort(change, AbortSignal.any([signal, timeLimit(adjustIntervalMs)]));
@@ -145,7 +151,7 @@ export class Rounds {
     await change;
   }
 
-  /** The engine forgets its weight when it restarts, so it is told in each round. */
+  /** The node loses its weight when it restarts, so every round sets it again. */
   async #declareWeight(signal: AbortSignal): Promise<void> {
     const { options, address } = this.#options.context;
     if (options.weight === 0n) return;
@@ -153,7 +159,7 @@ export class Rounds {
     await declareWeight(options.host, address, options.weight, wait);
   }
 
-  /** Waits for the user's hook, but not beyond `signal`. */
+  /** Waits for the application's hook, until `signal` aborts. */
   async #callHook(view: ClusterView, signal: AbortSignal): Promise<void> {
     const { options, id, emit } = this.#options.context;
     const { onRound } = options;

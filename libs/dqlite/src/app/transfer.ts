@@ -1,4 +1,4 @@
-/** Moves leadership to another member, in a moment in which nobody needs the leader. */
+/** Transfers leadership to another member while no client work is in flight. */
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
@@ -7,11 +7,14 @@ import { askLeader, type MemberContext } from './member-context.js';
 import { persist } from './persist.js';
 import { decideTransfer, type MemberState } from './roles/index.js';
 
-/** Longest wait for the news of a promotion to get to the promoted node, and the pause between two questions. */
+/** How long to wait for a promoted node to learn of its promotion, and the interval between polls. */
 const VOTE_LIMIT_MS = 2_000;
 const VOTE_POLL_MS = 20;
 
-/** Transfers leadership to another member where this one has it; returns whether it has it still, as nobody can take it. */
+/**
+ * If this node is the leader, transfers leadership to another member. Returns true if it is still the leader, because
+ * no member could take over.
+ */
 export function giveUpLeadership(context: MemberContext, signal: AbortSignal): Promise<boolean> {
   return persist(signal, () =>
     askLeader(context, signal, async (session) => {
@@ -23,7 +26,7 @@ export function giveUpLeadership(context: MemberContext, signal: AbortSignal): P
   );
 }
 
-/** Tries `heirs` in turn; returns whether one of them leads now. */
+/** Tries `candidates` in order, and returns whether one of them is now the leader. */
 export async function transferLeadership(
   context: MemberContext,
   session: LeaderSession,
@@ -51,8 +54,8 @@ export async function transferLeadership(
 }
 
 /**
- * Waits until a node that has just been promoted has heard of it. Before, it takes no leadership, and the attempt costs an
- * election timeout in which nobody can write.
+ * Waits until a newly promoted node knows that it is a voter. Until then it ignores a leadership transfer, and the
+ * attempt blocks all writes for an election timeout.
  */
 async function untilItVotes(
   { prober }: MemberContext,

@@ -1,4 +1,4 @@
-/** The files of a node: their text, their rules, and first starts that crash half way. */
+/** Tests a node's files: their format, their validation, and first starts that crash halfway. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ describe('records', () => {
     });
   });
 
-  it('survive a round trip, whatever the identifier', () => {
+  it('survive a round trip with any id', () => {
     const node = fc.record({
       id: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
       address: fc.stringMatching(/^[\w.:[\]%-]{1,40}$/),
@@ -69,17 +69,17 @@ describe('records', () => {
     ['- ID: "1"\n  Address: a\n  Role: 0', 'an identifier that is text'],
     ['- ID: 1\n  Role: 0', 'no address'],
     ['- ID: 1\n  Address: a b\n  Role: 0', 'a space in its address'],
-    ['- ID: 1\n  Address: "a\\0"\n  Role: 0', 'what cannot be printed in its address'],
+    ['- ID: 1\n  Address: "a\\0"\n  Role: 0', 'a control character in its address'],
     ['- ID: 1\n  Address: a\n  Role: 3', 'an unknown role'],
     ['- ID: 1\n  Address: a', 'no role'],
     ['ID: 1', 'no list'],
-  ])('%j is refused (%s)', (text) => {
+  ])('%j is rejected (%s)', (text) => {
     expect(() => parseNodes(text, 'cluster.yaml')).toThrow(/^cluster\.yaml: it /);
   });
 });
 
 describe('the start of a node', () => {
-  it('without members to join is a new cluster with the identifier that bootstraps', async () => {
+  it('without members to join bootstraps a cluster with the bootstrap id', async () => {
     const directory = directoryWith();
 
     const plan = await directory.prepareStart(ADDRESS, []);
@@ -90,7 +90,7 @@ describe('the start of a node', () => {
     expect(statSync(join(directory.path, 'info.yaml')).mode & 0o777).toBe(0o600);
   });
 
-  it('with members to join makes an identifier and marks the join', async () => {
+  it('with members to join generates an id and writes the join marker', async () => {
     const directory = directoryWith();
 
     const plan = await directory.prepareStart(ADDRESS, ['10.0.0.2:9000']);
@@ -124,7 +124,7 @@ describe('the start of a node', () => {
     [{ 'info.yaml': INFO, 'cluster.yaml': CLUSTER, removed: '' }, 'was removed from the cluster'],
     [{ 'info.yaml': INFO, 'cluster.yaml': CLUSTER, recovering: '' }, 'repeat the recovery'],
     [{ metadata1: 'x' }, 'holds Raft files but no info.yaml'],
-  ])('with the files %j is refused: %s', async (files, reason) => {
+  ])('with the files %j is rejected: %s', async (files, reason) => {
     const directory = directoryWith({ ...files });
     const before = readdirSync(directory.path);
 
@@ -133,7 +133,7 @@ describe('the start of a node', () => {
   });
 
   it.each([['cluster.yaml'], ['info.yaml'], ['join']])(
-    'that crashed before %s was written goes on with the same identity',
+    'that crashed before %s was written resumes with the same identity',
     async (missing) => {
       const directory = directoryWith();
       const plan = await directory.prepareStart(ADDRESS, ['10.0.0.2:9000']);
@@ -145,7 +145,7 @@ describe('the start of a node', () => {
     },
   );
 
-  it('that failed leaves nothing behind but what is not ours', async () => {
+  it('that failed leaves only unrelated files behind', async () => {
     const directory = directoryWith({ 'other.txt': 'kept' });
     await directory.prepareStart(ADDRESS, ['10.0.0.2:9000']);
     writeFileSync(join(directory.path, 'metadata1'), 'x');

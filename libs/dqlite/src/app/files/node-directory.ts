@@ -1,4 +1,4 @@
-/** The files by which a node remembers who it is and whom it knows, in the directory that it shares with Raft. */
+/** The files that store a node's identity and its known members, in the directory that it shares with Raft. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFileDurably, syncDirectory, writeFileAtomic } from '../../atomic-file.js';
@@ -17,8 +17,8 @@ export const NODE_FILE_MODE = 0o600;
 /**
  * A node's directory: `info.yaml`, `cluster.yaml`, and the markers `join` and `removed`.
  *
- * A first start writes several files. What it is going to write is kept in `first-start` until the
- * node runs, so that a crash in between neither leaves half of them nor another identity.
+ * A first start writes several files. Their contents are journaled in `first-start` until the node is running, so that
+ * a crash cannot leave a partial set of files or change the node's identity.
  */
 export class NodeDirectory {
   readonly #info: string;
@@ -39,10 +39,10 @@ export class NodeDirectory {
   }
 
   /**
-   * Decides how the node starts and writes what a first start needs.
+   * Decides how the node starts, and writes the files for a first start.
    *
-   * @throws DqliteError `STATE_FILES` when the files contradict each other or the arguments, or are damaged,
-   *   `NODE_REMOVED` when the cluster removed this node
+   * @throws DqliteError `STATE_FILES` if the files are damaged, or contradict each other or the arguments.
+   * `NODE_REMOVED` if this node was removed from the cluster.
    */
   async prepareStart(address: string, servers: readonly string[]): Promise<StartPlan> {
     return this.#guard(async () => {
@@ -52,10 +52,10 @@ export class NodeDirectory {
       }
       const wish = { directory: this.path, address, join: servers };
       const plan = decideStart(await this.#read(), wish, generateNodeId);
-      // One whose first start was interrupted has nothing to lose, and may have written half of its files.
+      // A node whose first start was interrupted has no data to lose, and its Raft files may be incomplete.
       if (plan.kind === 'restart' && interrupted === undefined) await refuseDamage(this.path);
       if (plan.kind !== 'restart') {
-        // The first record is this node, the others are the servers that it knows.
+        // The first record is this node, and the others are its known servers.
         const self: NodeInfo = { id: plan.id, address, role: 'voter' };
         const records = [self, ...(plan.joining ? plan.servers : [])];
         await writeFileAtomic(this.#firstStart, formatNodes(records), NODE_FILE_MODE);
@@ -65,12 +65,12 @@ export class NodeDirectory {
     });
   }
 
-  /** The node runs: a first start is complete. */
+  /** Completes a first start. Call it once the node is running. */
   async confirmStart(): Promise<void> {
     await this.#guard(() => removeFileDurably(this.#firstStart));
   }
 
-  /** Undoes {@link prepareStart} after a first start that failed, including what Raft wrote meanwhile. */
+  /** Undoes {@link prepareStart} after a failed first start, and deletes the files that Raft has written. */
   async revokeStart(): Promise<void> {
     await this.#guard(async () => {
       for (const file of [this.#join, this.#cluster, this.#info]) await rm(file, { force: true });
@@ -79,42 +79,45 @@ export class NodeDirectory {
     });
   }
 
-  /** The node was added to the cluster. */
+  /** Records that the node was added to the cluster. */
   async markJoined(): Promise<void> {
     await this.#guard(() => removeFileDurably(this.#join));
   }
 
-  /** The cluster removed this node; {@link prepareStart} refuses from now on. */
+  /** Records that the node was removed from the cluster. {@link prepareStart} throws from now on. */
   async markRemoved(): Promise<void> {
     await this.#guard(() => writeFileAtomic(this.#removed, '', NODE_FILE_MODE));
   }
 
-  /** Remembers the members for the next search of the leader. */
+  /** Stores the member list for the next leader discovery. */
   async writeServers(servers: readonly NodeInfo[]): Promise<void> {
     await this.#guard(() => writeFileAtomic(this.#cluster, formatNodes(servers), NODE_FILE_MODE));
   }
 
-  /** The membership is being rewritten; {@link prepareStart} refuses until {@link confirmRecovery}. */
+  /**
+   * Records that the membership is being rewritten. {@link prepareStart} throws until {@link confirmRecovery} is
+   * called.
+   */
   async markRecovering(): Promise<void> {
     await this.#guard(() => writeFileAtomic(this.#recovering, '', NODE_FILE_MODE));
   }
 
-  /** Whether a rewrite of the membership was begun and not completed. */
+  /** Whether a membership rewrite was started but not completed. */
   async isRecovering(): Promise<boolean> {
     return this.#guard(async () => (await readIfExists(this.#recovering)) !== undefined);
   }
 
-  /** The membership was rewritten, or has not been touched. */
+  /** Records that the membership rewrite has completed, or has changed nothing. */
   async confirmRecovery(): Promise<void> {
     await this.#guard(() => removeFileDurably(this.#recovering));
   }
 
-  /** Replaces who this node is; only for recovery, while the node is stopped. */
+  /** Replaces the node's identity. Use it only for a recovery, while the node is stopped. */
   async writeInfo(node: Pick<NodeInfo, 'id' | 'address'>): Promise<void> {
     await this.#guard(() => writeFileAtomic(this.#info, formatNode(node), NODE_FILE_MODE));
   }
 
-  /** Who this node is, or `undefined` before its first start. */
+  /** The node's identity, or `undefined` before its first start. */
   async readInfo(): Promise<NodeInfo | undefined> {
     return this.#guard(async () => {
       const text = await readIfExists(this.#info);
@@ -122,7 +125,7 @@ export class NodeDirectory {
     });
   }
 
-  /** The members when last seen, or `undefined` before the first start. */
+  /** The last known member list, or `undefined` before the first start. */
   async readServers(): Promise<readonly NodeInfo[] | undefined> {
     return this.#guard(async () => {
       const text = await readIfExists(this.#cluster);
@@ -141,7 +144,7 @@ export class NodeDirectory {
     };
   }
 
-  /** Idempotent: writes the files of a first start from its records, `join` first and `info.yaml` last. */
+  /** Writes the files of a first start from its records, `join` first and `info.yaml` last. Idempotent. */
   async #writeFirstFiles(records: readonly NodeInfo[]): Promise<void> {
     const [self, ...servers] = records;
     if (self === undefined) {
@@ -160,7 +163,7 @@ export class NodeDirectory {
     await syncDirectory(this.path);
   }
 
-  /** Names the directory in errors of the file system. */
+  /** Wraps file system errors in an error that names the directory. */
   async #guard<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();

@@ -1,4 +1,4 @@
-/** The files of a node after a disk or a person has damaged them. */
+/** Fuzzes a node's files with damage from a disk or an operator. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const WORDS = [
   '1e9',
 ];
 
-/** Was believed to be an address, and quoted whole. */
+/** Regression: this was accepted as an address, and quoted in full in the error. */
 const LONG_ADDRESS = Buffer.from(info.replace(ADDRESS, '\0'.repeat(2_000)));
 const LONG_ADDRESSES = Buffer.from(cluster.replace(ADDRESS, '\0'.repeat(2_000)));
 
@@ -39,7 +39,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-/** One sentence that names the file. */
+/** Expects a short, single-line error that names the file. */
 function expectFault(error: unknown, file: string): void {
   if (!isDqliteError(error, 'STATE_FILES')) throw error;
   expect(error.message).toContain(file);
@@ -48,7 +48,7 @@ function expectFault(error: unknown, file: string): void {
 }
 
 describe('a damaged record of nodes', () => {
-  it('is read as nodes, or refused by the name of its file', () => {
+  it('is parsed, or rejected with an error that names the file', () => {
     fc.assert(
       fc.property(mutatedText([info, cluster], WORDS), (text) => {
         for (const read of [parseNode, parseNodes]) {
@@ -65,7 +65,7 @@ describe('a damaged record of nodes', () => {
   });
 
   it.each(['info.yaml', 'cluster.yaml'])(
-    'is not written over at a start of its node: %s',
+    'is not overwritten when its node starts: %s',
     async (name) => {
       const file = join(directory, name);
       const original = name === 'info.yaml' ? info : cluster;
@@ -87,7 +87,7 @@ describe('a damaged record of nodes', () => {
     },
   );
 
-  it('of a first start is completed, or refused by the name of its file', async () => {
+  it('of a first start is completed, or rejected with an error that names the file', async () => {
     const file = join(directory, 'first-start');
     await fc.assert(
       fc.asyncProperty(mutated([formatNodes([self])], WORDS), async (bytes) => {

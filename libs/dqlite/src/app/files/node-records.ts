@@ -1,22 +1,22 @@
-/** The text of `info.yaml` and `cluster.yaml`, with identifiers as `bigint` (dqlite-protocol.md, "Files of a node"). */
+/** Formats and parses `info.yaml` and `cluster.yaml`, with ids as `bigint` (dqlite-protocol.md, "Files of a node"). */
 import { stringify } from 'yaml';
 import { DqliteError } from '../../errors/index.js';
 import { parseYaml } from '../../parse-yaml.js';
 import type { NodeInfo, NodeRole } from '../../values.js';
 
-/** Roles by the number that files and the wire give them. */
+/** The roles, indexed by their number in the files and the wire protocol. */
 const ROLES: readonly NodeRole[] = ['voter', 'stand-by', 'spare'];
 
 const MAX_ID = 2n ** 64n - 1n;
-/** What an address can be, whatever its kind; it is quoted in errors. */
+/** A loose check for any kind of address. It limits the length and the characters, because errors quote the address. */
 const ADDRESS = /^[^\s\p{C}]{1,300}$/u;
 
-/** The content of `info.yaml`; its role is always 0 and means nothing. */
+/** Formats `info.yaml`. Its role is always 0 and has no meaning. */
 export function formatNode(node: Pick<NodeInfo, 'id' | 'address'>): string {
   return stringify({ ID: node.id, Address: node.address, Role: 0 });
 }
 
-/** The content of `cluster.yaml`. */
+/** Formats `cluster.yaml`. */
 export function formatNodes(nodes: readonly NodeInfo[]): string {
   return stringify(
     nodes.map(({ id, address, role }) => ({ ID: id, Address: address, Role: ROLES.indexOf(role) })),
@@ -24,7 +24,7 @@ export function formatNodes(nodes: readonly NodeInfo[]): string {
 }
 
 /**
- * Reads the content of `info.yaml`.
+ * Parses `info.yaml`.
  *
  * @throws DqliteError `STATE_FILES` naming `file`
  */
@@ -33,7 +33,7 @@ export function parseNode(text: string, file: string): NodeInfo {
 }
 
 /**
- * Reads the content of `cluster.yaml`.
+ * Parses `cluster.yaml`.
  *
  * @throws DqliteError `STATE_FILES` naming `file`
  */
@@ -53,10 +53,10 @@ function parseFile(text: string, file: string): unknown {
 }
 
 function toNode(value: unknown, file: string): NodeInfo {
-  if (typeof value !== 'object' || value === null) throw malformed(file, 'is not a map of a node');
+  if (typeof value !== 'object' || value === null) throw malformed(file, 'has a node that is not a map');
   const { ID: id, Address: address, Role: number }: Record<string, unknown> = { ...value };
   if (typeof id !== 'bigint' || id < 0n || id > MAX_ID) {
-    throw malformed(file, 'has a node whose ID is not a number of 64 bits');
+    throw malformed(file, 'has a node whose ID is not an unsigned 64-bit integer');
   }
   if (typeof address !== 'string' || !ADDRESS.test(address)) {
     throw malformed(file, `has no address for node ${id}`);

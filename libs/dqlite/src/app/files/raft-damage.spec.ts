@@ -1,4 +1,4 @@
-/** What is done to the files of a real node, and what its next start says about it. */
+/** Damages the files of a real node, and checks what its next start reports. */
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -48,7 +48,7 @@ function lastSegmentIn(directory: string): string {
   return segment.name;
 }
 
-/** Inverts bytes, so that each of them is another one afterwards. */
+/** Inverts bytes, so that every one of them changes. */
 function overwrite(file: string, from: number, bytes: number): void {
   const content = readFileSync(file);
   for (const [at, byte] of content.subarray(from, from + bytes).entries()) {
@@ -59,11 +59,11 @@ function overwrite(file: string, from: number, bytes: number): void {
 
 const start = (directory: string) => new NodeDirectory(directory).prepareStart(node.address, []);
 
-describe('a start on files of Raft', () => {
+describe('a start on existing Raft files', () => {
   it.each<[string, string, (directory: string) => string]>([
     [
       'metadata that was overwritten',
-      'it is no metadata of Raft',
+      'it is not valid Raft metadata',
       (directory) => {
         const [name = ''] = metadataIn(directory);
         overwrite(join(directory, name), 0, 32);
@@ -71,8 +71,8 @@ describe('a start on files of Raft', () => {
       },
     ],
     [
-      'metadata of zeroes, as a power failure leaves them',
-      'it is no metadata of Raft',
+      'zeroed metadata, as after a power failure',
+      'it is not valid Raft metadata',
       (directory) => {
         const [name = ''] = metadataIn(directory);
         writeFileSync(join(directory, name), Buffer.alloc(32));
@@ -80,8 +80,8 @@ describe('a start on files of Raft', () => {
       },
     ],
     [
-      'metadata that was cut off',
-      'it is missing or cut off, so that this node does not know any more how it voted',
+      'truncated metadata',
+      'it is missing or truncated, so this node has lost its Raft term and vote',
       (directory) => {
         for (const name of metadataIn(directory)) truncateSync(join(directory, name), 5);
         return 'metadata1';
@@ -89,7 +89,7 @@ describe('a start on files of Raft', () => {
     ],
     [
       'no metadata',
-      'it is missing or cut off, so that this node does not know any more how it voted',
+      'it is missing or truncated, so this node has lost its Raft term and vote',
       (directory) => {
         for (const name of metadataIn(directory)) rmSync(join(directory, name));
         return 'metadata1';
@@ -105,7 +105,7 @@ describe('a start on files of Raft', () => {
       },
     ],
     [
-      'a segment of no format that there is',
+      'a segment with an invalid format',
       'it holds only 0 readable entries of ',
       (directory) => {
         const name = lastSegmentIn(directory);
@@ -114,7 +114,7 @@ describe('a start on files of Raft', () => {
       },
     ],
     [
-      'a segment that was cut off',
+      'a truncated segment',
       'readable entries of ',
       (directory) => {
         const name = lastSegmentIn(directory);
@@ -133,7 +133,7 @@ describe('a start on files of Raft', () => {
       },
     ],
   ])(
-    'is refused with the file and the way out, and changes nothing: %s',
+    'is rejected with the file and the remedy, and changes nothing: %s',
     async (_what, why, damage) => {
       const directory = copy();
       const file = join(directory, damage(directory));
@@ -149,7 +149,7 @@ describe('a start on files of Raft', () => {
     },
   );
 
-  it('goes on with one of the two metadata files when a crash has cut off the other', async () => {
+  it('succeeds with one metadata file if a crash has truncated the other', async () => {
     const directory = copy();
     const [whole] = metadataIn(directory);
     writeFileSync(join(directory, whole === 'metadata1' ? 'metadata2' : 'metadata1'), 'torn');
@@ -157,7 +157,7 @@ describe('a start on files of Raft', () => {
     await expect(start(directory)).resolves.toMatchObject({ kind: 'restart' });
   });
 
-  it('goes on where nobody has called a joiner yet, so that its segments are empty', async () => {
+  it('succeeds with the empty segments of a joining node that no leader has contacted', async () => {
     const directory = cluster.directory();
     for (const name of ['info.yaml', 'cluster.yaml']) {
       cpSync(join(node.directory, name), join(directory, name));
@@ -167,7 +167,7 @@ describe('a start on files of Raft', () => {
     await expect(start(directory)).resolves.toMatchObject({ kind: 'restart' });
   });
 
-  it('names the directory and the way out also where libdqlite itself refuses', async () => {
+  it('also names the directory and the remedy if libdqlite itself rejects the files', async () => {
     const directory = copy();
     for (const { name } of snapshotsOf(readdirSync(directory))) rmSync(join(directory, name));
 
@@ -180,7 +180,7 @@ describe('a start on files of Raft', () => {
     expect(refusal).toContain(WAY_OUT);
   });
 
-  it('goes on with all data where they are whole', async () => {
+  it('succeeds with all data if the files are intact', async () => {
     const { app } = await cluster.open(node.address, copy());
     await app.ready(timeLimit(60_000));
 
@@ -188,7 +188,7 @@ describe('a start on files of Raft', () => {
   });
 });
 
-describe('a start after a crash in a truncation of the log', () => {
+describe('a start after a crash during a log truncation', () => {
   let whole: TestCluster;
   let stopped: TestMember;
   beforeAll(async () => {
@@ -207,7 +207,7 @@ describe('a start after a crash in a truncation of the log', () => {
     ['before it wrote anything', 0],
     ['while it wrote', 100],
     ['before it deleted what it had copied', Infinity],
-  ])('that came %s goes on with all data', async (_when, bytes) => {
+  ])('that happened %s keeps all data', async (_when, bytes) => {
     const directory = whole.directory();
     cpSync(stopped.directory, directory, { recursive: true });
     const longer = lastSegmentIn(directory);

@@ -1,7 +1,7 @@
 /**
- * Refuses Raft's files where they are damaged in ways that libdqlite does not refuse (dqlite-protocol.md, "Files of a node"): without
- * metadata it begins a new log over the old one, and a segment with a broken header it sets aside, so that the node
- * forgets what it had acknowledged.
+ * Detects damage to Raft's files that libdqlite would ignore (dqlite-protocol.md, "Files of a node"). Without metadata,
+ * libdqlite starts a new log over the old one, and it sets aside a segment with a broken header. In both cases the node
+ * would forget entries that it has acknowledged.
  */
 import { join } from 'node:path';
 import { DqliteError } from '../../errors/index.js';
@@ -14,13 +14,13 @@ import { readSegment, SEGMENT_FORMAT } from '../../native/segment.js';
 const METADATA_FILES = ['metadata1', 'metadata2'] as const;
 /** Format, version, term and vote, 64 bits each. */
 const METADATA_BYTES = 32;
-/** Formats that a later release may have are small numbers; what is none of them is damage. */
+/** A later version's format number would be small. Any larger number indicates damage. */
 const LARGEST_FORMAT = 255n;
 
 /**
- * Looks at the files of a node before it starts. Those of one that has not written yet pass.
+ * Checks a node's files before it starts. A node that has not written any entries yet passes.
  *
- * @throws DqliteError `STATE_FILES` naming the damaged file and the way out
+ * @throws DqliteError `STATE_FILES` with the damaged file and the remedy
  */
 export async function refuseDamage(directory: string): Promise<void> {
   const names = await listRaftFiles(directory);
@@ -28,16 +28,17 @@ export async function refuseDamage(directory: string): Promise<void> {
   if (!hasMetadata && (await hasEntries(directory, names))) {
     throw damaged(
       join(directory, METADATA_FILES[0]),
-      'it is missing or cut off, so that this node does not know any more how it voted',
+      'it is missing or truncated, so this node has lost its Raft term and vote',
     );
   }
-  // The node deletes it; not before it has locked the directory, as a process on its way out may still be writing it.
+  // The node deletes this segment after it has locked the directory, because an exiting process may still be writing
+  // it.
   const unfinished = unfinishedTruncation(names);
   for (const segment of segmentsOf(names)) {
     if (segment.kind !== 'closed' || segment.name === unfinished) continue;
     const file = join(directory, segment.name);
     const content = await readBytesIfExists(file);
-    // A process of an earlier start that is on its way out may have deleted it since.
+    // An exiting process from an earlier start may have deleted the file in the meantime.
     if (content === undefined || isOfAnotherFormat(content)) continue;
     const expected = segment.last - segment.first + 1n;
     const { entries } = readSegment(content);
@@ -47,9 +48,10 @@ export async function refuseDamage(directory: string): Promise<void> {
 }
 
 /**
- * Whether one of the two files is whole. They are written in turn, so that a crash may have cut off one of them.
+ * Whether at least one of the two metadata files is complete. They are written alternately, so a crash may have
+ * truncated one.
  *
- * @throws DqliteError `STATE_FILES` for one that is of full length and makes no sense
+ * @throws DqliteError `STATE_FILES` for a file that has the full length but invalid contents
  */
 async function checkMetadata(directory: string): Promise<boolean> {
   let isWhole = false;
@@ -59,14 +61,14 @@ async function checkMetadata(directory: string): Promise<boolean> {
     if (content === undefined || content.length < METADATA_BYTES) continue;
     const [format, version] = [content.readBigUInt64LE(0), content.readBigUInt64LE(8)];
     if (format === 0n || format > LARGEST_FORMAT || version === 0n) {
-      throw damaged(file, 'it is no metadata of Raft');
+      throw damaged(file, 'it is not valid Raft metadata');
     }
     isWhole = true;
   }
   return isWhole;
 }
 
-/** A joiner that nobody has called yet has prepared segments, with nothing in them. */
+/** A joining node that no leader has contacted yet has only preallocated, empty segments. */
 async function hasEntries(directory: string, names: readonly string[]): Promise<boolean> {
   if (snapshotsOf(names).length > 0) return true;
   for (const segment of segmentsOf(names)) {

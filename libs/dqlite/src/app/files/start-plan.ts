@@ -1,29 +1,32 @@
-/** Decides from the files of a directory how a node starts: a new cluster, joining one, or again (dqlite-protocol.md, "Files of a node"). */
+/**
+ * Decides from a directory's files whether a node bootstraps, joins or restarts (dqlite-protocol.md, "Files of a
+ * node").
+ */
 import { DqliteError } from '../../errors/index.js';
 import { BOOTSTRAP_ID } from '../../native/index.js';
 import type { NodeInfo } from '../../values.js';
 
-/** What was found in a directory. */
+/** The files that were found in a directory. */
 export interface DirectoryContent {
-  /** `info.yaml`: who this node is. */
+  /** `info.yaml`: the node's identity. */
   readonly info: NodeInfo | undefined;
-  /** `cluster.yaml`: the members when last seen. */
+  /** `cluster.yaml`: the last known member list. */
   readonly servers: readonly NodeInfo[] | undefined;
   /** `join`: the node still has to be added to the cluster. */
   readonly joining: boolean;
-  /** `removed`: the cluster removed this node. */
+  /** `removed`: the node was removed from the cluster. */
   readonly removed: boolean;
-  /** `recovering`: a rewrite of the membership was begun and not completed. */
+  /** `recovering`: a membership rewrite was started but not completed. */
   readonly recovering: boolean;
-  /** Files of Raft itself. */
+  /** Whether the directory contains any of Raft's files. */
   readonly hasRaftFiles: boolean;
 }
 
-/** What the caller wants. */
+/** The start that the caller requests. */
 export interface StartWish {
   readonly directory: string;
   readonly address: string;
-  /** Addresses of members to join; none for a new cluster. Ignored once the node exists. */
+  /** The addresses of the members to join, or an empty list for a new cluster. Ignored if the node already exists. */
   readonly join: readonly string[];
 }
 
@@ -33,15 +36,15 @@ export interface StartPlan {
   readonly id: bigint;
   readonly address: string;
   readonly servers: readonly NodeInfo[];
-  /** The node asks to be added before anything else. */
+  /** Whether the node must first request to be added to the cluster. */
   readonly joining: boolean;
 }
 
 /**
- * The plan for `content`.
+ * Plans the start for a directory with `content`.
  *
- * @param newId - makes the identifier of a joining node
- * @throws DqliteError `STATE_FILES` when the files contradict each other or the wish, `NODE_REMOVED`
+ * @param newId - generates the id of a joining node
+ * @throws DqliteError `STATE_FILES` if the files contradict each other or the request, or `NODE_REMOVED`
  */
 export function decideStart(
   content: DirectoryContent,
@@ -66,11 +69,12 @@ export function decideStart(
     throw new DqliteError('NODE_REMOVED', { id: info.id, address: info.address, directory });
   }
   if (content.recovering) {
-    throw refuse('a recovery of it was interrupted; repeat the recovery before starting the node');
+    throw refuse('a recovery was interrupted; repeat the recovery before starting the node');
   }
   if (info.address !== address) {
     throw refuse(
-      `address "${address}" does not match "${info.address}" in info.yaml; give it that address back, or move it by a recovery`,
+      `address "${address}" does not match "${info.address}" in info.yaml; use that address again, or change ` +
+        'it with a recovery',
     );
   }
   if (joining && info.id === BOOTSTRAP_ID) {
@@ -84,7 +88,7 @@ function firstStart({ address, join }: StartWish, newId: (address: string) => bi
     const self: NodeInfo = { id: BOOTSTRAP_ID, address, role: 'voter' };
     return { kind: 'bootstrap', id: BOOTSTRAP_ID, address, servers: [self], joining: false };
   }
-  // Members are known by address only until the leader tells their identifiers.
+  // The members' ids are unknown until the leader reports them.
   const servers = join.map((server): NodeInfo => ({ id: 0n, address: server, role: 'voter' }));
   return { kind: 'join', id: newId(address), address, servers, joining: true };
 }

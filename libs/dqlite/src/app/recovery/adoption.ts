@@ -1,4 +1,7 @@
-/** Gives a survivor the data of the node whose membership was rewritten, in steps that a crash does not undo. */
+/**
+ * Copies the data of the recovered node, whose membership was rewritten, to another surviving node. Every step is
+ * crash-safe.
+ */
 import { cp, mkdir, open, rename, rm } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,29 +15,30 @@ import { readIfExists } from '../files/read-if-exists.js';
 import { hasEntriesMissingFrom, readLogHistory, type LogHistory } from './log-history.js';
 import { findSelf } from './membership-rewrite.js';
 
-/** Where the new data waits inside the survivor's directory. */
+/** The subdirectory of the survivor's directory in which the new data is staged. */
 const STAGING = 'recovered';
-/** In the staging folder: everything is there. Holds the new members. */
+/** A marker in the staging directory: all files are staged. It contains the new member list. */
 const COMPLETE = 'complete.yaml';
-/** In the staging folder: the old Raft files are gone. */
+/** A marker in the staging directory: the old Raft files have been deleted. */
 const CLEARED = 'cleared';
 
 export interface Adoption {
-  /** Directory of the node whose membership was rewritten, stopped. */
+  /** The directory of the node whose membership was rewritten. The node must be stopped. */
   readonly source: string;
-  /** Directory of another survivor, stopped. It keeps its identity. */
+  /** The directory of another surviving node, which must be stopped. It keeps its identity. */
   readonly directory: string;
-  /** The members that the source was given. */
+  /** The member list that the source was rewritten with. */
   readonly members: readonly NodeInfo[];
   /** Replace the survivor's log even if it has entries that the source lacks. Default `false`. */
   readonly discardNewerData?: boolean;
 }
 
 /**
- * Replaces the Raft data in `directory` by the source's. Either nothing has happened after a crash, or
- * the next start of the node goes on where it was.
+ * Replaces the Raft data in `directory` with the source's. After a crash, either nothing has changed, or the node's
+ * next start completes the replacement.
  *
- * @throws DqliteError `MISUSE` if the survivor's log has entries that the source lacks; nothing has changed then
+ * @throws DqliteError `MISUSE` if the survivor's log has entries that the source lacks. Nothing has changed in that
+ * case.
  */
 export async function adoptRecovered(adoption: Adoption): Promise<void> {
   const { source, directory, members, discardNewerData = false } = adoption;
@@ -55,10 +59,10 @@ export async function adoptRecovered(adoption: Adoption): Promise<void> {
 }
 
 /**
- * Completes an adoption that was interrupted after its data was staged, or drops what is left of one
- * that was interrupted before. Nothing to do in most directories.
+ * Completes an adoption that was interrupted after its data was staged, or discards one that was interrupted earlier.
+ * Does nothing if no adoption was started.
  *
- * @throws DqliteError `DIRECTORY_LOCKED` while the adoption is going on
+ * @throws DqliteError `DIRECTORY_LOCKED` while an adoption is in progress
  */
 export async function resumeAdoption(directory: string): Promise<void> {
   if (!existsSync(join(directory, STAGING))) return;

@@ -1,4 +1,7 @@
-/** Recovery after the loss of a majority: whose data is newest, a new membership for it, and the others' adoption of it. */
+/**
+ * Recovery after a loss of quorum: finding the newest log, rewriting its membership, and copying it to the other
+ * survivors.
+ */
 export { adoptRecovered, resumeAdoption, type Adoption } from './adoption.js';
 export { comparePositions, describeLastEntry, type LogPosition } from '../../native/last-entry.js';
 export {

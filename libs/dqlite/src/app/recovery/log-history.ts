@@ -29,7 +29,7 @@ export interface RecoveryPoint {
   readonly before: LogPosition;
 }
 
-/** What {@link hasEntriesMissingFrom} needs to know about a log. */
+/** The facts about a log that {@link hasEntriesMissingFrom} needs. */
 export interface LogHistory {
   /** The last entry that is not a recovery point. Term and index are 0 if there is none. */
   readonly position: LogPosition;
@@ -58,7 +58,7 @@ export async function readLogHistory(directory: string): Promise<LogHistory> {
 export function hasEntriesMissingFrom(log: LogHistory, other: LogHistory): boolean {
   const ownFork = firstUnshared(log, other);
   if (ownFork !== undefined && log.position.index > ownFork.index) return true;
-  // What `other` appended after a recovery of its own says nothing about the entries of `log`.
+  // Entries that `other` appended after a separate recovery say nothing about the entries of `log`.
   const comparable = firstUnshared(other, log)?.before ?? other.position;
   return comparePositions(log.position, comparable) > 0;
 }
@@ -94,7 +94,7 @@ async function readOnce(directory: string): Promise<LogHistory> {
   return history.finish();
 }
 
-/** Takes the entries of a log in order. */
+/** Builds a history from the entries of a log, which must be added in order. */
 class HistoryBuilder {
   readonly #points: RecoveryPoint[] = [];
   #position = EMPTY;

@@ -1,24 +1,26 @@
-/** Gives a stopped node a new Raft configuration, after a majority of the voters was lost. */
+/** Gives a stopped node a new Raft configuration after a loss of quorum. */
 import { DqliteError, isDqliteError } from '../../errors/index.js';
 import type { NodeHost } from '../../node-host.js';
 import type { NodeInfo } from '../../values.js';
 import { NodeDirectory } from '../files/index.js';
 
 export interface MembershipRewrite {
-  /** Directory of a stopped node: of the survivor whose log is newest. */
+  /** The directory of the surviving node with the newest log. The node must be stopped. */
   readonly directory: string;
-  /** A host that runs no node. */
+  /** A host that is not running a node. */
   readonly host: NodeHost;
-  /** All members of the cluster from now on, this one included; at least one voter. Addresses may be new. */
+  /** All members of the recovered cluster, including this node. At least one must be a voter. Addresses may change. */
   readonly members: readonly NodeInfo[];
 }
 
 /**
- * Rewrites the membership. All nodes must be stopped, on one directory only, and the other survivors
- * then adopt this node's data ({@link adoptRecovered}). After a crash it has to be repeated: until it is
- * complete the node refuses to start. A rewrite that is refused before it changes anything leaves no trace.
+ * Rewrites the membership. Stop all nodes, call this on exactly one directory, and then have the other survivors adopt
+ * its data ({@link adoptRecovered}).
  *
- * @throws DqliteError `MISUSE` for an impossible list, `STATE_FILES`, `DIRECTORY_LOCKED`
+ * After a crash, run it again: the node does not start until the rewrite is complete. A rewrite that is rejected before
+ * it changes anything leaves no trace.
+ *
+ * @throws DqliteError `MISUSE` for an invalid member list, `STATE_FILES`, `DIRECTORY_LOCKED`
  */
 export async function rewriteMembership(rewrite: MembershipRewrite): Promise<void> {
   const { members } = rewrite;
@@ -32,9 +34,11 @@ export async function rewriteMembership(rewrite: MembershipRewrite): Promise<voi
 }
 
 /**
- * Writes the new configuration into Raft's files, under the marker. Where the host refused to touch them, as while the
- * node still runs, the marker goes again: a healthy node would not start any more, and say that the recovery is to be
- * repeated, which beside the others that go on as before makes a second cluster of it.
+ * Writes the new configuration to Raft's files while the `recovering` marker exists.
+ *
+ * If the host fails before it touches the files, for example because the node is still running, the marker is removed
+ * again. Otherwise a healthy node would not start, and would tell the operator to repeat the recovery. That would split
+ * it off as a second cluster while the other members keep running.
  */
 async function rewriteLog(
   directory: NodeDirectory,
@@ -50,7 +54,7 @@ async function rewriteLog(
   }
 }
 
-/** Whether the host ended before it touched any file; after any other error, Raft's files may be half written. */
+/** Whether the host failed before it touched any file. After any other error, Raft's files may be partly written. */
 function wasRefused(error: unknown): boolean {
   return isDqliteError(
     error,
@@ -61,29 +65,29 @@ function wasRefused(error: unknown): boolean {
   );
 }
 
-/** The record of the node that owns `directory` among `members`. */
+/** Finds the node that owns `directory` in `members`. */
 export async function findSelf(
   directory: NodeDirectory,
   members: readonly NodeInfo[],
 ): Promise<NodeInfo> {
   const info = await directory.readInfo();
   if (info === undefined) {
-    const reason = 'it holds no info.yaml; name the directory of a node';
+    const reason = 'it has no info.yaml; specify the directory of a node';
     throw new DqliteError('STATE_FILES', { file: directory.path, reason });
   }
   const self = members.find(({ id }) => id === info.id);
-  if (self === undefined) throw misuse(`node ${info.id}, whose directory it is, is missing`);
+  if (self === undefined) throw misuse(`it must include node ${info.id}, which owns the directory`);
   return self;
 }
 
 function checkMembers(members: readonly NodeInfo[]): void {
   if (!members.some(({ role }) => role === 'voter')) throw misuse('at least one must be a voter');
-  if (members.some(({ id }) => id <= 0n)) throw misuse('each needs its identifier');
+  if (members.some(({ id }) => id <= 0n)) throw misuse('every member needs an id');
   if (new Set(members.map(({ id }) => id)).size < members.length) {
-    throw misuse('an identifier is there twice');
+    throw misuse('it has a duplicate id');
   }
   if (new Set(members.map(({ address }) => address)).size < members.length) {
-    throw misuse('an address is there twice');
+    throw misuse('it has a duplicate address');
   }
 }
 

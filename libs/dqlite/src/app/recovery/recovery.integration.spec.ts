@@ -1,4 +1,4 @@
-/** Recovery after the loss of a majority, on real nodes and their real files. */
+/** Tests recovery after a loss of quorum, with real nodes and their files. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ const record = ({ app, address }: TestMember, role: NodeInfo['role']): NodeInfo 
 });
 
 describe('rewriting the membership', () => {
-  it('lets a single survivor of three go on with all data', async () => {
+  it('lets a single survivor of three continue with all data', async () => {
     await using cluster = await TestCluster.of(3);
     const members = await closedCluster(cluster);
     const [survivor] = members;
@@ -54,7 +54,7 @@ describe('rewriting the membership', () => {
     await app.client('test').exec('INSERT INTO t VALUES (43)');
   });
 
-  it('lets two survivors go on with the data of the newest, also under a new address', async () => {
+  it('lets two survivors continue with the newest data, even with a new address', async () => {
     await using cluster = await TestCluster.of(3);
     const [first, second] = await closedCluster(cluster);
     if (first === undefined || second === undefined) throw new Error('no members');
@@ -84,7 +84,7 @@ describe('rewriting the membership', () => {
     expect(rows?.rows).toEqual([[42]]);
   });
 
-  it('refuses lists that cannot work, and changes nothing', async () => {
+  it('rejects invalid member lists, and changes nothing', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
     if (only === undefined) throw new Error('no member');
@@ -118,7 +118,7 @@ describe('rewriting the membership', () => {
     await app.ready(timeLimit(60_000));
   });
 
-  it('that is refused because the node runs does not keep it from starting again', async () => {
+  it('that is rejected because the node is running does not keep it from restarting', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = cluster.members;
     if (only === undefined) throw new Error('no member');
@@ -145,7 +145,7 @@ describe('rewriting the membership', () => {
     await app.ready(timeLimit(60_000));
   });
 
-  it('that was interrupted still has to be repeated after a repetition that was refused', async () => {
+  it('that was interrupted must still be repeated after a rejected attempt', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
     if (only === undefined) throw new Error('no member');
@@ -157,7 +157,7 @@ describe('rewriting the membership', () => {
   });
 });
 
-/** The code of the error with which a rewrite ends on a machine that has no libdqlite. */
+/** The error code of a rewrite on a machine without libdqlite. */
 async function rewriteWithoutLibrary(member: TestMember): Promise<string> {
   process.env['MICROCLUSTER_LIBDQLITE'] = '/nonexistent/libdqlite.so';
   try {
@@ -173,7 +173,7 @@ async function rewriteWithoutLibrary(member: TestMember): Promise<string> {
 }
 
 describe('adopting recovered data', () => {
-  it('refuses a source that lacks entries of the survivor, unless discardNewerData is set', async () => {
+  it('rejects a source that lacks entries of the survivor, unless discardNewerData is set', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
     if (only === undefined) throw new Error('no member');
@@ -197,7 +197,7 @@ describe('adopting recovered data', () => {
     expect(await readLogHistory(directory)).toEqual(await readLogHistory(source));
   });
 
-  it('goes on at the next start when it was interrupted between two files', async () => {
+  it('resumes at the next start if it was interrupted between two files', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
     if (only === undefined) throw new Error('no member');
@@ -235,7 +235,7 @@ describe('adopting recovered data', () => {
 });
 
 describe('the last entry', () => {
-  it('moves with each write, in a running node and after its stop, with and without snapshots', async () => {
+  it('advances with each write, in a running or stopped node, with and without snapshots', async () => {
     await using cluster = await TestCluster.of(1, { snapshot: { threshold: 32, trailing: 32 } });
     const [only] = cluster.members;
     if (only === undefined) throw new Error('no member');
@@ -256,7 +256,7 @@ describe('the last entry', () => {
     expect(stopped).toEqual(running);
   });
 
-  it('stops before a batch that is torn', async () => {
+  it('precedes a torn batch', async () => {
     await using cluster = await TestCluster.of(1);
     const [only] = await closedCluster(cluster);
     if (only === undefined) throw new Error('no member');
@@ -267,7 +267,7 @@ describe('the last entry', () => {
     const last = segmentsOf(await listRaftFiles(copy)).at(-1);
     if (last === undefined || whole === undefined) throw new Error('no segments');
     const content = readFileSync(join(copy, last.name));
-    // An open segment, as a crash leaves it, with its last bytes not written.
+    // Simulate a crash: an open segment whose last bytes were not written.
 
     await rm(join(copy, last.name));
     writeFileSync(join(copy, 'open-9'), content.subarray(0, content.length - 8));

@@ -1,4 +1,4 @@
-/** What the leader changes about the roles of the members, one change at a time. */
+/** The leader's role adjustment, which changes one role at a time. */
 import { SMALLEST_REPLICATED_CLUSTER } from './assume.js';
 import {
   countDomains,
@@ -19,13 +19,13 @@ import { canSpareVote, mayAddVoter } from './guards.js';
 import { demoteLostVoter } from './lost-voters.js';
 
 /**
- * The next change towards the wanted roles, or `undefined` when there is nothing to do, or nothing
- * that is safe. Asked again after each change, with the members as they are then. A node that is about to stop keeps
- * what it has until it gives it away or is lost, and is given nothing.
+ * The next change toward the target roles, or `undefined` if no change is needed or safe. Call it again after each
+ * change, with the updated members. A node that is about to stop keeps its role until it hands over or goes offline,
+ * and is never promoted.
  *
- * @param leaderId - the node that decides; it never demotes itself.
- * @param settled - nodes that have not just joined. They come first beside a single voter: of two voters neither may
- *   be lost, and whose join fails goes again.
+ * @param leaderId - the node that decides, which never demotes itself
+ * @param settled - the nodes that have not just joined. They are preferred as the second voter, because two voters
+ * tolerate no failure, and a node whose join fails is removed again.
  */
 export function decideAdjust(
   members: readonly MemberState[],
@@ -38,7 +38,7 @@ export function decideAdjust(
   const votersOnline = onlineHolders(members, 'voter').length;
   return (
     coverFailureDomain(members) ??
-    // A voter that is offline and that nobody can replace keeps its vote: it may come back.
+    // An offline voter that has no replacement keeps its role, because it may come back.
     (votersOnline < targets.voters
       ? replaceVoter(members, leaderId, votersOnline === 1 ? settled : new Set())
       : (dismissVoter(members, leaderId, targets.voters) ??
@@ -46,14 +46,14 @@ export function decideAdjust(
   );
 }
 
-/** Two members have one voter, or the loss of either would stop the other. */
+/** A cluster of two has one voter. With two voters, the loss of either member would stop the other. */
 function shrinkToLeader(members: readonly MemberState[], leaderId: bigint): RoleStep | undefined {
   const others = holders(members, 'voter').filter(({ id }) => id !== leaderId);
   const demotable = others.filter((voter) => canSpareVote(members, voter));
   return stepOf('spare', orderForDemotion(demotable, demotable), 'two members have one voter');
 }
 
-/** A failure domain without a voter gets one while another domain has several. */
+/** Promotes a node in a failure domain without a voter, if another domain has several voters. */
 function coverFailureDomain(members: readonly MemberState[]): RoleStep | undefined {
   const voters = onlineHolders(members, 'voter');
   const covered = countDomains(voters);
@@ -64,8 +64,8 @@ function coverFailureDomain(members: readonly MemberState[]): RoleStep | undefin
 }
 
 /**
- * Gives the vote to another member. Where the voters that are left would be too few for a majority beside it, one that
- * is lost gives its vote up first: otherwise the loss of the newcomer as well would leave no majority.
+ * Promotes another member to voter. If the online voters would not be a quorum of the enlarged set, an offline voter is
+ * demoted first. Otherwise losing the new voter as well would lose the quorum.
  */
 function replaceVoter(
   members: readonly MemberState[],
@@ -84,7 +84,7 @@ function replaceVoter(
   return stepOf('voter', newcomersLast, 'too few voters are online');
 }
 
-/** With enough voters online: takes the vote from surplus ones, then from those that are offline. */
+/** Once enough voters are online, demotes surplus voters, and then offline ones. */
 function dismissVoter(
   members: readonly MemberState[],
   leaderId: bigint,

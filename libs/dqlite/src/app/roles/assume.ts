@@ -1,4 +1,4 @@
-/** Which role a node takes by itself when it starts. */
+/** Decides which role a node assumes when it starts. */
 import { orderForPromotion } from './candidates.js';
 import {
   isLeaving,
@@ -9,15 +9,15 @@ import {
 } from './cluster-state.js';
 import { mayAddVoter } from './guards.js';
 
-/** A cluster below this size keeps a single voter: two voters survive no failure, and need both for a majority. */
+/** A smaller cluster keeps a single voter, because two voters tolerate no failure: a quorum needs both. */
 export const SMALLEST_REPLICATED_CLUSTER = 3;
 
 /**
- * The changes that the starting node `selfId` asks the leader for, in order; empty when it keeps its role.
+ * The changes that the starting node `selfId` requests from the leader, in order. Empty if it keeps its role.
  *
- * Beside a single voter, another member becomes the second one and the node itself the third: of two voters neither
- * may be lost, and a node that has just joined may yet go again. Where nobody else is online and stays it waits for the
- * leader's adjustment.
+ * If there is only one voter, another member becomes the second voter, and this node the third. Two voters tolerate no
+ * failure, and a node that has just joined may still be removed again. If no other member is online and staying, the
+ * node waits for the leader's adjustment.
  */
 export function decideAssume(
   members: readonly MemberState[],
@@ -33,7 +33,7 @@ export function decideAssume(
     if (standBys.length >= targets.standBys) return [];
     return [{ role: 'stand-by', candidates: [self], reason: 'too few stand-bys are online' }];
   }
-  // The leader's adjustment takes the vote from one that is lost first.
+  // The leader's adjustment must demote an offline voter first.
   if (!mayAddVoter(members)) return [];
   const reason = 'too few voters are online';
   const own: RoleStep = { role: 'voter', candidates: [self], reason };

@@ -1,10 +1,10 @@
-/** Puts nodes in the order in which they should be promoted or demoted, by failure domain and weight. */
+/** Orders the candidates for a promotion or a demotion by failure domain and weight. */
 import type { NodeRole } from '../../values.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 
 const byBigint = (a: bigint, b: bigint): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** Total order for nodes that are otherwise equal, so that every member decides alike. */
+/** A tiebreaker, so that every member reaches the same decision. */
 const byId = (a: MemberState, b: MemberState): number => byBigint(a.id, b.id);
 
 /** How many of `nodes` are in each failure domain. */
@@ -17,8 +17,8 @@ export function countDomains(nodes: readonly MemberState[]): ReadonlyMap<bigint,
 }
 
 /**
- * Orders `candidates` for a promotion: nodes of a failure domain that none of the present holders
- * of the role is in come first, then those of lower weight.
+ * Orders `candidates` for a promotion. Nodes in a failure domain without a holder of the role come first, and then
+ * nodes with a lower weight.
  */
 export function orderForPromotion(
   candidates: readonly MemberState[],
@@ -31,7 +31,10 @@ export function orderForPromotion(
   );
 }
 
-/** The nodes that could vote beside `voters`, best first: stand-bys, which have the log already, before spares. */
+/**
+ * The nodes that could be added to `voters`, best first. Stand-bys come before spares, because they already have the
+ * log.
+ */
 export function votersToBe(
   members: readonly MemberState[],
   voters: readonly MemberState[],
@@ -43,8 +46,8 @@ export function votersToBe(
 }
 
 /**
- * Orders `candidates` for a demotion: nodes of the failure domain with most holders of the role come
- * first, then those of higher weight.
+ * Orders `candidates` for a demotion. Nodes in the failure domain with the most holders of the role come first, and
+ * then nodes with a higher weight.
  */
 export function orderForDemotion(
   candidates: readonly MemberState[],
@@ -57,7 +60,7 @@ export function orderForDemotion(
   );
 }
 
-/** The change that gives `role` to one of `candidates`; no candidates, no change. */
+/** The change that assigns `role` to one of `candidates`, or `undefined` if there are none. */
 export function stepOf(
   role: NodeRole,
   candidates: readonly MemberState[],

@@ -1,4 +1,4 @@
-/** A model of a cluster that obeys every role decision at once, for property tests; it checks what must never happen. */
+/** A model of a cluster for property tests. It applies every role decision immediately, and checks the invariants. */
 import assert from 'node:assert/strict';
 import {
   decideAdjust,
@@ -16,13 +16,13 @@ import {
 } from './index.js';
 import { assigned } from './members.fixture.js';
 
-/** Something that happens to a cluster. `pick` chooses a member, modulo their number. */
+/** An event in a cluster's history. `pick` chooses a member, modulo the number of members. */
 export type Event =
   | { readonly kind: 'join'; readonly domain: number; readonly weight: number }
   | { readonly kind: 'crash' | 'return' | 'leave' | 'hand-over' | 'remove'; readonly pick: number }
   | { readonly kind: 'tick' };
 
-/** A cluster that obeys: it applies each decision as libdqlite would, and checks what must never happen. */
+/** Applies each decision as libdqlite would, and asserts the safety invariants. */
 export class ClusterModel {
   members: MemberState[] = [
     {
@@ -58,7 +58,7 @@ export class ClusterModel {
     }
   }
 
-  /** Runs the leader's adjustment to its end; returns the number of changes. */
+  /** Runs the leader's adjustment to completion, and returns the number of changes. */
   adjust(): number {
     let changes = 0;
     for (;;) {
@@ -72,7 +72,7 @@ export class ClusterModel {
       );
       this.take(step);
       changes += 1;
-      assert.ok(changes <= 4 * this.members.length, 'adjusting comes to an end');
+      assert.ok(changes <= 4 * this.members.length, 'the adjustment terminates');
     }
   }
 
@@ -103,7 +103,7 @@ export class ClusterModel {
     if (online && changed !== undefined) this.assume(changed.id);
   }
 
-  /** Says that it is about to stop, and goes on until it crashes, however long that takes. */
+  /** The member declares that it is about to stop, and keeps running until a later crash event. */
   private leave(pick: number): void {
     const index = pick % this.members.length;
     this.members = this.members.map((member, at) =>
@@ -130,11 +130,11 @@ export class ClusterModel {
       member.id === self.id ? { ...member, online: false } : member,
     );
     if (succession !== undefined && hadQuorum) {
-      assert.ok(this.hasQuorum(), 'a node that handed over its role is not missed');
+      assert.ok(this.hasQuorum(), 'the quorum survives the stop after a handover');
     }
   }
 
-  /** Gives the role of `id` to another; returns that promotion. */
+  /** Gives the role of `id` to another member, and returns that promotion. */
   private succeed(id: bigint): RoleStep | undefined {
     for (;;) {
       const step = decideSuccession(this.members, id, this.leader ?? 0n);
@@ -148,7 +148,7 @@ export class ClusterModel {
     const target = this.members[pick % this.members.length];
     if (target === undefined) return;
     for (let steps = 0; ; steps += 1) {
-      assert.ok(steps < 20, 'a removal comes to an end');
+      assert.ok(steps < 20, 'a removal terminates');
       const leader = this.elect();
       if (leader === undefined) return;
       const step = decideRemoval(this.members, target.id, leader);
@@ -177,7 +177,7 @@ export class ClusterModel {
     }
   }
 
-  /** After a voter went, as many vote as there are to do so. */
+  /** After a voter's removal, the cluster must have as many voters as it can. */
   private checkVoters(): void {
     const online = this.members.filter((member) => member.online);
     const voters = online.filter(({ role }) => role === 'voter').length;
@@ -186,7 +186,7 @@ export class ClusterModel {
     assert.ok(voters >= wanted, `${voters} members vote after a removal, instead of ${wanted}`);
   }
 
-  /** The present leader if it can still lead, else any online voter, else nobody. */
+  /** The current leader if it can still lead, otherwise any online voter, or `undefined` without a quorum. */
   private elect(): bigint | undefined {
     const voters = this.members.filter(({ role, online }) => role === 'voter' && online);
     if (!this.hasQuorum()) this.leader = undefined;
@@ -199,7 +199,7 @@ export class ClusterModel {
     return voters.filter(({ online }) => online).length >= quorumOf(voters.length);
   }
 
-  /** Whether the cluster goes on when a voter is added and lost at once; a single voter has no choice. */
+  /** Whether the cluster keeps its quorum if a new voter fails immediately. A single voter is exempt. */
   private outlivesNewcomer(): boolean {
     const voters = this.members.filter(({ role }) => role === 'voter');
     if (voters.length === 1) return true;
@@ -208,25 +208,25 @@ export class ClusterModel {
 
   private take(step: RoleStep): void {
     const [first] = step.candidates;
-    assert.ok(first !== undefined, 'a step names somebody');
+    assert.ok(first !== undefined, 'a step has a candidate');
     const before = this.members.find(({ id }) => id === first.id);
     assert.notEqual(before?.role, step.role, 'the role is a new one');
     assert.ok(step.role === 'spare' || before?.online, 'only online nodes are promoted');
-    assert.ok(step.role === 'spare' || !isLeaving(first), 'nobody who leaves is promoted');
+    assert.ok(step.role === 'spare' || !isLeaving(first), 'no leaving node is promoted');
     assert.ok(
       step.role !== 'voter' || this.outlivesNewcomer(),
-      'the voters have a majority without the newcomer',
+      'the voters have a quorum without the new voter',
     );
     this.members = assigned(this.members, first.id, step.role);
     assert.ok(
       this.members.some(({ role }) => role === 'voter'),
-      'somebody votes',
+      'a voter remains',
     );
     assert.ok(this.hasQuorum(), `quorum is kept (${step.reason})`);
   }
 }
 
-/** What a start changes about a member: it is online, and its engine has forgotten that it was to stop. */
+/** The effect of a start on a member: it is online, and its leaving weight is reset. */
 function started(member: MemberState): Pick<MemberState, 'online' | 'weight'> {
   return { online: true, weight: isLeaving(member) ? 0n : member.weight };
 }

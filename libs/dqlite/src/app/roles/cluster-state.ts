@@ -1,36 +1,39 @@
-/** What role decisions are made from: the members as the leader sees them, and the numbers wanted. */
+/** The inputs of role decisions: the members as the leader sees them, and the target numbers. */
 import type { NodeInfo, NodeRole } from '../../values.js';
 
-/** A member with what a probe found out about it. */
+/** A member with the result of its probe. */
 export interface MemberState extends NodeInfo {
-  /** It answered the probe in time. */
+  /** Whether the member responded to the probe in time. */
   readonly online: boolean;
-  /** Nodes of one domain are expected to fail together (rack, host). Last known value when offline. */
+  /**
+   * Nodes in the same domain (a rack or a host) are expected to fail together. For an offline node, the last known
+   * value.
+   */
   readonly failureDomain: bigint;
-  /** Lower is promoted first, higher is demoted first. Last known value when offline. */
+  /** Lower weights are promoted first, and higher ones are demoted first. For an offline node, the last known value. */
   readonly weight: bigint;
 }
 
-/** How many nodes are wanted in each role; the rest are spares. */
+/** The target number of nodes in each role. All other nodes are spares. */
 export interface RoleTargets {
-  /** Odd, 3 or more. */
+  /** Odd, and at least 3. */
   readonly voters: number;
-  /** 0 or more. */
+  /** At least 0. */
   readonly standBys: number;
 }
 
-/** One change to try: give `role` to the first candidate for which it succeeds. */
+/** One change to attempt: assign `role` to the first candidate for which that succeeds. */
 export interface RoleStep {
   readonly role: NodeRole;
-  /** Not empty, best first. */
+  /** At least one candidate, best first. */
   readonly candidates: readonly MemberState[];
-  /** Why, for the log. */
+  /** The reason for the change, for the log. */
   readonly reason: string;
 }
 
 /**
- * The weight that a node declares when it is about to stop. It comes last in every order, also for members of other
- * makes, and ours hand nothing over to it.
+ * The weight that a node declares when it is about to stop. Go members promote such a node last, and our members never
+ * promote it.
  */
 export const LEAVING_WEIGHT = 2n ** 64n - 1n;
 
@@ -40,8 +43,8 @@ export function isLeaving({ weight }: MemberState): boolean {
 }
 
 /**
- * The online members that hold `role` and may be given more: another role, or leadership. A node that is about to stop
- * may not: it would take that with it, after a hand-over that has done its work already.
+ * The online members with `role` that may receive another role or leadership. A node that is about to stop is excluded,
+ * because it has already handed over and would stop while holding the new role.
  */
 export function promotable(
   members: readonly MemberState[],
@@ -50,7 +53,7 @@ export function promotable(
   return onlineHolders(members, role).filter((member) => !isLeaving(member));
 }
 
-/** The majority of `voters` voters. */
+/** The quorum size, a majority, for `voters` voters. */
 export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -60,7 +63,7 @@ export function holders(members: readonly MemberState[], role: NodeRole): readon
   return members.filter((member) => member.role === role);
 }
 
-/** The members that hold `role` and answered the probe. */
+/** The members that hold `role` and responded to the probe. */
 export function onlineHolders(
   members: readonly MemberState[],
   role: NodeRole,

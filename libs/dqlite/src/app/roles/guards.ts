@@ -1,12 +1,12 @@
-/** The changes that would endanger the cluster, refused whatever rule asks for them. */
+/** Safety checks that every role decision must pass. */
 import { holders, onlineHolders, quorumOf, type MemberState } from './cluster-state.js';
 
 /**
- * Whether the cluster goes on working when `member` stops voting: another voter remains, and a
- * majority of the remaining ones is online.
+ * Whether the cluster stays available if `member` stops voting: at least one voter remains, and a quorum of the
+ * remaining voters is online.
  *
- * libdqlite itself accepts even the demotion of the last voter, after which no leader is ever elected
- * again (dqlite-protocol.md, "Membership").
+ * libdqlite itself even accepts the demotion of the last voter, after which no leader can ever be elected
+ * (dqlite-protocol.md, "Membership").
  */
 export function mayStopVoting(members: readonly MemberState[], member: MemberState): boolean {
   const voters = holders(members, 'voter');
@@ -17,9 +17,8 @@ export function mayStopVoting(members: readonly MemberState[], member: MemberSta
 }
 
 /**
- * Whether demoting `member` is safe *and* keeps what reserve there is: while some other voter is
- * offline, the online ones that remain must also be a majority of today's voters. For demotions that
- * nobody asked for.
+ * Whether demoting `member` is safe and also preserves fault tolerance. While another voter is offline, the remaining
+ * online voters must be a quorum of the current voters too. Used for automatic demotions.
  */
 export function canSpareVote(members: readonly MemberState[], member: MemberState): boolean {
   if (!mayStopVoting(members, member)) return false;
@@ -30,11 +29,11 @@ export function canSpareVote(members: readonly MemberState[], member: MemberStat
 }
 
 /**
- * Whether one more member may vote: the present voters that are online must be a majority of the new number by
- * themselves. The newcomer may be lost in that moment, and until it has the change in its log it does not know that it
- * votes, and helps nobody to be elected (dqlite-protocol.md, "Membership").
+ * Whether a voter may be added. The current online voters must be a quorum of the enlarged set by themselves. The new
+ * voter may fail at that moment, and until the change is in its log, it does not know that it is a voter and grants no
+ * votes (dqlite-protocol.md, "Membership").
  *
- * A single voter cannot have that; it needs the second one nevertheless.
+ * A single voter cannot meet this condition, but must be allowed to add a second one.
  */
 export function mayAddVoter(members: readonly MemberState[]): boolean {
   const voters = holders(members, 'voter').length;

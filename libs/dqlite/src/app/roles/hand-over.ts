@@ -1,14 +1,13 @@
-/** Who takes over from a node that is about to stop. */
+/** Decides which members take over from a node that is about to stop. */
 import { orderForPromotion, stepOf, votersToBe } from './candidates.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
 import { demoteLostVoter } from './lost-voters.js';
 
 /**
- * The promotion that gives the role of `selfId` to another node, or `undefined` when the node has no
- * role to give or nobody can take it. A voter is replaced by a stand-by before a spare. Nodes that are about to stop
- * themselves are nobody. Where the voters would be no majority beside the successor, the demotion of one that is lost
- * comes first.
+ * The promotion that gives the role of `selfId` to another node, or `undefined` if it is a spare or has no replacement.
+ * Stand-bys are preferred to spares as a voter's replacement, and nodes that are about to stop are skipped. If the
+ * online voters would not be a quorum with the successor added, this returns the demotion of an offline voter first.
  */
 export function decideSuccession(
   members: readonly MemberState[],
@@ -30,8 +29,8 @@ export function decideSuccession(
 }
 
 /**
- * The nodes that leadership may be transferred to, best first: online voters other than `selfId` that are not about to
- * stop, lower weight first.
+ * The candidates for a leadership transfer, lowest weight first: the online voters other than `selfId` that are not
+ * about to stop.
  */
 export function decideTransfer(
   members: readonly MemberState[],
@@ -42,8 +41,8 @@ export function decideTransfer(
 }
 
 /**
- * Whether `selfId` may become a spare after its role was taken over: not as the leader, and not while
- * its vote is needed for a majority.
+ * Whether `selfId` may become a spare after its role was taken over. It must not be the leader, and its vote must not
+ * be needed for a quorum.
  */
 export function mayRetire(
   members: readonly MemberState[],

@@ -1,4 +1,4 @@
-/** Role decisions of a cluster, all pure: they see members and say what to change. */
+/** Role decisions. All are pure functions from the members' states to the next change. */
 export { decideAdjust } from './adjust.js';
 export { decideAssume } from './assume.js';
 export {

@@ -1,12 +1,12 @@
-/** Takes the vote from members that cannot be reached. */
+/** Demotes unreachable voters. */
 import { orderForDemotion, stepOf } from './candidates.js';
 import { holders, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayStopVoting } from './guards.js';
 
 /**
- * The demotion of a voter that is offline, or `undefined` when there is none that the others can go on without.
+ * The demotion of an offline voter, or `undefined` if none can be demoted safely.
  *
- * @param leaderId - who may be slow to answer a probe, and leads nevertheless
+ * @param leaderId - never demoted, because a leader may be slow to respond to a probe and still be leading
  */
 export function demoteLostVoter(
   members: readonly MemberState[],

@@ -1,12 +1,13 @@
-/** Builds members for tests of role decisions, from a compact notation, and applies decisions to them. */
+/** Builds members for role decision tests from a compact notation, and applies decisions to them. */
 import type { NodeRole } from '../../values.js';
 import { LEAVING_WEIGHT, type MemberState } from './cluster-state.js';
 
 const ROLES: Record<string, NodeRole> = { v: 'voter', s: 'stand-by', p: 'spare' };
 
 /**
- * Members from words such as `v1`, `s2-`, `p3@7`, `v4*9`: role (`v` voter, `s` stand-by, `p` spare), id,
- * then `-` for offline, `@n` for the failure domain and `*n` for the weight, `*!` for that of one that is about to stop.
+ * Parses members from words such as `v1`, `s2-`, `p3@7` and `v4*9`. A word has a role (`v` voter, `s` stand-by, `p`
+ * spare) and an id. It may add `-` for offline, `@n` for the failure domain, and `*n` for the weight or `*!` for a node
+ * that is about to stop.
  */
 export function members(text: string): MemberState[] {
   return text.split(' ').map((word) => {
@@ -35,7 +36,7 @@ export function assigned(
   return before.map((member) => (member.id === id ? { ...member, role } : member));
 }
 
-/** A step as text: `voter<-2,3`. */
+/** Formats a step, for example as `voter<-2,3`. */
 export function stepText(
   step: { readonly role: NodeRole; readonly candidates: readonly MemberState[] } | undefined,
 ): string {

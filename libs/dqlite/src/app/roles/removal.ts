@@ -1,4 +1,4 @@
-/** The way of a member out of the cluster, as a sequence of safe single steps (dqlite-protocol.md, "Membership"). */
+/** Plans the removal of a member as a sequence of safe single steps (dqlite-protocol.md, "Membership"). */
 import { SMALLEST_REPLICATED_CLUSTER as VOTERS } from './assume.js';
 import { votersToBe } from './candidates.js';
 import { onlineHolders, type MemberState } from './cluster-state.js';
@@ -6,20 +6,20 @@ import { decideTransfer } from './hand-over.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
 import { demoteLostVoter } from './lost-voters.js';
 
-/** A step of a member away from the cluster. */
+/** A step that demotes or removes a member. */
 export type Departure =
-  /** Take the vote from a member: the target, or an offline voter that blocks its removal. */
+  /** Demote a voter: either the target, or an offline voter that blocks its removal. */
   | { readonly kind: 'demote'; readonly member: MemberState }
-  /** Take the target, which has no vote, out of the Raft configuration. */
+  /** Remove the target, which is not a voter, from the Raft configuration. */
   | { readonly kind: 'remove'; readonly member: MemberState };
 
-/** What to do next about the removal of a member. */
+/** The next step in the removal of a member. */
 export type RemovalStep =
-  /** It is no member (any more): the removal is complete. */
+  /** The target is not a member, so the removal is complete. */
   | { readonly kind: 'done' }
   /**
-   * Make the first possible candidate a voter, since the cluster is to have one more before it goes on. Where
-   * nobody can be promoted, do `otherwise` all the same, if it is given.
+   * Promote the first possible candidate, because the cluster needs another voter first. If no promotion succeeds,
+   * continue with `otherwise`, if it is set.
    */
   | {
       readonly kind: 'promote';
@@ -29,12 +29,12 @@ export type RemovalStep =
   /** Transfer leadership from the target to the first possible candidate. */
   | { readonly kind: 'transfer'; readonly candidates: readonly MemberState[] }
   | Departure
-  /** Impossible in this state of the cluster. */
+  /** The removal is impossible in the cluster's current state. */
   | { readonly kind: 'refuse'; readonly reason: string };
 
 /**
- * The next step in removing `targetId`. Asked again after each step with the members and the leader as
- * they are then, so that an interrupted removal goes on where it was, from any member.
+ * The next step in removing `targetId`. Call it again after each step with the current members and leader. Any member
+ * can therefore resume an interrupted removal.
  */
 export function decideRemoval(
   members: readonly MemberState[],
@@ -57,15 +57,16 @@ export function decideRemoval(
     kind: target.role === 'voter' ? 'demote' : 'remove',
     member: target,
   };
-  // As many vote as are wanted before it goes: until the next round of role checks, two voters could lose none.
+  // Restore the number of voters first. Otherwise two voters, which tolerate no failure, would remain until the next
+  // round.
   const isMissed = others.length >= VOTERS && onlineHolders(others, 'voter').length < VOTERS;
   const successor = isMissed && mayAddVoter(members) ? promoteOneOf(others, departure) : undefined;
   return successor ?? departure;
 }
 
 /**
- * What gives a leader that is to go a voter to lead after it, which is added beside no lost one, as ever. Where nobody
- * can become that voter, the lost one keeps its vote.
+ * The step that provides a voter to succeed a leader that is being removed. As always, an offline voter is demoted
+ * before a voter is added. If no member can be promoted, the offline voter keeps its role.
  */
 function raiseHeir(
   members: readonly MemberState[],
@@ -78,7 +79,7 @@ function raiseHeir(
   return makeUpForVote(members, others, leaderId);
 }
 
-/** What lets a voter go whose vote is needed for a majority: another vote in its place, or one less to be outvoted. */
+/** The step that frees a voter whose vote is needed for a quorum: promote a replacement, or demote an offline voter. */
 function makeUpForVote(
   members: readonly MemberState[],
   others: readonly MemberState[],
@@ -87,7 +88,7 @@ function makeUpForVote(
   const [lost] = demoteLostVoter(members, leaderId)?.candidates ?? [];
   const demotion: Departure | undefined = lost && { kind: 'demote', member: lost };
   const promotion = mayAddVoter(members) ? promoteOneOf(others) : undefined;
-  return promotion ?? demotion ?? { kind: 'refuse', reason: 'its vote is needed for a majority' };
+  return promotion ?? demotion ?? { kind: 'refuse', reason: 'its vote is needed for a quorum' };
 }
 
 function promoteOneOf(

@@ -1,4 +1,4 @@
-/** Drives the role decisions through random histories of joins, crashes, returns, hand-overs and removals. */
+/** Runs the role decisions through random histories of joins, crashes, restarts, handovers and removals. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeRole } from '../../values.js';
@@ -32,7 +32,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
 
 const targets = fc.record({ voters: fc.constantFrom(3, 5, 7), standBys: fc.nat(3) });
 
-/** The cluster after a history; throws when the history broke an invariant. */
+/** The cluster after a history. Throws if the history breaks an invariant. */
 function after(
   wanted: { readonly voters: number; readonly standBys: number },
   events: readonly Event[],
@@ -55,7 +55,7 @@ describe('role decisions, through random histories', () => {
     );
   });
 
-  it('reach the wanted roles and stay there once everybody is online', () => {
+  it('reach the target roles and stay there once all members are online', () => {
     fc.assert(
       fc.property(targets, fc.array(event, { maxLength: 40 }), (wanted, events) => {
         const model = after(wanted, events);
@@ -96,7 +96,7 @@ describe('role decisions, through random histories', () => {
   });
 });
 
-/** Whether no failure domain is without a voter while another has several. */
+/** True unless one failure domain has no voter while another has several. */
 function domainsShareVoters(members: readonly MemberState[]): boolean {
   const voters = new Map<bigint, number>();
   for (const { role, failureDomain } of members) {
