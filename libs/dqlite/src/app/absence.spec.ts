@@ -32,10 +32,10 @@ describe("absence from the leader's member list", () => {
       false,
       'it was listed in between',
     ],
-  ] as const)('%j -> removed: %s (%s)', (looks, expected, _why) => {
+  ] as const)('%j -> removed: %s (%s)', (observations, expected, _why) => {
     let absence: Absence;
     let isRemoved = false;
-    for (const [now, isListed] of looks) {
+    for (const [now, isListed] of observations) {
       ({ absence, isRemoved } = observeAbsence(absence, isListed, now, { graceMs: 1000 }));
     }
     expect(isRemoved).toBe(expected);

@@ -134,9 +134,9 @@ export async function eventually(
   check: () => Promise<boolean>,
   deadlineMs = 60_000,
 ): Promise<void> {
-  const limit = timeLimit(deadlineMs);
+  const timeout = timeLimit(deadlineMs);
   let last: unknown;
-  while (!limit.aborted) {
+  while (!timeout.aborted) {
     try {
       if (await check()) return;
     } catch (error) {

@@ -11,7 +11,7 @@ import { eventually, rolesOf, TestCluster } from './app.fixture.js';
 import type { AppRound } from './index.js';
 
 /** Whether a request promotes a node to voter. The request type is at byte 4, and the role follows the node id. */
-const givesVote = (request: Buffer): boolean =>
+const isPromotion = (request: Buffer): boolean =>
   request[4] === REQUEST_TYPE.assign && request.readBigUInt64LE(16) === 0n;
 
 describe('a new cluster', () => {
@@ -189,7 +189,7 @@ describe('rounds', () => {
       const stream = await dial(signal);
       const write = stream.write.bind(stream);
       stream.write = (request: Buffer, ...others: never[]) => {
-        if (givesVote(request)) held.push(stream.pause());
+        if (isPromotion(request)) held.push(stream.pause());
         return write(request, ...others);
       };
       return stream;

@@ -6,15 +6,15 @@ import { DqliteError, isDqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
 import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { NodeDirectory, type StartPlan } from './files/index.js';
-import { handOver } from './hand-over.js';
+import { handOver } from './handover.js';
 import { holdClients } from './hold-clients.js';
-import { believesToLead, dialWithLocal } from './local-node.js';
+import { considersItselfLeader, dialWithLocal } from './local-node.js';
 import type { ClusterView } from './leader-session.js';
-import { askLeader, type MemberContext } from './member-context.js';
+import { callLeader, type MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
 import { OpenTransactions } from './open-transactions.js';
 import { resolveOptions, type DqliteAppOptions, type ResolvedOptions } from './options.js';
-import { persist } from './persist.js';
+import { retryTransient } from './retry-transient.js';
 import { Prober } from './probe.js';
 import { Readiness } from './readiness.js';
 import { resumeAdoption } from './recovery/index.js';
@@ -71,7 +71,7 @@ export class DqliteApp {
         this.#readiness.resolve();
         context.emit({ type: 'ready', role });
       },
-      onRemoved: () => this.#leave(),
+      onRemoved: () => this.#stopAfterRemoval(),
     });
     this.#loop = new RoundLoop({
       round: (signal) => rounds.run(signal),
@@ -113,7 +113,7 @@ export class DqliteApp {
       connector: new LeaderConnector({ dial, servers: () => store.members }),
       prober: new Prober(dial),
       emit: (event) => options.onEvent?.(event),
-      holdClients: (limit) => holdClients(clients, limit),
+      holdClients: (timeout) => holdClients(clients, timeout),
     };
     const app = new DqliteApp(context, clients, dial, plan);
     app.#loop.wake();
@@ -154,7 +154,7 @@ export class DqliteApp {
   /** The leader and its current member list, or `undefined` if there is no leader. */
   async view(signal?: AbortSignal): Promise<ClusterView | undefined> {
     try {
-      return await this.#ask(signal, (session) => session.view());
+      return await this.#request(signal, (session) => session.view());
     } catch (error) {
       if (isDqliteError(error, 'NO_LEADER', 'TIMEOUT')) return undefined;
       throw error;
@@ -163,13 +163,13 @@ export class DqliteApp {
 
   /** The leader's current member list. */
   async members(signal?: AbortSignal): Promise<NodeInfo[]> {
-    return this.#ask(signal, async (session) => [...((await session.view())?.members ?? [])]);
+    return this.#request(signal, async (session) => [...((await session.view())?.members ?? [])]);
   }
 
   /** Whether this node considers itself the leader. A partitioned leader still does for one election timeout. */
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     this.#checkOpen();
-    return believesToLead(this.#dial, this.address, this.id, signal);
+    return considersItselfLeader(this.#dial, this.address, this.id, signal);
   }
 
   /**
@@ -201,8 +201,10 @@ export class DqliteApp {
    * Adds a node as a spare. The node need not be running yet. Also succeeds if it is already a member at this address.
    */
   async add(node: Pick<NodeInfo, 'id' | 'address'>, signal?: AbortSignal): Promise<void> {
-    await this.#change(signal, (limit) =>
-      persist(limit, () => this.#ask(limit, (session) => session.add(node.id, node.address))),
+    await this.#change(signal, (timeout) =>
+      retryTransient(timeout, () =>
+        this.#request(timeout, (session) => session.add(node.id, node.address)),
+      ),
     );
   }
 
@@ -212,8 +214,8 @@ export class DqliteApp {
    * @throws DqliteError `LAST_VOTER` if the cluster needs the member's vote, or `MEMBERSHIP`
    */
   async assign(id: bigint, role: NodeRole, signal?: AbortSignal): Promise<void> {
-    const change = (limit: AbortSignal): Promise<void> =>
-      this.#ask(limit, async (session) => {
+    const change = (timeout: AbortSignal): Promise<void> =>
+      this.#request(timeout, async (session) => {
         const { members } = await session.states();
         const member = members.find((candidate) => candidate.id === id);
         if (member?.role === role) return;
@@ -222,7 +224,7 @@ export class DqliteApp {
         }
         await session.assign(id, role);
       });
-    await this.#change(signal, (limit) => persist(limit, () => change(limit)));
+    await this.#change(signal, (timeout) => retryTransient(timeout, () => change(timeout)));
   }
 
   /**
@@ -232,18 +234,18 @@ export class DqliteApp {
    * @throws DqliteError `REMOVAL_REFUSED` if the remaining members would have no quorum
    */
   async remove(id: bigint, signal?: AbortSignal): Promise<void> {
-    await this.#change(signal, (limit) => removeMember(this.#context, id, limit));
+    await this.#change(signal, (timeout) => removeMember(this.#context, id, timeout));
     this.refresh();
   }
 
   /** Transfers leadership to voter `id`, or to any other voter. */
   async transfer(id?: bigint, signal?: AbortSignal): Promise<void> {
-    await this.#change(signal, async (limit) => {
-      const goOn = await this.#context.holdClients(limit);
+    await this.#change(signal, async (timeout) => {
+      const resumeClients = await this.#context.holdClients(timeout);
       try {
-        await this.#ask(limit, (session) => session.transfer(id ?? 0n));
+        await this.#request(timeout, (session) => session.transfer(id ?? 0n));
       } finally {
-        await goOn();
+        await resumeClients();
       }
     });
   }
@@ -255,7 +257,7 @@ export class DqliteApp {
    * @throws DqliteError if the restart is not possible. The node then keeps its previous settings.
    */
   async restart(change: NodeChange, signal?: AbortSignal): Promise<void> {
-    await this.#change(signal, (limit) => restartNode(this.#context, change, limit));
+    await this.#change(signal, (timeout) => restartNode(this.#context, change, timeout));
   }
 
   /**
@@ -269,10 +271,10 @@ export class DqliteApp {
     timeoutMs = CHANGE_TIMEOUT_MS,
   }: AppWaitOptions & { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#checkOpen();
-    const limit = AbortSignal.any([timeLimit(timeoutMs), ...(signal ? [signal] : [])]);
+    const timeout = AbortSignal.any([timeLimit(timeoutMs), ...(signal ? [signal] : [])]);
     const resume = await this.#loop.pause();
     try {
-      await handOver(this.#context, limit);
+      await handOver(this.#context, timeout);
     } catch (error) {
       resume();
       throw error;
@@ -320,7 +322,7 @@ export class DqliteApp {
    * Stops the node permanently after its removal. It cannot wait for the stop, because the calling round must end
    * first.
    */
-  #leave(): void {
+  #stopAfterRemoval(): void {
     if (this.#status !== 'open') return;
     this.#status = 'removed';
     const context = this.#context;
@@ -342,11 +344,14 @@ export class DqliteApp {
     void leaving();
   }
 
-  #ask<T>(signal: AbortSignal | undefined, work: Parameters<typeof askLeader<T>>[2]): Promise<T> {
+  #request<T>(
+    signal: AbortSignal | undefined,
+    work: Parameters<typeof callLeader<T>>[2],
+  ): Promise<T> {
     this.#checkOpen();
     // Twice the leader discovery timeout, to distinguish a missing leader from one that does not respond.
-    const limit = signal ?? timeLimit(2 * DEFAULT_DEADLINE_MS);
-    return askLeader(this.#context, limit, work, DEFAULT_DEADLINE_MS);
+    const timeout = signal ?? timeLimit(2 * DEFAULT_DEADLINE_MS);
+    return callLeader(this.#context, timeout, work, DEFAULT_DEADLINE_MS);
   }
 
   /** Runs a membership change while the background loop is paused, so that only one change runs at a time. */

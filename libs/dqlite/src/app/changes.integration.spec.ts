@@ -168,21 +168,21 @@ describe('handover', () => {
     await using cluster = await TestCluster.of(3);
     const leader = await cluster.leader();
     // The leader's first choice, and the remaining member.
-    const [heir, third] = cluster.members
+    const [successor, third] = cluster.members
       .filter((member) => member !== leader)
       .toSorted((a, b) => (a.app.id < b.app.id ? -1 : 1));
-    if (heir === undefined || third === undefined) throw new Error('no members');
+    if (successor === undefined || third === undefined) throw new Error('no members');
     await eventually('all know three voters', async () =>
       cluster.members.every(
         ({ app }) => app.knownMembers.filter(({ role }) => role === 'voter').length === 3,
       ),
     );
 
-    await heir.app.handover();
+    await successor.app.handover();
     await leader.app.handover();
     expect((await third.app.leader())?.address).toBe(third.address);
 
-    await Promise.all([heir.app.close(), leader.app.close()]);
+    await Promise.all([successor.app.close(), leader.app.close()]);
     await eventually('it has stepped down', async () => !(await third.app.isLeader()));
     const alone = third.app.handover({ timeoutMs: 600_000 });
     await expect(alone).rejects.toMatchObject({

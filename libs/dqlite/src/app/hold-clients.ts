@@ -5,7 +5,7 @@ import type { DqliteClient } from '../client/index.js';
  * How long to wait for work in flight. A lower value makes slow queries fail, and a higher one blocks other callers
  * longer.
  */
-const HOLD_LIMIT_MS = 5000;
+const HOLD_TIMEOUT_MS = 5000;
 
 /**
  * Blocks new calls on `clients`, and writers on all members, until the returned function is called. If a client's work
@@ -19,7 +19,7 @@ export async function holdClients(
   const used = [...clients].filter(
     ({ stats }) => stats.idleConnections + stats.usedConnections > 0,
   );
-  const wait = { signal, deadlineMs: HOLD_LIMIT_MS };
+  const wait = { signal, deadlineMs: HOLD_TIMEOUT_MS };
   const held = await Promise.allSettled(used.map((client) => client.hold(wait)));
   return async () => {
     for (const one of held) if (one.status === 'fulfilled') await one.value();

@@ -4,7 +4,7 @@ import { LeaderConnector } from '../client/index.js';
 import { timeLimit } from '../time-limit.js';
 import { dialTcp } from '../transport/index.js';
 import { TestCluster } from './app.fixture.js';
-import { withLeader } from './leader-session.js';
+import { withLeaderSession } from './leader-session.js';
 import { Prober } from './probe.js';
 
 it('treats a change that was already made as successful, and does not try the next candidate', async () => {
@@ -16,7 +16,7 @@ it('treats a change that was already made as successful, and does not try the ne
   const connector = new LeaderConnector({ dial: dialTcp, servers: () => servers });
   const wait = { signal: timeLimit(60_000), searchTimeoutMs: 60_000 };
 
-  await withLeader({ connector, prober: new Prober(dialTcp), ...wait }, async (session) => {
+  await withLeaderSession({ connector, prober: new Prober(dialTcp), ...wait }, async (session) => {
     const { leader, members } = await session.states();
     const candidates = members.filter(({ id }) => id !== leader.id);
     const step = { role: 'spare', candidates, reason: 'it stops' } as const;

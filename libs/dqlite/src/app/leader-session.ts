@@ -6,7 +6,7 @@ import type { Prober } from './probe.js';
 import type { MemberState, RoleStep } from './roles/index.js';
 
 /** Timeout of a request to the leader. */
-const QUESTION_TIMEOUT_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** A promotion waits until the node has the whole log (dqlite-protocol.md, "Membership"). */
 const PROMOTION_TIMEOUT_MS = 60_000;
 
@@ -25,7 +25,7 @@ export interface LeaderSessionOptions {
 }
 
 /** Connects to the leader, runs `work`, and disconnects. Rejects with NO_LEADER if there is no leader. */
-export async function withLeader<T>(
+export async function withLeaderSession<T>(
   options: LeaderSessionOptions,
   work: (session: LeaderSession) => Promise<T>,
 ): Promise<T> {
@@ -56,14 +56,14 @@ export class LeaderSession {
 
   /** The leader's member list, or `undefined` while the leader does not list itself yet. */
   async view(): Promise<ClusterView | undefined> {
-    const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
+    const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
     const leader = members.find(({ address }) => address === this.address);
     return leader === undefined ? undefined : { leader, members };
   }
 
   /** The members, with the result of probing each one. */
   async states(): Promise<{ leader: NodeInfo; members: MemberState[] }> {
-    const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
+    const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
     const states = await this.#prober.probe(members, this.#signal);
     const leader = members.find(({ address }) => address === this.address);
     return { leader: leader ?? { id: 0n, address: this.address, role: 'voter' }, members: states };
@@ -71,25 +71,25 @@ export class LeaderSession {
 
   /** Adds a spare. Also succeeds if a member already has this id and address. */
   async add(id: bigint, address: string): Promise<void> {
-    const change = this.#connection.add(id, address, this.#wait(QUESTION_TIMEOUT_MS));
-    await this.#achieve(change, id, (member) => member?.address === address);
+    const change = this.#connection.add(id, address, this.#wait(REQUEST_TIMEOUT_MS));
+    await this.#ignoreIfDone(change, id, (member) => member?.address === address);
   }
 
   /** Also succeeds if the member already has this role. */
   async assign(id: bigint, role: NodeRole): Promise<void> {
-    const timeout = role === 'spare' ? QUESTION_TIMEOUT_MS : PROMOTION_TIMEOUT_MS;
+    const timeout = role === 'spare' ? REQUEST_TIMEOUT_MS : PROMOTION_TIMEOUT_MS;
     const change = this.#connection.assign(id, role, this.#wait(timeout));
-    await this.#achieve(change, id, (member) => member?.role === role);
+    await this.#ignoreIfDone(change, id, (member) => member?.role === role);
   }
 
   /** Also succeeds if the node is not a member. */
   async remove(id: bigint): Promise<void> {
-    const change = this.#connection.remove(id, this.#wait(QUESTION_TIMEOUT_MS));
-    await this.#achieve(change, id, (member) => member === undefined);
+    const change = this.#connection.remove(id, this.#wait(REQUEST_TIMEOUT_MS));
+    await this.#ignoreIfDone(change, id, (member) => member === undefined);
   }
 
   async transfer(id: bigint): Promise<void> {
-    await this.#connection.transfer(id, this.#wait(QUESTION_TIMEOUT_MS));
+    await this.#connection.transfer(id, this.#wait(REQUEST_TIMEOUT_MS));
   }
 
   /**
@@ -99,34 +99,34 @@ export class LeaderSession {
    * @throws DqliteError `MEMBERSHIP` if the leader rejects all candidates
    */
   async take(step: RoleStep): Promise<MemberState> {
-    let refusal: unknown;
+    let rejection: unknown;
     for (const candidate of step.candidates) {
       try {
         await this.assign(candidate.id, step.role);
         return candidate;
       } catch (error) {
         if (!isDqliteError(error, 'MEMBERSHIP')) throw error;
-        refusal = error;
+        rejection = error;
       }
     }
-    throw refusal;
+    throw rejection;
   }
 
   /**
    * Makes a change idempotent. Raft rejects a change that was already made, by another member or by an attempt whose
    * response was lost.
    */
-  async #achieve(
+  async #ignoreIfDone(
     change: Promise<void>,
     id: bigint,
-    isAsWanted: (member: NodeInfo | undefined) => boolean,
+    isInRequestedState: (member: NodeInfo | undefined) => boolean,
   ): Promise<void> {
     try {
       await change;
     } catch (error) {
       if (!isDqliteError(error, 'MEMBERSHIP')) throw error;
-      const members = await this.#connection.cluster(this.#wait(QUESTION_TIMEOUT_MS));
-      if (!isAsWanted(members.find((member) => member.id === id))) throw error;
+      const members = await this.#connection.cluster(this.#wait(REQUEST_TIMEOUT_MS));
+      if (!isInRequestedState(members.find((member) => member.id === id))) throw error;
     }
   }
 

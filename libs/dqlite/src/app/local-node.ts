@@ -10,7 +10,7 @@ export function dialWithLocal(host: NodeHost, ownAddress: string, dial: Dial): D
 }
 
 /** Whether node `id` at `address` considers itself the leader. False if it does not respond in time. */
-export async function believesToLead(
+export async function considersItselfLeader(
   dial: Dial,
   address: string,
   id: bigint,

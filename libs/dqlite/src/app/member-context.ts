@@ -1,7 +1,7 @@
 /** The dependencies that a member's cluster operations share. */
 import type { LeaderConnector } from '../client/index.js';
 import type { NodeDirectory } from './files/index.js';
-import { withLeader, type LeaderSession } from './leader-session.js';
+import { withLeaderSession, type LeaderSession } from './leader-session.js';
 import type { MemberStore } from './member-store.js';
 import type { AppEvent, ResolvedOptions } from './options.js';
 import type { Prober } from './probe.js';
@@ -25,14 +25,14 @@ export interface MemberContext {
   readonly holdClients: (signal: AbortSignal) => Promise<() => Promise<void>>;
 }
 
-/** Calls {@link withLeader} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
-export function askLeader<T>(
+/** Calls {@link withLeaderSession} with the dependencies in `context`. `searchTimeoutMs` limits leader discovery. */
+export function callLeader<T>(
   { connector, prober }: MemberContext,
   signal: AbortSignal,
   work: (session: LeaderSession) => Promise<T>,
   searchTimeoutMs = 30_000,
 ): Promise<T> {
-  return withLeader({ connector, prober, signal, searchTimeoutMs }, work);
+  return withLeaderSession({ connector, prober, signal, searchTimeoutMs }, work);
 }
 
 /** Applies a role change, and emits an event for it. */

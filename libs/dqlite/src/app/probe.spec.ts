@@ -10,9 +10,9 @@ class LossyNetwork {
   dials = 0;
   lost = 0;
 
-  readonly dial: Dial = async (address, limit) => {
+  readonly dial: Dial = async (address, signal) => {
     this.dials += 1;
-    if (this.lost === 0) return dialTcp(address, limit);
+    if (this.lost === 0) return dialTcp(address, signal);
     this.lost -= 1;
     throw new Error('lost');
   };

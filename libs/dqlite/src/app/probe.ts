@@ -8,7 +8,7 @@ import type { MemberState } from './roles/index.js';
 /** A probe fails if the node does not respond within this time. */
 const PROBE_TIMEOUT_MS = 2000;
 /** The delay before a failed probe is retried. */
-const SECOND_LOOK_MS = 500;
+const RETRY_DELAY_MS = 500;
 
 /**
  * Requests the members' metadata, and caches it for when they are offline.
@@ -28,27 +28,27 @@ export class Prober {
 
   /** The states of all `members`, in the same order. Rejects only if `signal` aborts. */
   async probe(members: readonly NodeInfo[], signal: AbortSignal): Promise<MemberState[]> {
-    const answers = new Map<bigint, NodeMetadata>();
+    const responses = new Map<bigint, NodeMetadata>();
     const waiting = [...members];
     const work = async (): Promise<void> => {
       for (let member = waiting.shift(); member !== undefined; member = waiting.shift()) {
-        const metadata = await this.#look(member, signal);
-        if (metadata !== undefined) answers.set(member.id, metadata);
+        const metadata = await this.#probeWithRetry(member, signal);
+        if (metadata !== undefined) responses.set(member.id, metadata);
       }
     };
     // Use at least four workers, so that one offline node does not delay the others on a small machine.
     const workers = Math.max(4, availableParallelism());
     await Promise.all(Array.from({ length: workers }, work));
     signal.throwIfAborted();
-    for (const [id, metadata] of answers) this.#known.set(id, metadata);
+    for (const [id, metadata] of responses) this.#known.set(id, metadata);
     return members.map((member) => {
       const metadata = this.#known.get(member.id) ?? { failureDomain: 0n, weight: 0n };
-      return { ...member, ...metadata, online: answers.has(member.id) };
+      return { ...member, ...metadata, online: responses.has(member.id) };
     });
   }
 
   /** Whether a node sees itself as a voter. False if it does not respond in time. */
-  async knowsItsVote({ id, address }: NodeInfo, signal: AbortSignal): Promise<boolean> {
+  async knowsItIsVoter({ id, address }: NodeInfo, signal: AbortSignal): Promise<boolean> {
     const members = await this.membersKnownTo(address, signal);
     return members?.some((member) => member.id === id && member.role === 'voter') === true;
   }
@@ -57,13 +57,16 @@ export class Prober {
    * The configuration in a node's own log, whether committed or not. `undefined` if the node does not respond in time.
    */
   membersKnownTo(address: string, signal: AbortSignal): Promise<NodeInfo[] | undefined> {
-    return this.#ask(address, signal, (node, wait) => node.cluster(wait));
+    return this.#request(address, signal, (node, wait) => node.cluster(wait));
   }
 
-  async #look({ id, address }: NodeInfo, signal: AbortSignal): Promise<NodeMetadata | undefined> {
+  async #probeWithRetry(
+    { id, address }: NodeInfo,
+    signal: AbortSignal,
+  ): Promise<NodeMetadata | undefined> {
     let metadata = await this.#describe(address, signal);
     if (metadata === undefined && !this.#offline.has(id)) {
-      await pause(SECOND_LOOK_MS, undefined, { signal }).catch(() => undefined);
+      await pause(RETRY_DELAY_MS, undefined, { signal }).catch(() => undefined);
       metadata = await this.#describe(address, signal);
     }
     signal.throwIfAborted();
@@ -73,19 +76,19 @@ export class Prober {
   }
 
   #describe(address: string, signal: AbortSignal): Promise<NodeMetadata | undefined> {
-    return this.#ask(address, signal, (node, wait) => node.describe(wait));
+    return this.#request(address, signal, (node, wait) => node.describe(wait));
   }
 
-  async #ask<T>(
+  async #request<T>(
     address: string,
     signal: AbortSignal,
-    question: (node: DqliteConnection, wait: WaitOptions) => Promise<T>,
+    send: (node: DqliteConnection, wait: WaitOptions) => Promise<T>,
   ): Promise<T | undefined> {
     const wait = { signal, deadlineMs: PROBE_TIMEOUT_MS };
     let connection: DqliteConnection | undefined;
     try {
       connection = await DqliteConnection.connect({ dial: this.#dial, address, ...wait });
-      return await question(connection, wait);
+      return await send(connection, wait);
     } catch {
       return undefined;
     } finally {

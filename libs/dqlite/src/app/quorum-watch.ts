@@ -5,7 +5,7 @@ import type { MemberContext } from './member-context.js';
 import { quorumOf } from './roles/index.js';
 
 /** How many checks in a row must agree, because a node may only be restarting. */
-const LOOKS = 2;
+const CHECKS = 2;
 const PAUSE_MS = 500;
 
 /**
@@ -24,7 +24,7 @@ export async function untilQuorumLost(
     const voters = members.filter(({ role }) => role === 'voter');
     const online = (await prober.probe(voters, signal)).filter((voter) => voter.online).length;
     agreed = online < quorumOf(voters.length) ? agreed + 1 : 0;
-    if (agreed < LOOKS) continue;
+    if (agreed < CHECKS) continue;
     const servers = voters.map((voter) => voter.address).join(', ') || 'no servers';
     const reason = `only ${online} of ${voters.length} voters respond, which is not a quorum`;
     return new DqliteError('NO_LEADER', { servers, reason });

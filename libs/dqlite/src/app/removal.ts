@@ -2,13 +2,13 @@
 import { DqliteError, isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
-import { askLeader, takeStep, type MemberContext } from './member-context.js';
-import { persist } from './persist.js';
+import { callLeader, takeStep, type MemberContext } from './member-context.js';
+import { retryTransient } from './retry-transient.js';
 import { decideRemoval, type Departure } from './roles/index.js';
 import { transferLeadership } from './transfer.js';
 
 /** How many times a rejected removal is attempted, because a member that missed a probe may only have been busy. */
-const LOOKS = 3;
+const MAX_ATTEMPTS = 3;
 const PAUSE_MS = 500;
 
 /**
@@ -22,15 +22,15 @@ export async function removeMember(
   id: bigint,
   signal: AbortSignal,
 ): Promise<void> {
-  let refusals = 0;
+  let attempts = 0;
   for (let isDone = false; !isDone;) {
     try {
-      isDone = await persist(signal, () =>
-        askLeader(context, signal, (session) => removalStep(context, session, id, signal)),
+      isDone = await retryTransient(signal, () =>
+        callLeader(context, signal, (session) => removalStep(context, session, id, signal)),
       );
     } catch (error) {
-      refusals += 1;
-      if (!isDqliteError(error, 'REMOVAL_REFUSED') || refusals === LOOKS) throw error;
+      attempts += 1;
+      if (!isDqliteError(error, 'REMOVAL_REFUSED') || attempts === MAX_ATTEMPTS) throw error;
       await pause(PAUSE_MS, undefined, { signal }).catch(() => {
         throw error;
       });
@@ -67,7 +67,10 @@ async function removalStep(
       return false;
     case 'transfer':
       if (await transferLeadership(context, session, step.candidates, signal)) return false;
-      throw new DqliteError('REMOVAL_REFUSED', { id, reason: 'no other member could take over leadership' });
+      throw new DqliteError('REMOVAL_REFUSED', {
+        id,
+        reason: 'no other member could take over leadership',
+      });
   }
 }
 

@@ -3,7 +3,7 @@ import { DqliteError } from '../errors/index.js';
 import type { NodeChange } from '../node-host.js';
 import type { MemberContext } from './member-context.js';
 import { resolveOptions } from './options.js';
-import { giveUpLeadership } from './transfer.js';
+import { stepDown } from './transfer.js';
 
 /** @throws DqliteError if the node cannot be restarted with these settings. It then keeps the previous ones. */
 export async function restartNode(
@@ -17,12 +17,12 @@ export async function restartNode(
   if (host.restart === undefined) {
     throw new DqliteError('MISUSE', { what: 'The node', reason: 'its host cannot restart it' });
   }
-  const isLeading = await giveUpLeadership(context, signal);
+  const isLeading = await stepDown(context, signal);
   // If another member is the leader, it serves the clients during the restart.
-  const goOn = isLeading ? await context.holdClients(signal) : undefined;
+  const resumeClients = isLeading ? await context.holdClients(signal) : undefined;
   try {
     await host.restart(change, signal);
   } finally {
-    await goOn?.();
+    await resumeClients?.();
   }
 }

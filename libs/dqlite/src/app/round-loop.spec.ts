@@ -94,12 +94,12 @@ describe('a round loop', () => {
 
   it('waits for the current round on stop, and starts no other', async () => {
     let rounds = 0;
-    let isOver = false;
+    let isDone = false;
     const loop = new RoundLoop({
       round: async (signal) => {
         rounds += 1;
         await aborted(signal).catch(() => undefined);
-        isOver = true;
+        isDone = true;
         return 0;
       },
       onError: () => undefined,
@@ -110,6 +110,6 @@ describe('a round loop', () => {
     loop.wake();
     await loop.stop();
 
-    expect({ rounds, isOver }).toEqual({ rounds: 1, isOver: true });
+    expect({ rounds, isDone }).toEqual({ rounds: 1, isDone: true });
   });
 });

@@ -48,10 +48,10 @@ export class RoundLoop {
   async pause(): Promise<() => void> {
     this.#pauses += 1;
     await this.#interrupt();
-    let isOver = false;
+    let isResumed = false;
     return () => {
-      if (isOver) return;
-      isOver = true;
+      if (isResumed) return;
+      isResumed = true;
       this.#pauses -= 1;
       if (this.#pauses === 0) this.wake();
     };

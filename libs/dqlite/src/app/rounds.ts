@@ -5,7 +5,7 @@ import type { NodeInfo } from '../values.js';
 import { observeAbsence, type Absence } from './absence.js';
 import type { ClusterView, LeaderSession } from './leader-session.js';
 import { declareWeight } from './local-node.js';
-import { askLeader, takeStep, type MemberContext } from './member-context.js';
+import { callLeader, takeStep, type MemberContext } from './member-context.js';
 import { decideAdjust, decideAssume } from './roles/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
@@ -16,8 +16,8 @@ const RETRY_MS = 1000;
 /**
  * How long a starting node retries while another role change conflicts with its own, and the delay between attempts.
  */
-const COLLISION_LIMIT_MS = 10_000;
-const COLLISION_PAUSE_MS = 100;
+const CONFLICT_TIMEOUT_MS = 10_000;
+const CONFLICT_RETRY_MS = 100;
 /** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Members in Go"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
 
@@ -46,7 +46,9 @@ export class Rounds {
   async run(signal: AbortSignal): Promise<number> {
     const { context } = this.#options;
     await this.#declareWeight(signal);
-    const view = await askLeader(context, signal, (session) => this.#visit(session, signal));
+    const view = await callLeader(context, signal, (session) =>
+      this.#syncWithLeader(session, signal),
+    );
     if (view === undefined) return RETRY_MS;
     if (!this.#isReady) {
       this.#isReady = true;
@@ -58,7 +60,10 @@ export class Rounds {
   }
 
   /** Returns the cluster after this round's changes, or `undefined` if this node is not listed. */
-  async #visit(session: LeaderSession, signal: AbortSignal): Promise<ClusterView | undefined> {
+  async #syncWithLeader(
+    session: LeaderSession,
+    signal: AbortSignal,
+  ): Promise<ClusterView | undefined> {
     const { context } = this.#options;
     if (this.#isJoining) await this.#join(session);
     const view = await session.view();
@@ -98,15 +103,15 @@ export class Rounds {
   /** Assumes a vacant role, and returns whether any role may have changed. */
   async #assume(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
     const { context } = this.#options;
-    const patience = timeLimit(COLLISION_LIMIT_MS);
-    for (let hasCollided = false; ; hasCollided = true) {
+    const timeout = timeLimit(CONFLICT_TIMEOUT_MS);
+    for (let hasConflicted = false; ; hasConflicted = true) {
       const { members } = await session.states();
       const steps = decideAssume(members, context.id, context.options);
       try {
         for (const step of steps) await takeStep(context, session, step);
-        return hasCollided || steps.length > 0;
+        return hasConflicted || steps.length > 0;
       } catch (error) {
-        if (patience.aborted || !isDqliteError(error, 'BUSY', 'MEMBERSHIP')) {
+        if (timeout.aborted || !isDqliteError(error, 'BUSY', 'MEMBERSHIP')) {
           // A failure to promote the second voter must not block this node's start. The leader's adjustment does the
           // rest.
           if (steps.length === 1 || !isDqliteError(error)) throw error;
@@ -114,7 +119,7 @@ export class Rounds {
         }
       }
       // The leader's adjustment may be making the same change.
-      await pause(COLLISION_PAUSE_MS, undefined, { signal });
+      await pause(CONFLICT_RETRY_MS, undefined, { signal });
     }
   }
 
@@ -122,8 +127,8 @@ export class Rounds {
   async #adjust(session: LeaderSession, signal: AbortSignal): Promise<boolean> {
     const { context } = this.#options;
     // Enough for any adjustment. If the cluster keeps changing meanwhile, the next round continues.
-    const limit = 4 * context.store.members.length;
-    for (let changes = 0; changes < limit; changes += 1) {
+    const maxChanges = 4 * context.store.members.length;
+    for (let changes = 0; changes < maxChanges; changes += 1) {
       signal.throwIfAborted();
       const view = await session.states();
       const step = decideAdjust(view.members, context.id, context.options, this.#settled);
@@ -146,8 +151,8 @@ export class Rounds {
    */
   async #withHook(change: Promise<unknown>, view: ClusterView, signal: AbortSignal): Promise<void> {
     const { adjustIntervalMs } = this.#options.context.options;
-    const isOver = () => untilAbort(change, AbortSignal.any([signal, timeLimit(adjustIntervalMs)]));
-    while (!(await isOver()) && !signal.aborted) await this.#callHook(view, signal);
+    const isDone = () => untilAbort(change, AbortSignal.any([signal, timeLimit(adjustIntervalMs)]));
+    while (!(await isDone()) && !signal.aborted) await this.#callHook(view, signal);
     await change;
   }
 

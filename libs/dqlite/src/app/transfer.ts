@@ -3,25 +3,25 @@ import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
 import type { LeaderSession } from './leader-session.js';
-import { askLeader, type MemberContext } from './member-context.js';
-import { persist } from './persist.js';
+import { callLeader, type MemberContext } from './member-context.js';
+import { retryTransient } from './retry-transient.js';
 import { decideTransfer, type MemberState } from './roles/index.js';
 
 /** How long to wait for a promoted node to learn of its promotion, and the interval between polls. */
-const VOTE_LIMIT_MS = 2_000;
-const VOTE_POLL_MS = 20;
+const PROMOTION_WAIT_MS = 2_000;
+const PROMOTION_POLL_MS = 20;
 
 /**
  * If this node is the leader, transfers leadership to another member. Returns true if it is still the leader, because
  * no member could take over.
  */
-export function giveUpLeadership(context: MemberContext, signal: AbortSignal): Promise<boolean> {
-  return persist(signal, () =>
-    askLeader(context, signal, async (session) => {
+export function stepDown(context: MemberContext, signal: AbortSignal): Promise<boolean> {
+  return retryTransient(signal, () =>
+    callLeader(context, signal, async (session) => {
       if (session.address !== context.address) return false;
       const { members } = await session.states();
-      const heirs = decideTransfer(members, context.id);
-      return !(await transferLeadership(context, session, heirs, signal));
+      const candidates = decideTransfer(members, context.id);
+      return !(await transferLeadership(context, session, candidates, signal));
     }),
   );
 }
@@ -30,15 +30,15 @@ export function giveUpLeadership(context: MemberContext, signal: AbortSignal): P
 export async function transferLeadership(
   context: MemberContext,
   session: LeaderSession,
-  heirs: readonly MemberState[],
+  candidates: readonly MemberState[],
   signal: AbortSignal,
 ): Promise<boolean> {
-  const [first] = heirs;
+  const [first] = candidates;
   if (first === undefined) return false;
-  await untilItVotes(context, first, signal);
-  const goOn = await context.holdClients(signal);
+  await untilPromotionIsKnown(context, first, signal);
+  const resumeClients = await context.holdClients(signal);
   try {
-    for (const { id, address } of heirs) {
+    for (const { id, address } of candidates) {
       try {
         await session.transfer(id);
         context.emit({ type: 'leadership-transferred', address });
@@ -49,7 +49,7 @@ export async function transferLeadership(
     }
     return false;
   } finally {
-    await goOn();
+    await resumeClients();
   }
 }
 
@@ -57,13 +57,13 @@ export async function transferLeadership(
  * Waits until a newly promoted node knows that it is a voter. Until then it ignores a leadership transfer, and the
  * attempt blocks all writes for an election timeout.
  */
-async function untilItVotes(
+async function untilPromotionIsKnown(
   { prober }: MemberContext,
-  heir: MemberState,
+  successor: MemberState,
   signal: AbortSignal,
 ): Promise<void> {
-  const limit = AbortSignal.any([signal, timeLimit(VOTE_LIMIT_MS)]);
-  while (!limit.aborted && !(await prober.knowsItsVote(heir, limit))) {
-    await pause(VOTE_POLL_MS, undefined, { signal: limit }).catch(() => undefined);
+  const timeout = AbortSignal.any([signal, timeLimit(PROMOTION_WAIT_MS)]);
+  while (!timeout.aborted && !(await prober.knowsItIsVoter(successor, timeout))) {
+    await pause(PROMOTION_POLL_MS, undefined, { signal: timeout }).catch(() => undefined);
   }
 }

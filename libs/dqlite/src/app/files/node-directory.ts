@@ -7,7 +7,7 @@ import { generateNodeId } from '../../native/index.js';
 import { listRaftFiles } from '../../native/raft-files.js';
 import type { NodeInfo } from '../../values.js';
 import { formatNode, formatNodes, parseNode, parseNodes } from './node-records.js';
-import { refuseDamage } from './raft-damage.js';
+import { checkRaftFiles } from './raft-damage.js';
 import { readIfExists } from './read-if-exists.js';
 import { decideStart, type StartPlan } from './start-plan.js';
 
@@ -50,10 +50,10 @@ export class NodeDirectory {
       if (interrupted !== undefined) {
         await this.#writeFirstFiles(parseNodes(interrupted, this.#firstStart));
       }
-      const wish = { directory: this.path, address, join: servers };
-      const plan = decideStart(await this.#read(), wish, generateNodeId);
+      const request = { directory: this.path, address, join: servers };
+      const plan = decideStart(await this.#read(), request, generateNodeId);
       // A node whose first start was interrupted has no data to lose, and its Raft files may be incomplete.
-      if (plan.kind === 'restart' && interrupted === undefined) await refuseDamage(this.path);
+      if (plan.kind === 'restart' && interrupted === undefined) await checkRaftFiles(this.path);
       if (plan.kind !== 'restart') {
         // The first record is this node, and the others are its known servers.
         const self: NodeInfo = { id: plan.id, address, role: 'voter' };

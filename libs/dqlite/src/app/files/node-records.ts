@@ -53,7 +53,8 @@ function parseFile(text: string, file: string): unknown {
 }
 
 function toNode(value: unknown, file: string): NodeInfo {
-  if (typeof value !== 'object' || value === null) throw malformed(file, 'has a node that is not a map');
+  if (typeof value !== 'object' || value === null)
+    throw malformed(file, 'has a node that is not a map');
   const { ID: id, Address: address, Role: number }: Record<string, unknown> = { ...value };
   if (typeof id !== 'bigint' || id < 0n || id > MAX_ID) {
     throw malformed(file, 'has a node whose ID is not an unsigned 64-bit integer');

@@ -7,7 +7,7 @@ import { timeLimit } from '../../time-limit.js';
 import { TestCluster, type TestMember } from '../app.fixture.js';
 import { NodeDirectory } from './index.js';
 
-const WAY_OUT =
+const REMEDY =
   'remove this node from the cluster and rejoin it with an empty directory, or, if it is the only node, bootstrap a new cluster and restore a backup';
 
 let cluster: TestCluster;
@@ -139,12 +139,12 @@ describe('a start on existing Raft files', () => {
       const file = join(directory, damage(directory));
       const before = contentOf(directory);
 
-      const refusal = await start(directory).catch((error: unknown) => error);
+      const rejection = await start(directory).catch((error: unknown) => error);
 
-      expect(refusal).toMatchObject({ code: 'STATE_FILES' });
-      expect(String(refusal)).toContain(`${file}: `);
-      expect(String(refusal)).toContain(why);
-      expect(String(refusal)).toContain(WAY_OUT);
+      expect(rejection).toMatchObject({ code: 'STATE_FILES' });
+      expect(String(rejection)).toContain(`${file}: `);
+      expect(String(rejection)).toContain(why);
+      expect(String(rejection)).toContain(REMEDY);
       expect(contentOf(directory)).toEqual(before);
     },
   );
@@ -171,13 +171,13 @@ describe('a start on existing Raft files', () => {
     const directory = copy();
     for (const { name } of snapshotsOf(readdirSync(directory))) rmSync(join(directory, name));
 
-    const refusal = await cluster
+    const rejection = await cluster
       .open(node.address, directory)
       .catch((error: unknown) => String(error));
 
-    expect(refusal).toContain(`the directory ${directory} cannot be used (`);
-    expect(refusal).toContain('first index should have been 1');
-    expect(refusal).toContain(WAY_OUT);
+    expect(rejection).toContain(`the directory ${directory} cannot be used (`);
+    expect(rejection).toContain('first index should have been 1');
+    expect(rejection).toContain(REMEDY);
   });
 
   it('succeeds with all data if the files are intact', async () => {

@@ -15,14 +15,14 @@ const METADATA_FILES = ['metadata1', 'metadata2'] as const;
 /** Format, version, term and vote, 64 bits each. */
 const METADATA_BYTES = 32;
 /** A later version's format number would be small. Any larger number indicates damage. */
-const LARGEST_FORMAT = 255n;
+const MAX_FORMAT = 255n;
 
 /**
  * Checks a node's files before it starts. A node that has not written any entries yet passes.
  *
  * @throws DqliteError `STATE_FILES` with the damaged file and the remedy
  */
-export async function refuseDamage(directory: string): Promise<void> {
+export async function checkRaftFiles(directory: string): Promise<void> {
   const names = await listRaftFiles(directory);
   const hasMetadata = await checkMetadata(directory);
   if (!hasMetadata && (await hasEntries(directory, names))) {
@@ -39,7 +39,7 @@ export async function refuseDamage(directory: string): Promise<void> {
     const file = join(directory, segment.name);
     const content = await readBytesIfExists(file);
     // An exiting process from an earlier start may have deleted the file in the meantime.
-    if (content === undefined || isOfAnotherFormat(content)) continue;
+    if (content === undefined || hasNewerFormat(content)) continue;
     const expected = segment.last - segment.first + 1n;
     const { entries } = readSegment(content);
     if (BigInt(entries) === expected) continue;
@@ -54,18 +54,18 @@ export async function refuseDamage(directory: string): Promise<void> {
  * @throws DqliteError `STATE_FILES` for a file that has the full length but invalid contents
  */
 async function checkMetadata(directory: string): Promise<boolean> {
-  let isWhole = false;
+  let isComplete = false;
   for (const name of METADATA_FILES) {
     const file = join(directory, name);
     const content = await readBytesIfExists(file);
     if (content === undefined || content.length < METADATA_BYTES) continue;
     const [format, version] = [content.readBigUInt64LE(0), content.readBigUInt64LE(8)];
-    if (format === 0n || format > LARGEST_FORMAT || version === 0n) {
+    if (format === 0n || format > MAX_FORMAT || version === 0n) {
       throw damaged(file, 'it is not valid Raft metadata');
     }
-    isWhole = true;
+    isComplete = true;
   }
-  return isWhole;
+  return isComplete;
 }
 
 /** A joining node that no leader has contacted yet has only preallocated, empty segments. */
@@ -79,10 +79,10 @@ async function hasEntries(directory: string, names: readonly string[]): Promise<
   return false;
 }
 
-function isOfAnotherFormat(segment: Buffer): boolean {
+function hasNewerFormat(segment: Buffer): boolean {
   if (segment.length < 8) return false;
   const format = segment.readBigUInt64LE(0);
-  return format > SEGMENT_FORMAT && format <= LARGEST_FORMAT;
+  return format > SEGMENT_FORMAT && format <= MAX_FORMAT;
 }
 
 function damaged(file: string, what: string): DqliteError {

@@ -23,7 +23,7 @@ export interface DirectoryContent {
 }
 
 /** The start that the caller requests. */
-export interface StartWish {
+export interface StartRequest {
   readonly directory: string;
   readonly address: string;
   /** The addresses of the members to join, or an empty list for a new cluster. Ignored if the node already exists. */
@@ -48,42 +48,45 @@ export interface StartPlan {
  */
 export function decideStart(
   content: DirectoryContent,
-  wish: StartWish,
+  request: StartRequest,
   newId: (address: string) => bigint,
 ): StartPlan {
-  const { directory, address } = wish;
+  const { directory, address } = request;
   const { info, servers, joining } = content;
-  const refuse = (reason: string): DqliteError =>
+  const invalid = (reason: string): DqliteError =>
     new DqliteError('STATE_FILES', { file: directory, reason });
   if (info === undefined && servers === undefined) {
     if (content.hasRaftFiles) {
-      throw refuse('it holds Raft files but no info.yaml; restore info.yaml and cluster.yaml');
+      throw invalid('it holds Raft files but no info.yaml; restore info.yaml and cluster.yaml');
     }
-    return firstStart(wish, newId);
+    return firstStart(request, newId);
   }
   if (info === undefined || servers === undefined) {
     const missing = info === undefined ? 'info.yaml' : 'cluster.yaml';
-    throw refuse(`inconsistent info.yaml and cluster.yaml; restore ${missing}, which is missing`);
+    throw invalid(`inconsistent info.yaml and cluster.yaml; restore ${missing}, which is missing`);
   }
   if (content.removed) {
     throw new DqliteError('NODE_REMOVED', { id: info.id, address: info.address, directory });
   }
   if (content.recovering) {
-    throw refuse('a recovery was interrupted; repeat the recovery before starting the node');
+    throw invalid('a recovery was interrupted; repeat the recovery before starting the node');
   }
   if (info.address !== address) {
-    throw refuse(
+    throw invalid(
       `address "${address}" does not match "${info.address}" in info.yaml; use that address again, or change ` +
         'it with a recovery',
     );
   }
   if (joining && info.id === BOOTSTRAP_ID) {
-    throw refuse("bootstrap node can't join a cluster; empty the directory to join");
+    throw invalid("bootstrap node can't join a cluster; empty the directory to join");
   }
   return { kind: 'restart', id: info.id, address, servers, joining };
 }
 
-function firstStart({ address, join }: StartWish, newId: (address: string) => bigint): StartPlan {
+function firstStart(
+  { address, join }: StartRequest,
+  newId: (address: string) => bigint,
+): StartPlan {
   if (join.length === 0) {
     const self: NodeInfo = { id: BOOTSTRAP_ID, address, role: 'voter' };
     return { kind: 'bootstrap', id: BOOTSTRAP_ID, address, servers: [self], joining: false };

@@ -47,7 +47,7 @@ export async function adoptRecovered(adoption: Adoption): Promise<void> {
     const lock = DirectoryLock.acquire(directory);
     try {
       await findSelf(new NodeDirectory(directory), members);
-      if (!discardNewerData) await refuseStaleSource(source, directory);
+      if (!discardNewerData) await rejectStaleSource(source, directory);
       await stage(source, directory, members);
       await finishAdoption(directory);
     } finally {
@@ -96,12 +96,12 @@ async function finishAdoption(directory: string): Promise<void> {
   await rm(staging, { recursive: true, force: true });
 }
 
-async function refuseStaleSource(source: string, directory: string): Promise<void> {
-  const [own, offered] = [await readLogHistory(directory), await readLogHistory(source)];
-  if (!hasEntriesMissingFrom(own, offered)) return;
+async function rejectStaleSource(source: string, directory: string): Promise<void> {
+  const [local, offered] = [await readLogHistory(directory), await readLogHistory(source)];
+  if (!hasEntriesMissingFrom(local, offered)) return;
   const end = ({ position }: LogHistory) => `term ${position.term}, index ${position.index}`;
   throw new DqliteError('MISUSE', {
-    what: `The log in ${directory} (${end(own)}) has entries that ${source} (${end(offered)}) lacks`,
+    what: `The log in ${directory} (${end(local)}) has entries that ${source} (${end(offered)}) lacks`,
     reason: `recover from ${directory} instead, or set discardNewerData`,
   });
 }

@@ -45,8 +45,8 @@ export async function readLogHistory(directory: string): Promise<LogHistory> {
     try {
       return await readOnce(directory);
     } catch (error) {
-      const isGone = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-      if (!isGone || attempt === READ_ATTEMPTS) throw error;
+      const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
+      if (!isMissing || attempt === READ_ATTEMPTS) throw error;
     }
   }
 }

@@ -49,13 +49,13 @@ async function rewriteLog(
   try {
     await host.recover(directory.path, members);
   } catch (error) {
-    if (!wasInterrupted && wasRefused(error)) await directory.confirmRecovery();
+    if (!wasInterrupted && leftFilesUntouched(error)) await directory.confirmRecovery();
     throw error;
   }
 }
 
 /** Whether the host failed before it touched any file. After any other error, Raft's files may be partly written. */
-function wasRefused(error: unknown): boolean {
+function leftFilesUntouched(error: unknown): boolean {
   return isDqliteError(
     error,
     'DIRECTORY_LOCKED',

@@ -5,7 +5,7 @@ import {
   orderForDemotion,
   orderForPromotion,
   stepOf,
-  votersToBe,
+  voterCandidates,
 } from './candidates.js';
 import {
   holders,
@@ -15,8 +15,8 @@ import {
   type RoleStep,
   type RoleTargets,
 } from './cluster-state.js';
-import { canSpareVote, mayAddVoter } from './guards.js';
-import { demoteLostVoter } from './lost-voters.js';
+import { isVoteRedundant, mayAddVoter } from './guards.js';
+import { demoteOfflineVoter } from './offline-voters.js';
 
 /**
  * The next change toward the target roles, or `undefined` if no change is needed or safe. Call it again after each
@@ -41,7 +41,7 @@ export function decideAdjust(
     // An offline voter that has no replacement keeps its role, because it may come back.
     (votersOnline < targets.voters
       ? replaceVoter(members, leaderId, votersOnline === 1 ? settled : new Set())
-      : (dismissVoter(members, leaderId, targets.voters) ??
+      : (demoteSurplusVoter(members, leaderId, targets.voters) ??
         adjustStandBys(members, leaderId, targets.standBys)))
   );
 }
@@ -49,7 +49,7 @@ export function decideAdjust(
 /** A cluster of two has one voter. With two voters, the loss of either member would stop the other. */
 function shrinkToLeader(members: readonly MemberState[], leaderId: bigint): RoleStep | undefined {
   const others = holders(members, 'voter').filter(({ id }) => id !== leaderId);
-  const demotable = others.filter((voter) => canSpareVote(members, voter));
+  const demotable = others.filter((voter) => isVoteRedundant(members, voter));
   return stepOf('spare', orderForDemotion(demotable, demotable), 'two members have one voter');
 }
 
@@ -59,7 +59,9 @@ function coverFailureDomain(members: readonly MemberState[]): RoleStep | undefin
   const covered = countDomains(voters);
   if (!mayAddVoter(members)) return undefined;
   if (![...covered.values()].some((count) => count > 1)) return undefined;
-  const uncovered = votersToBe(members, voters).filter((node) => !covered.has(node.failureDomain));
+  const uncovered = voterCandidates(members, voters).filter(
+    (node) => !covered.has(node.failureDomain),
+  );
   return stepOf('voter', uncovered, 'a failure domain has no voter');
 }
 
@@ -72,9 +74,9 @@ function replaceVoter(
   leaderId: bigint,
   settled: ReadonlySet<bigint>,
 ): RoleStep | undefined {
-  const candidates = votersToBe(members, onlineHolders(members, 'voter'));
+  const candidates = voterCandidates(members, onlineHolders(members, 'voter'));
   if (candidates.length > 0 && !mayAddVoter(members)) {
-    const demotion = demoteLostVoter(members, leaderId);
+    const demotion = demoteOfflineVoter(members, leaderId);
     if (demotion !== undefined) return demotion;
   }
   const newcomersLast = [
@@ -85,7 +87,7 @@ function replaceVoter(
 }
 
 /** Once enough voters are online, demotes surplus voters, and then offline ones. */
-function dismissVoter(
+function demoteSurplusVoter(
   members: readonly MemberState[],
   leaderId: bigint,
   wanted: number,
@@ -93,11 +95,11 @@ function dismissVoter(
   const online = onlineHolders(members, 'voter');
   const surplus =
     online.length > wanted
-      ? online.filter((voter) => voter.id !== leaderId && canSpareVote(members, voter))
+      ? online.filter((voter) => voter.id !== leaderId && isVoteRedundant(members, voter))
       : [];
   return (
     stepOf('spare', orderForDemotion(surplus, online), 'too many voters are online') ??
-    demoteLostVoter(members, leaderId)
+    demoteOfflineVoter(members, leaderId)
   );
 }
 

@@ -36,13 +36,13 @@ export function decideAssume(
   // The leader's adjustment must demote an offline voter first.
   if (!mayAddVoter(members)) return [];
   const reason = 'too few voters are online';
-  const own: RoleStep = { role: 'voter', candidates: [self], reason };
-  if (voters.length !== 1) return [own];
+  const selfPromotion: RoleStep = { role: 'voter', candidates: [self], reason };
+  if (voters.length !== 1) return [selfPromotion];
   const others = members.filter(
     (member) =>
       member.online && member.role !== 'voter' && member.id !== selfId && !isLeaving(member),
   );
   if (others.length === 0) return [];
   const candidates = orderForPromotion(others, [...voters, self]);
-  return [{ role: 'voter', candidates, reason }, own];
+  return [{ role: 'voter', candidates, reason }, selfPromotion];
 }

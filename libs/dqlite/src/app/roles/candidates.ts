@@ -35,7 +35,7 @@ export function orderForPromotion(
  * The nodes that could be added to `voters`, best first. Stand-bys come before spares, because they already have the
  * log.
  */
-export function votersToBe(
+export function voterCandidates(
   members: readonly MemberState[],
   voters: readonly MemberState[],
 ): readonly MemberState[] {

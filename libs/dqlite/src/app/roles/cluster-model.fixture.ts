@@ -76,7 +76,7 @@ export class ClusterModel {
     }
   }
 
-  everybodyReturns(): void {
+  restartAll(): void {
     this.members = this.members.map((member) => ({ ...member, ...started(member) }));
   }
 
@@ -200,7 +200,7 @@ export class ClusterModel {
   }
 
   /** Whether the cluster keeps its quorum if a new voter fails immediately. A single voter is exempt. */
-  private outlivesNewcomer(): boolean {
+  private survivesLossOfNewVoter(): boolean {
     const voters = this.members.filter(({ role }) => role === 'voter');
     if (voters.length === 1) return true;
     return voters.filter(({ online }) => online).length >= quorumOf(voters.length + 1);
@@ -214,7 +214,7 @@ export class ClusterModel {
     assert.ok(step.role === 'spare' || before?.online, 'only online nodes are promoted');
     assert.ok(step.role === 'spare' || !isLeaving(first), 'no leaving node is promoted');
     assert.ok(
-      step.role !== 'voter' || this.outlivesNewcomer(),
+      step.role !== 'voter' || this.survivesLossOfNewVoter(),
       'the voters have a quorum without the new voter',
     );
     this.members = assigned(this.members, first.id, step.role);

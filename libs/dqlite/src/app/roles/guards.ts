@@ -20,7 +20,7 @@ export function mayStopVoting(members: readonly MemberState[], member: MemberSta
  * Whether demoting `member` is safe and also preserves fault tolerance. While another voter is offline, the remaining
  * online voters must be a quorum of the current voters too. Used for automatic demotions.
  */
-export function canSpareVote(members: readonly MemberState[], member: MemberState): boolean {
+export function isVoteRedundant(members: readonly MemberState[], member: MemberState): boolean {
   if (!mayStopVoting(members, member)) return false;
   const voters = holders(members, 'voter');
   const remaining = voters.filter(({ id }) => id !== member.id);

@@ -9,6 +9,6 @@ export {
   type RoleStep,
   type RoleTargets,
 } from './cluster-state.js';
-export { decideSuccession, decideTransfer, mayRetire } from './hand-over.js';
-export { canSpareVote, mayStopVoting } from './guards.js';
+export { decideSuccession, decideTransfer, mayRetire } from './handover.js';
+export { isVoteRedundant, mayStopVoting } from './guards.js';
 export { decideRemoval, type Departure, type RemovalStep } from './removal.js';

@@ -1,10 +1,10 @@
 /** Plans the removal of a member as a sequence of safe single steps (dqlite-protocol.md, "Membership"). */
 import { SMALLEST_REPLICATED_CLUSTER as VOTERS } from './assume.js';
-import { votersToBe } from './candidates.js';
+import { voterCandidates } from './candidates.js';
 import { onlineHolders, type MemberState } from './cluster-state.js';
-import { decideTransfer } from './hand-over.js';
+import { decideTransfer } from './handover.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
-import { demoteLostVoter } from './lost-voters.js';
+import { demoteOfflineVoter } from './offline-voters.js';
 
 /** A step that demotes or removes a member. */
 export type Departure =
@@ -46,12 +46,12 @@ export function decideRemoval(
   if (members.length < 2) return { kind: 'refuse', reason: 'it is the only member' };
   const others = members.filter(({ id }) => id !== targetId);
   if (targetId === leaderId) {
-    const heirs = decideTransfer(members, targetId);
-    if (heirs.length > 0) return { kind: 'transfer', candidates: heirs };
-    return raiseHeir(members, others, leaderId);
+    const successors = decideTransfer(members, targetId);
+    if (successors.length > 0) return { kind: 'transfer', candidates: successors };
+    return promoteSuccessor(members, others, leaderId);
   }
   if (target.role === 'voter' && !mayStopVoting(members, target)) {
-    return makeUpForVote(members, others, leaderId);
+    return replaceVote(members, others, leaderId);
   }
   const departure: Departure = {
     kind: target.role === 'voter' ? 'demote' : 'remove',
@@ -59,8 +59,10 @@ export function decideRemoval(
   };
   // Restore the number of voters first. Otherwise two voters, which tolerate no failure, would remain until the next
   // round.
-  const isMissed = others.length >= VOTERS && onlineHolders(others, 'voter').length < VOTERS;
-  const successor = isMissed && mayAddVoter(members) ? promoteOneOf(others, departure) : undefined;
+  const needsAnotherVoter =
+    others.length >= VOTERS && onlineHolders(others, 'voter').length < VOTERS;
+  const successor =
+    needsAnotherVoter && mayAddVoter(members) ? promoteOneOf(others, departure) : undefined;
   return successor ?? departure;
 }
 
@@ -68,24 +70,24 @@ export function decideRemoval(
  * The step that provides a voter to succeed a leader that is being removed. As always, an offline voter is demoted
  * before a voter is added. If no member can be promoted, the offline voter keeps its role.
  */
-function raiseHeir(
+function promoteSuccessor(
   members: readonly MemberState[],
   others: readonly MemberState[],
   leaderId: bigint,
 ): RemovalStep {
-  if (votersToBe(others, []).length === 0) {
+  if (voterCandidates(others, []).length === 0) {
     return { kind: 'refuse', reason: 'no other member is online to lead' };
   }
-  return makeUpForVote(members, others, leaderId);
+  return replaceVote(members, others, leaderId);
 }
 
 /** The step that frees a voter whose vote is needed for a quorum: promote a replacement, or demote an offline voter. */
-function makeUpForVote(
+function replaceVote(
   members: readonly MemberState[],
   others: readonly MemberState[],
   leaderId: bigint,
 ): RemovalStep {
-  const [lost] = demoteLostVoter(members, leaderId)?.candidates ?? [];
+  const [lost] = demoteOfflineVoter(members, leaderId)?.candidates ?? [];
   const demotion: Departure | undefined = lost && { kind: 'demote', member: lost };
   const promotion = mayAddVoter(members) ? promoteOneOf(others) : undefined;
   return promotion ?? demotion ?? { kind: 'refuse', reason: 'its vote is needed for a quorum' };
@@ -96,6 +98,6 @@ function promoteOneOf(
   otherwise?: Departure,
 ): RemovalStep | undefined {
   const voters = onlineHolders(others, 'voter');
-  const candidates = votersToBe(others, voters);
+  const candidates = voterCandidates(others, voters);
   return candidates.length === 0 ? undefined : { kind: 'promote', candidates, otherwise };
 }

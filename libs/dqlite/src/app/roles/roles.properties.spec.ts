@@ -59,7 +59,7 @@ describe('role decisions, through random histories', () => {
     fc.assert(
       fc.property(targets, fc.array(event, { maxLength: 40 }), (wanted, events) => {
         const model = after(wanted, events);
-        model.everybodyReturns();
+        model.restartAll();
         model.adjust();
 
         const size = model.members.length;

@@ -1,7 +1,7 @@
 /** Tables of cluster states and the expected decision for each. */
 import { describe, expect, it } from 'vitest';
 import {
-  canSpareVote,
+  isVoteRedundant,
   decideAdjust,
   decideAssume,
   decideRemoval,
@@ -117,8 +117,8 @@ describe('handover, by node 1', () => {
   });
 
   it('offers leadership to online voters, lowest weight first', () => {
-    const heirs = decideTransfer(members('v1 v2*4 v3- v4*1 s5 p6'), 1n);
-    expect(heirs.map(({ id }) => id)).toEqual([4n, 2n]);
+    const successors = decideTransfer(members('v1 v2*4 v3- v4*1 s5 p6'), 1n);
+    expect(successors.map(({ id }) => id)).toEqual([4n, 2n]);
   });
 
   it('does not offer leadership to members that are also about to stop', () => {
@@ -156,14 +156,32 @@ describe('removal of node 2', () => {
     ['p1 v2', 2, 'promote', [1], 'the leader of two needs a successor'],
     ['p1- v2', 2, 'refuse', [], 'the successor is offline'],
     ['v1 v2 p3 p4', 1, 'promote', [3, 4], 'its vote has to be replaced'],
-    ['v1 v2 v3- p4', 1, 'demote', [3], 'an offline voter is demoted first: two are not a quorum of four'],
+    [
+      'v1 v2 v3- p4',
+      1,
+      'demote',
+      [3],
+      'an offline voter is demoted first: two are not a quorum of four',
+    ],
     ['v1 v2 v3-', 1, 'demote', [3], 'an offline voter blocks it and is demoted first'],
     ['v1 v2 v3 p4*!', 1, 'demote', [2], 'its successor would stop, too'],
     ['v1 v2 v3 s4*! p5', 1, 'promote', [5], 'a successor that stays'],
     ['v1*! v2 s3', 2, 'promote', [3], 'the leader needs a successor that stays'],
-    ['v1*! v2 s3 v4-', 2, 'demote', [4], 'an offline voter is demoted before the successor is promoted'],
+    [
+      'v1*! v2 s3 v4-',
+      2,
+      'demote',
+      [4],
+      'an offline voter is demoted before the successor is promoted',
+    ],
     ['v1*! v2 s3 p4-', 2, 'promote', [3], 'the offline member is no longer a voter'],
-    ['v1*! v2 s3*! v4-', 2, 'refuse', [], 'an offline voter keeps its role if there is no successor'],
+    [
+      'v1*! v2 s3*! v4-',
+      2,
+      'refuse',
+      [],
+      'an offline voter keeps its role if there is no successor',
+    ],
     ['p1*! v2', 2, 'refuse', [], 'the successor is about to stop'],
   ])('%s under leader %s -> %s %j (%s)', (text, leader, kind, ids) => {
     const step = decideRemoval(members(text), 2n, BigInt(leader));
@@ -187,6 +205,6 @@ describe('guards', () => {
     const all = members(text);
     const first = all[0];
     if (first === undefined) throw new Error('empty table row');
-    expect([mayStopVoting(all, first), canSpareVote(all, first)]).toEqual([may, spare]);
+    expect([mayStopVoting(all, first), isVoteRedundant(all, first)]).toEqual([may, spare]);
   });
 });

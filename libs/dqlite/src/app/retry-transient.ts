@@ -9,12 +9,12 @@ const PAUSE_MS = 250;
  * progress are transient. `work` must reread the cluster's state each time, because an attempt whose response was lost
  * may have succeeded.
  */
-export async function persist<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+export async function retryTransient<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await work();
     } catch (error) {
-      if (signal.aborted || !isPassing(error)) throw error;
+      if (signal.aborted || !isTransient(error)) throw error;
       await pause(PAUSE_MS, undefined, { signal }).catch(() => {
         throw error;
       });
@@ -22,7 +22,7 @@ export async function persist<T>(signal: AbortSignal, work: () => Promise<T>): P
   }
 }
 
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isDqliteError(
     error,
     'NOT_LEADER',

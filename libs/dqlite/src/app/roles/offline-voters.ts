@@ -8,7 +8,7 @@ import { mayStopVoting } from './guards.js';
  *
  * @param leaderId - never demoted, because a leader may be slow to respond to a probe and still be leading
  */
-export function demoteLostVoter(
+export function demoteOfflineVoter(
   members: readonly MemberState[],
   leaderId: bigint,
 ): RoleStep | undefined {

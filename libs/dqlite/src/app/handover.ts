@@ -3,16 +3,16 @@ import { isDqliteError } from '../errors/index.js';
 import { sleep as pause } from '../timers.js';
 import { declareWeight } from './local-node.js';
 import type { LeaderSession } from './leader-session.js';
-import { askLeader, takeStep, type MemberContext } from './member-context.js';
-import { persist } from './persist.js';
+import { callLeader, takeStep, type MemberContext } from './member-context.js';
+import { retryTransient } from './retry-transient.js';
 import { untilQuorumLost } from './quorum-watch.js';
 import { decideSuccession, LEAVING_WEIGHT, mayRetire, type MemberState } from './roles/index.js';
-import { giveUpLeadership } from './transfer.js';
+import { stepDown } from './transfer.js';
 
 /** Timeout for setting the local node's weight. */
-const WEIGHT_LIMIT_MS = 1_000;
+const WEIGHT_TIMEOUT_MS = 1_000;
 /** The interval between probes of the node that is being promoted. */
-const LOOK_PAUSE_MS = 250;
+const PROBE_INTERVAL_MS = 250;
 
 /**
  * Promotes a successor, transfers leadership, and demotes this node, as far as other members can take over. A node that
@@ -25,19 +25,19 @@ const LOOK_PAUSE_MS = 250;
  * @throws DqliteError `NO_LEADER` if no leader can be elected anymore
  */
 export async function handOver(context: MemberContext, signal: AbortSignal): Promise<void> {
-  await sayWeight(context, LEAVING_WEIGHT, signal);
+  await tryDeclareWeight(context, LEAVING_WEIGHT, signal);
   const watching = new AbortController();
-  const hopeless = new AbortController();
+  const quorumLost = new AbortController();
   const watched = untilQuorumLost(context, AbortSignal.any([signal, watching.signal])).then(
-    (reason) => hopeless.abort(reason),
+    (reason) => quorumLost.abort(reason),
     // The handover finished first.
     () => undefined,
   );
   try {
-    await passOn(context, AbortSignal.any([signal, hopeless.signal]));
+    await transferRoles(context, AbortSignal.any([signal, quorumLost.signal]));
   } catch (error) {
-    await sayWeight(context, context.options.weight);
-    hopeless.signal.throwIfAborted();
+    await tryDeclareWeight(context, context.options.weight);
+    quorumLost.signal.throwIfAborted();
     throw error;
   } finally {
     watching.abort();
@@ -45,14 +45,16 @@ export async function handOver(context: MemberContext, signal: AbortSignal): Pro
   }
 }
 
-async function passOn(context: MemberContext, signal: AbortSignal): Promise<void> {
-  const isReplaced = await persist(signal, () =>
-    askLeader(context, signal, (session) => promoteSuccessor(context, session, signal)),
+async function transferRoles(context: MemberContext, signal: AbortSignal): Promise<void> {
+  const isReplaced = await retryTransient(signal, () =>
+    callLeader(context, signal, (session) => promoteSuccessor(context, session, signal)),
   );
   // If no other member can take over, this node remains the leader until it stops.
-  await giveUpLeadership(context, signal);
+  await stepDown(context, signal);
   if (!isReplaced) return;
-  await persist(signal, () => askLeader(context, signal, (session) => retire(context, session)));
+  await retryTransient(signal, () =>
+    callLeader(context, signal, (session) => retire(context, session)),
+  );
 }
 
 async function promoteSuccessor(
@@ -69,10 +71,10 @@ async function promoteSuccessor(
       const watch = AbortSignal.any([signal, promotion.signal]);
       const isDone = await Promise.race([
         takeStep(context, session, step).then(() => true),
-        untilOneStops(context, step.candidates, watch).then(() => false),
+        untilCandidateStops(context, step.candidates, watch).then(() => false),
       ]);
       if (!isDone) return false;
-      await noteMembers(context, session);
+      await refreshMembers(context, session);
       if (step.role !== 'spare') return true;
     }
   } catch (error) {
@@ -88,19 +90,19 @@ async function promoteSuccessor(
  * Resolves when a candidate goes offline. The leader would otherwise wait 30 s for the promotion of a node that has
  * stopped.
  */
-async function untilOneStops(
+async function untilCandidateStops(
   { prober }: MemberContext,
   candidates: readonly MemberState[],
   signal: AbortSignal,
 ): Promise<void> {
   for (let areOnline = true; areOnline;) {
-    await pause(LOOK_PAUSE_MS, undefined, { signal });
+    await pause(PROBE_INTERVAL_MS, undefined, { signal });
     areOnline = (await prober.probe(candidates, signal)).every(({ online }) => online);
   }
 }
 
 /** Refreshes the cached voters, which the quorum check uses while this node looks for the next leader. Best effort. */
-async function noteMembers({ store }: MemberContext, session: LeaderSession): Promise<void> {
+async function refreshMembers({ store }: MemberContext, session: LeaderSession): Promise<void> {
   try {
     const view = await session.view();
     if (view !== undefined) await store.update(view.members);
@@ -112,12 +114,12 @@ async function noteMembers({ store }: MemberContext, session: LeaderSession): Pr
 /**
  * Best effort, because the weight is only a hint for other members, and an unresponsive node has nothing to hand over.
  */
-async function sayWeight(
+async function tryDeclareWeight(
   { address, options: { host } }: MemberContext,
   weight: bigint,
   signal?: AbortSignal,
 ): Promise<void> {
-  const wait = { signal, deadlineMs: WEIGHT_LIMIT_MS };
+  const wait = { signal, deadlineMs: WEIGHT_TIMEOUT_MS };
   await declareWeight(host, address, weight, wait).catch(() => undefined);
 }
 

@@ -1,8 +1,8 @@
 /** Decides which members take over from a node that is about to stop. */
-import { orderForPromotion, stepOf, votersToBe } from './candidates.js';
+import { orderForPromotion, stepOf, voterCandidates } from './candidates.js';
 import { promotable, type MemberState, type RoleStep } from './cluster-state.js';
 import { mayAddVoter, mayStopVoting } from './guards.js';
-import { demoteLostVoter } from './lost-voters.js';
+import { demoteOfflineVoter } from './offline-voters.js';
 
 /**
  * The promotion that gives the role of `selfId` to another node, or `undefined` if it is a spare or has no replacement.
@@ -20,10 +20,10 @@ export function decideSuccession(
   const staying = promotable(others, self.role);
   const candidates =
     self.role === 'voter'
-      ? votersToBe(others, staying)
+      ? voterCandidates(others, staying)
       : orderForPromotion(promotable(others, 'spare'), staying);
   if (self.role === 'voter' && candidates.length > 0 && !mayAddVoter(members)) {
-    return demoteLostVoter(members, leaderId);
+    return demoteOfflineVoter(members, leaderId);
   }
   return stepOf(self.role, candidates, `takes over from a ${self.role} that stops`);
 }
@@ -36,8 +36,8 @@ export function decideTransfer(
   members: readonly MemberState[],
   selfId: bigint,
 ): readonly MemberState[] {
-  const heirs = promotable(members, 'voter').filter(({ id }) => id !== selfId);
-  return orderForPromotion(heirs, []);
+  const candidates = promotable(members, 'voter').filter(({ id }) => id !== selfId);
+  return orderForPromotion(candidates, []);
 }
 
 /**
