@@ -3,15 +3,15 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
 const FUZZ_SPECS = 'libs/*/{src,test}/**/*.fuzz.spec.ts';
-/** Tests that take seconds each, since they start real processes or clusters and kill or cut them off. */
+/** Tests that start real processes or clusters, and take seconds each. */
 const INTEGRATION_SPECS = '{libs/*/src,libs/*/test,scripts,test/faults}/**/*.integration.spec.ts';
-/** One way through every capability on real daemons: what `npm test` runs beside the unit tests. */
+/** A tour of every feature on real daemons. `npm test` runs it along with the unit tests. */
 const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
-/** Tests that need the machine for themselves: they run after all others, one by one. */
+/** Tests that need the whole machine. They run one at a time, after all others. */
 const LONE_SPECS = 'test/**/*.alone.e2e-spec.ts';
-/** How long something is waited for that comes at once where nothing else runs; it only delays a failure. */
+/** A generous timeout for conditions that hold immediately on an idle machine. It only delays failures. */
 const PATIENCE_MS = 60_000;
-/** Clusters wait for elections and heartbeats some of the time, which is enough for one more. */
+/** Cluster tests often wait for elections and heartbeats, which leaves CPU time for one more worker. */
 const OF_CLUSTERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } };
 const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
 /** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
@@ -25,13 +25,13 @@ function dqliteSource(file: string): string {
 }
 
 export default defineConfig({
-  // Specs belong to no tsconfig of a library, from which Vite would learn that decorators are Nest's.
+  // Specs are in no library's tsconfig, so Vite needs the decorator settings here.
   oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
   test: {
     pool: 'forks',
-    // The default is one less than there are processors, of which small machines have two.
+    // The default is one less than the number of CPUs, which leaves a single worker on two cores.
     maxWorkers: '100%',
-    // Our compiled packages are loaded as users load them, once for each process.
+    // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
     expect: { poll: { timeout: PATIENCE_MS } },
     projects: [
@@ -48,7 +48,7 @@ export default defineConfig({
           ],
           exclude: [FUZZ_SPECS, INTEGRATION_SPECS],
           setupFiles: ['libs/dqlite/test/fuzz/seed.fixture.ts'],
-          // Files share their process and what it has loaded: a spec leaves both as it found them.
+          // Test files share a process and its modules, so each must restore any global state.
           isolate: false,
           testTimeout: 3 * PATIENCE_MS,
           hookTimeout: 3 * PATIENCE_MS,
@@ -61,7 +61,7 @@ export default defineConfig({
           include: [FUZZ_SPECS],
           isolate: false,
           setupFiles: ['libs/dqlite/test/fuzz/setup.fixture.ts'],
-          // As many times as many cases take as many times as long.
+          // The timeout grows with the number of cases.
           testTimeout: 3 * PATIENCE_MS * FUZZ_RUNS,
           hookTimeout: 3 * PATIENCE_MS,
         },

@@ -1,6 +1,6 @@
 /**
- * Writes what is made from the sources: pages of `docs/reference`, and a report of each package's exports: `npm run docs`.
- * With `--check` it only says which of them are not up to date.
+ * Generates the pages of `docs/reference` and a report of each package's exports from the sources: `npm run docs`. With
+ * `--check`, it only lists the files that are out of date.
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -13,7 +13,7 @@ import { troubleshootingPage } from './reference/troubleshooting.mjs';
 
 export const root = dirname(import.meta.dirname);
 
-/** The pages by path, as they are to be. */
+/** The expected content of each generated file, by path. */
 export async function referencePages() {
   const pages = {
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
@@ -30,7 +30,7 @@ export async function referencePages() {
   return { ...Object.fromEntries(await Promise.all(formatted)), ...(await apiReports(root)) };
 }
 
-/** The paths of those that differ from what is in the repository. */
+/** The paths of the generated files that differ from those in the repository. */
 export async function outdatedPages() {
   const pages = Object.entries(await referencePages());
   const texts = await Promise.all(

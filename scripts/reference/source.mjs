@@ -1,4 +1,4 @@
-/** Reads declarations and their comments out of a TypeScript file. */
+/** Reads declarations and their comments from a TypeScript file. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import ts from 'typescript';
@@ -9,7 +9,7 @@ export async function parse(root, path) {
   return ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
 }
 
-/** The docstring of a node as one paragraph; the empty text when it has none. */
+/** The docstring of a node as one paragraph, or an empty string. */
 export function docOf(node) {
   const [last] = ts
     .getJSDocCommentsAndTags(node)
@@ -36,7 +36,7 @@ export function interfacesOf(file) {
   );
 }
 
-/** The initialiser of a constant, without `as const` and `satisfies`. */
+/** The initializer of a constant, without `as const` and `satisfies`. */
 export function constantOf(file, name) {
   for (const statement of file.statements.filter(ts.isVariableStatement)) {
     const found = statement.declarationList.declarations.find((d) => d.name.getText(file) === name);

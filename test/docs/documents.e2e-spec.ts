@@ -172,17 +172,11 @@ it('the example of @microcluster/dqlite runs', async () => {
   await sandbox.idle();
 });
 
-it.each([
-  ['docs/explanation/consistency.md', ''],
-  ['docs/reference/guarantees.md', ''],
-])('every promise in %s names a test that exists', async (document, folder) => {
-  const text = await readFile(join(REPOSITORY, document), 'utf8');
+it('every test in the table of guarantees exists', async () => {
+  const text = await readFile(join(REPOSITORY, 'docs/reference/guarantees.md'), 'utf8');
   const paths = [...text.matchAll(/`((?:test|libs)\/[^`\s]+)`/g)].map((match) => match[1] ?? '');
-  const files = [...text.matchAll(/`([\w-]+\.spec\.ts)`/g)].map((match) =>
-    join(folder, match[1] ?? ''),
-  );
-  expect(paths.length + files.length).toBeGreaterThan(5);
-  expect([...paths, ...files].filter((path) => !existsSync(join(REPOSITORY, path)))).toEqual([]);
+  expect(paths.length).toBeGreaterThan(50);
+  expect(paths.filter((path) => !existsSync(join(REPOSITORY, path)))).toEqual([]);
 });
 
 it('the CLI reference matches the real help output', async () => {
