@@ -164,7 +164,7 @@ export class DqliteClient {
 
   /**
    * Runs one statement that returns no rows, in its own transaction. Writes are serialized. If `sql` contains several
-   * statements, each runs separately on one connection, and the result is that of the last statement.
+   * statements, each runs separately on one connection, and the last result is returned.
    */
   async exec(
     sql: string,

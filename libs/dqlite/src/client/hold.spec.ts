@@ -24,11 +24,11 @@ it('blocks the calls of one client, and the writes of all clients, until it is r
     other.exec('INSERT INTO t VALUES (2)').then(note('a write of another member')),
   ];
   await other.query('SELECT n FROM t').then(note('a query of another member'));
-  order.push('go on');
+  order.push('resume');
   await resume();
   await Promise.all(waiting);
 
-  expect(order.slice(0, 2)).toEqual(['a query of another member', 'go on']);
+  expect(order.slice(0, 2)).toEqual(['a query of another member', 'resume']);
   expect((await other.query('SELECT n FROM t ORDER BY n')).rows).toEqual([[1], [2]]);
 });
 

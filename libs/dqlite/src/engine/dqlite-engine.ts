@@ -166,9 +166,10 @@ async function runOn(
       stored.invalidate();
     }
   }
-  const result = await send(runner, statement, options, context);
   const mayBeConverted = wantsStored && kind === 'read' && context?.storedColumns === undefined;
-  if (!mayBeConverted || !hasConvertedValues(result)) return result;
+  if (!mayBeConverted) return send(runner, statement, options, context);
+  const result = await send(runner, statement, options);
+  if (!hasConvertedValues(result)) return result;
   // The cached lookup was stale: another client has changed the schema.
   stored.invalidate();
   const storedColumns = await lookUpColumns(runner, stored, statement, options);
@@ -197,7 +198,10 @@ async function send(
 ): Promise<SqlResult> {
   const { useQuery, returning } = statement.parsed;
   const { sql, parameters, columnNames } = rewrite(statement, 'dqlite', context);
-  if (!useQuery) return { columns: [], rows: [], ...(await runner.exec(sql, parameters, options)) };
+  if (!useQuery) {
+    const { lastInsertId, rowsAffected } = await runner.exec(sql, parameters, options);
+    return { columns: [], rows: [], lastInsertId, rowsAffected };
+  }
   const { columns, rows } = await runner.query(sql, parameters, options);
   const rowsAffected = returning ? rows.length : 0;
   return { columns: columnNames ?? columns, rows, rowsAffected, lastInsertId: 0 };

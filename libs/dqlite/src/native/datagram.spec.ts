@@ -39,7 +39,7 @@ describe('a datagram', () => {
   });
 
   it('throws if there is no receiver or the path is too long', () => {
-    expect(() => sendUnixDatagram(join(directory, 'nobody'), 'x')).toThrow('does not accept');
+    expect(() => sendUnixDatagram(join(directory, 'missing'), 'x')).toThrow('does not accept');
     expect(() => sendUnixDatagram(`/${'x'.repeat(108)}`, 'x')).toThrow('too long');
   });
 });

@@ -181,7 +181,7 @@ describe('DqliteNode', () => {
       await client.add(2n, peer);
       // Never completes, because the peer does not respond.
       void client.assign(2n, 0).catch(() => undefined);
-      await eventually('dialling the peer', () => dialed.length > 0);
+      await eventually('dialing the peer', () => dialed.length > 0);
       client.close();
       return node;
     }

@@ -187,7 +187,7 @@ describe('the client', () => {
     expect((await clients[1]?.query('SELECT count(*) FROM t'))?.rows).toEqual([[80]]);
   });
 
-  it('refuses to demote or remove the only voter', async () => {
+  it('rejects demoting or removing the only voter', async () => {
     cluster = await startCluster(3);
     const leader = await new LeaderConnector({ dial: dialTcp, servers: cluster.servers }).connect();
     const members = await leader.cluster();

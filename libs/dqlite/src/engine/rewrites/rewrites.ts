@@ -9,8 +9,8 @@
  *
  * - Before it, `escapeQueryWithParameters()` in the TypeORM driver adjusts the output of query builders. It replaces
  *   `CURRENT_TIMESTAMP`, quotes columns and adds `onUpdate` assignments (`typeorm/compat/built-writes.ts`), and turns
- *   named parameters into `?` (`typeorm/compat/display-sql.ts`). This needs entity metadata, must not touch raw queries, and
- *   works on a template that is not valid SQL yet (`:...ids`).
+ *   named parameters into `?` (`typeorm/compat/display-sql.ts`). This needs entity metadata, must not touch raw
+ *   queries, and works on a template that is not valid SQL yet (`:...ids`).
  * - After it, the embedded engine runs a statement again in a different form if the result contains an integer that
  *   sqlite3 may have rounded (`../sqlite/exact-integers.ts`). This needs the result.
  *
@@ -75,6 +75,16 @@ const REWRITES: readonly Rewrite[] = [
   { stages: ['sqlite'], apply: adaptToSqlite3 },
 ];
 
+const ofStage = (stage: Stage): readonly Rewrite[] =>
+  REWRITES.filter(({ stages }) => stages.includes(stage));
+
+const BY_STAGE: Readonly<Record<Stage, readonly Rewrite[]>> = {
+  typeorm: ofStage('typeorm'),
+  dqlite: ofStage('dqlite'),
+  'dqlite-sequence': ofStage('dqlite-sequence'),
+  sqlite: ofStage('sqlite'),
+};
+
 /** Applies the rewrites of `stage`, in order. */
 export function rewrite(
   statement: BoundStatement,
@@ -82,8 +92,6 @@ export function rewrite(
   context: RewriteContext = {},
 ): BoundStatement {
   let current = statement;
-  for (const { stages, apply } of REWRITES) {
-    if (stages.includes(stage)) current = apply(current, context);
-  }
+  for (const { apply } of BY_STAGE[stage]) current = apply(current, context);
   return current;
 }

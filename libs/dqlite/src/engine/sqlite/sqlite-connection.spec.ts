@@ -145,9 +145,9 @@ describe('concurrent statements on one SqliteConnection', () => {
     const outcome = outcomesOf([running]);
     const late = connection.run('INSERT INTO u VALUES (1)', [], { deadlineMs: 5 });
     await expect(late).rejects.toMatchObject({ code: 'TIMEOUT' });
-    const cancelled = new AbortController();
-    const waiting = connection.run('INSERT INTO u VALUES (2)', [], { signal: cancelled.signal });
-    cancelled.abort();
+    const canceled = new AbortController();
+    const waiting = connection.run('INSERT INTO u VALUES (2)', [], { signal: canceled.signal });
+    canceled.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
     controller.abort();
     expect(await outcome).toEqual(['ABORTED']);
