@@ -129,6 +129,15 @@ describe('SqliteEngine', () => {
     });
   });
 
+  it('returns the id of an insert that starts with a comment', async () => {
+    const engine = new SqliteEngine({ file: join(directory, 'a.sqlite') });
+    await engine.open();
+    await engine.run('CREATE TABLE t (id INTEGER PRIMARY KEY)');
+    const { lastInsertId } = await engine.run('/* tag */ INSERT INTO t VALUES (?)', [7]);
+    await engine.close();
+    expect(lastInsertId).toBe(7);
+  });
+
   it('restores the settings that a caller leaves on a connection', async () => {
     const engine = new SqliteEngine({ file: join(directory, 'a.sqlite'), poolSize: 1 });
     await engine.open();

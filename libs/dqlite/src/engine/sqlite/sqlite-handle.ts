@@ -19,6 +19,8 @@ import { fromSqlite3Error, isInterrupted } from './sqlite-errors.js';
 const BUSY_TIMEOUT_MS = 5_000;
 /** An interrupt affects only a statement that has started, so it is repeated until the statement ends. */
 const INTERRUPT_EVERY_MS = 2;
+/** Match it against the parsed SQL, which has no leading comment. */
+const INSERTS = /^(?:insert|replace|with)\b/i;
 
 type Finish<T> = (error: Sqlite3Error | null, value?: T) => void;
 
@@ -62,7 +64,8 @@ export class SqliteHandle {
   async run(given: BoundStatement, options: SqlCallOptions = {}): Promise<SqlResult> {
     const { kind, returning } = given.parsed;
     const statement = rewrite(given, 'sqlite');
-    if (kind === 'write' && !returning) return this.write(statement, options);
+    if (kind === 'write' && !returning)
+      return this.write(statement, INSERTS.test(given.parsed.sql), options);
     const rows = returning
       ? await this.returningRows(statement, options)
       : await this.exactRows(statement, kind === 'read', options);
@@ -111,7 +114,11 @@ export class SqliteHandle {
     await new Promise<void>((resolve) => this.db.all('SELECT 1', [], () => resolve()));
   }
 
-  private async write(statement: BoundStatement, options: SqlCallOptions): Promise<SqlResult> {
+  private async write(
+    statement: BoundStatement,
+    isInsert: boolean,
+    options: SqlCallOptions,
+  ): Promise<SqlResult> {
     const { lastID, changes } = await this.call<{ lastID: number; changes: number }>(
       options,
       (finish) =>
@@ -119,8 +126,7 @@ export class SqliteHandle {
           finish(error, error ? undefined : { lastID: this.lastID, changes: this.changes });
         }),
     );
-    const inserted = /^\s*(?:insert|replace|with)\b/i.test(statement.sql);
-    const id = inserted ? lastID : 0;
+    const id = isInsert ? lastID : 0;
     const lastInsertId = Number.isSafeInteger(id) ? id : await this.exactLastInsertId();
     return { columns: [], rows: [], rowsAffected: changes, lastInsertId };
   }
