@@ -153,7 +153,7 @@ describe('a member', () => {
       const pair = await generateKeyPair();
       const certificate = await change('server.crt', () => pair.certificate);
       const key = await change('server.key', () => pair.privateKey);
-      expect(await failureOf(first)).toContain('put the server.crt and server.key of before back');
+      expect(await failureOf(first)).toContain('restore the previous server.crt and server.key');
       await change('server.crt', () => certificate);
       await change('server.key', () => key);
 
@@ -176,7 +176,7 @@ describe('a member', () => {
       second.nextEnvironment['MICROCLUSTER_READY_TIMEOUT'] = '5s';
       const failure = await failureOf(second);
       delete second.nextEnvironment['MICROCLUSTER_READY_TIMEOUT'];
-      expect(failure).toContain(`c1 shows another certificate than ${files[0]}`);
+      expect(failure).toContain(`c1 presents a certificate that differs from ${files[0]}`);
 
       for (const [at, file] of files.entries()) await writeFile(file, before[at] ?? '');
       await second.start();

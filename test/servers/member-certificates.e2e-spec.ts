@@ -53,10 +53,10 @@ it("the cluster key cannot become a member's key, or a member's key the cluster 
   const pairOf = ({ stateDir }: Daemon, name: string) =>
     ['crt', 'key'].map((suffix) => join(stateDir, `${name}.${suffix}`));
   const common = await first.tryControl('certificates', 'renew', ...pairOf(first, 'cluster'));
-  expect(common.err).toContain("its key is that of the cluster's certificate as well");
+  expect(common.err).toContain('it has the same key as the cluster certificate');
   const own = pairOf(second, 'server');
   const exposed = await first.tryControl('certificates', 'set', 'cluster', ...own);
-  expect(exposed.err).toContain('its key is that of the member "c2" as well');
+  expect(exposed.err).toContain('it has the same key as the member "c2"');
 });
 
 it('every member rotates its certificate without a failed request, and all persist across a restart', async () => {

@@ -66,7 +66,7 @@ async function startWithFailedUpdate(member: Daemon): Promise<void> {
     expect({ status: answer.status, error: answer.error }).toEqual({
       status: 503,
       error:
-        'Database is waiting for an upgrade: update 2 cannot be applied, and the log of this member says why',
+        "Database is waiting for an upgrade: update 2 cannot be applied; see this member's log for the reason",
     });
   });
 }

@@ -114,7 +114,7 @@ export class CertificateRotation {
     const rejection = firstRejection(replies);
     if (rejection !== undefined) {
       const { member, error } = rejection;
-      const reason = `The member "${member.name}" refused the certificate, and nothing was changed: ${errorMessage(error)}`;
+      const reason = `The member "${member.name}" rejected the certificate, and nothing was changed: ${errorMessage(error)}`;
       const status = isClientError(error) ? { status: error.status } : {};
       throw new MicroclusterError('FAILED', { reason }, { cause: error, ...status });
     }
@@ -142,7 +142,7 @@ export class CertificateRotation {
     for (const reply of replies) {
       if (!('error' in reply)) continue;
       late[reply.member.name] =
-        `not updated yet, will be when it is back: ${errorMessage(reply.error)}`;
+        `not updated yet; it gets the certificate when it is back online: ${errorMessage(reply.error)}`;
       logger.warn({
         event: 'certificate-not-delivered',
         certificate: name,

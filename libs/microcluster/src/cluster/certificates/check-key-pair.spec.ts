@@ -29,7 +29,7 @@ describe('checkKeyPair', () => {
     for (const [wire, fault] of [
       [{ cert: key, key: cert, ca: '' }, 'not an X.509 certificate in PEM, but EC PRIVATE KEY'],
       [{ cert: pkcs7, key, ca: '' }, 'not an X.509 certificate in PEM, but PKCS7'],
-      [{ cert, key, ca: key }, 'the CA is no certificate, but EC PRIVATE KEY'],
+      [{ cert, key, ca: key }, 'the CA is not a certificate, but EC PRIVATE KEY'],
       [
         { cert, key: key.replaceAll('PRIV', 'ENCRYPTED PRIV'), ca: '' },
         'the private key is encrypted',

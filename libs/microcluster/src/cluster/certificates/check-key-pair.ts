@@ -43,7 +43,8 @@ export function checkKeyPair(
   if (!isWithinValidity(pair.certificate, requirements.now)) {
     const { validFrom, validTo } = new X509Certificate(pair.certificate);
     badRequest(
-      `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the time here is ${requirements.now.toISOString()}`,
+      `Failed to load TLS certificate "${name}": it is valid from ${validFrom} to ${validTo}, and the local ` +
+        `time is ${requirements.now.toISOString()}`,
     );
   }
   return pair;
@@ -78,7 +79,7 @@ function isNoPem(text: string): boolean {
 /** The CA file is world-readable, and TLS would silently ignore a private key in it. */
 function caFault({ ca }: KeyPair): string | undefined {
   if (ca === undefined || certificateBlocks(ca).length > 0) return undefined;
-  return `the CA is no certificate, but ${labelsIn(ca).join(', ')}`;
+  return `the CA is not a certificate, but ${labelsIn(ca).join(', ')}`;
 }
 
 /** Finds problems that a TLS listener would reject, such as a key that is too short. */
@@ -92,7 +93,7 @@ function useFault({ certificate, privateKey, ca }: KeyPair): string | undefined 
     });
     return undefined;
   } catch {
-    return 'TLS cannot use the certificate, the key or the CA; check the kind and length of the key';
+    return 'TLS cannot use the certificate, the key or the CA; check the type and length of the key';
   }
 }
 
@@ -100,7 +101,7 @@ function nameFault({ certificate }: KeyPair, { names }: KeyPairRequirements): st
   if (names === 'dns') {
     return dnsNamesOf(certificate).length > 0
       ? undefined
-      : 'the certificate has no DNS name among its alternative names; add one, since members look for it';
+      : 'the certificate has no DNS name among its alternative names; add one, because members verify it';
   }
   return new X509Certificate(certificate).subjectAltName === undefined
     ? 'the certificate has no alternative name; add a DNS name or an IP address'

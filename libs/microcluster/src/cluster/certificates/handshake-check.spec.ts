@@ -20,7 +20,9 @@ describe('a new key pair', () => {
     async (curve) => {
       const pair = await opensslKeyPair(...onCurve(curve));
       for (const role of ['server', 'client'] as const) {
-        expect(await checkHandshake(pair, role)).toContain('TLS 1.3 cannot use a key of this kind');
+        expect(await checkHandshake(pair, role)).toContain(
+          'TLS 1.3 does not support this key type',
+        );
       }
     },
   );

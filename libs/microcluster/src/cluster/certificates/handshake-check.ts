@@ -17,8 +17,7 @@ export type Role = 'server' | 'client';
 
 /** The handshake takes milliseconds, but much longer on a busy machine. */
 const TIMEOUT_MS = 20_000;
-const KIND_OF_KEY =
-  'TLS 1.3 cannot use a key of this kind; take one on the curve P-256 or P-384, Ed25519, or RSA';
+const KIND_OF_KEY = 'TLS 1.3 does not support this key type; use P-256, P-384, Ed25519 or RSA';
 
 /**
  * Checks that members can use a matching certificate and key. OpenSSL loads keys that TLS 1.3 does not support, and
@@ -96,5 +95,5 @@ function explain(error: unknown): string {
     return 'its key usage does not allow a TLS server; have it issued for "serverAuth"';
   }
   if (/HANDSHAKE_FAILURE|SIGNATURE_ALGORITHM/.test(code)) return KIND_OF_KEY;
-  return `members would refuse it: ${errorMessage(error)}`;
+  return `members would reject it: ${errorMessage(error)}`;
 }

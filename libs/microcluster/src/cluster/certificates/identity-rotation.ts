@@ -115,7 +115,7 @@ export class IdentityRotation {
       ...memberKeysOf(trust.list().filter((member) => member.name !== name)),
     ]);
     if (fault !== undefined) {
-      const reason = `The certificate cannot be that of "${name}": ${fault}`;
+      const reason = `The certificate cannot be used for "${name}": ${fault}`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     return pair;
@@ -136,7 +136,7 @@ export class IdentityRotation {
     const rejection = firstRejection(replies);
     if (rejection === undefined) return;
     const { member, error } = rejection;
-    const reason = `The member "${member.name}" refused the new certificate, and nothing was changed: ${errorMessage(error)}`;
+    const reason = `The member "${member.name}" rejected the new certificate, and nothing was changed: ${errorMessage(error)}`;
     throw new MicroclusterError('FAILED', { reason }, { cause: error });
   }
 

@@ -158,7 +158,9 @@ export class LocalCertificates {
     const announced = identity.nextCertificate;
     if (announced !== undefined && !isSameCertificate(announced, pair.certificate)) {
       throw new MicroclusterError('CONFLICT', {
-        reason: `Another replacement of the cluster certificate is in progress on "${identity.name}"; try again when it is done`,
+        reason:
+          `Another rotation of the cluster certificate is in progress on "${identity.name}"; retry when it has ` +
+          'finished',
       });
     }
     identity.nextCertificate = pair.certificate;

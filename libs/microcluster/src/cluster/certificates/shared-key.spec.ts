@@ -22,12 +22,12 @@ it('recognizes the same key in a different certificate', async () => {
   const reissued = await opensslKeyPair('-key', key);
   const members = memberKeysOf([{ name: 'c1', certificate: member.certificate }]);
   expect(sharedKeyFault(reissued.certificate, members)).toContain(
-    'that of the member "c1" as well',
+    'the same key as the member "c1"',
   );
   const { certificate } = await generateKeyPair();
   expect(sharedKeyFault(certificate, members)).toBeUndefined();
   expect(sharedKeyFault(certificate, sharedKeysOf([certificate], []))).toContain(
-    "that of the cluster's certificate as well",
+    'the same key as the cluster certificate',
   );
 });
 
@@ -37,7 +37,7 @@ it('rejects a member key that will be shared with all members', async () => {
   const [server, cluster] = [await generateKeyPair(), await generateKeyPair()];
   await expect(requireUniqueKey(state, { server, cluster })).resolves.toBeUndefined();
   await expect(requireUniqueKey(state, { server, cluster: server })).rejects.toThrow(
-    "its key is that of the cluster's certificate as well; take another one",
+    'it has the same key as the cluster certificate; use a different key',
   );
   await writeKeyPair(directory, 'reports', server);
   await expect(requireUniqueKey(state, { server, cluster })).rejects.toThrow(

@@ -33,7 +33,7 @@ export function sharedKeysOf(
 ): KeyUse[] {
   return [
     ...clusterCertificates.map((certificate) => ({
-      what: "the cluster's certificate",
+      what: 'the cluster certificate',
       certificate,
     })),
     ...Array.from(servers, ([name, { certificate }]) => ({
@@ -53,7 +53,10 @@ export function sharedKeyFault(certificate: string, others: readonly KeyUse[]): 
   const key = publicKeyIdOf(certificate);
   const other = others.find((one) => publicKeyIdOf(one.certificate) === key);
   if (other === undefined) return undefined;
-  return `its key is that of ${other.what} as well; take another one, since whoever has the key of a member can pass for it`;
+  return (
+    `it has the same key as ${other.what}; use a different key, because anyone who holds a member's key can ` +
+    'impersonate that member'
+  );
 }
 
 /**
@@ -70,6 +73,8 @@ export async function requireUniqueKey(
   const others = [...sharedKeysOf([cluster.certificate], servers), ...memberKeysOf(members)];
   const fault = sharedKeyFault(server.certificate, others);
   if (fault === undefined) return;
-  const reason = `${fault} (files server.crt and server.key in ${state.path}; without them, the next start of the daemon makes a pair)`;
+  const reason =
+    `${fault} (files server.crt and server.key in ${state.path}; if you delete them, the daemon generates a new ` +
+    'pair at its next start)';
   throw new MicroclusterError('INVALID_KEY_PAIR', { name: 'server', reason });
 }

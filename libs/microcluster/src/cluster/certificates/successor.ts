@@ -15,7 +15,7 @@ export async function successorOf(certificate: string): Promise<KeyPair> {
   const present = new X509Certificate(certificate);
   if (present.issuer !== present.subject || !present.verify(present.publicKey)) {
     const reason =
-      'The certificate of the cluster was signed by an authority; have it sign a new one, with a new key, and give both';
+      'The cluster certificate was signed by a CA; have the CA sign a new certificate with a new key, and pass both';
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
   const [commonName, ...alternatives] = dnsNamesOf(certificate);

@@ -89,7 +89,7 @@ export function heartbeatError(reason: RejectionReason): MicroclusterError {
     case 'no-leader':
       return specificError(
         'NO_LEADER',
-        'Failed to respond to heartbeat: this member knows no leader right now',
+        'Failed to respond to heartbeat: this member currently knows no leader',
         { verbatim: true },
       );
     case 'not-leader':
@@ -97,11 +97,11 @@ export function heartbeatError(reason: RejectionReason): MicroclusterError {
         reason: 'Failed to respond to heartbeat: the sender is not the leader of the cluster',
       });
     case 'no-members':
-      return badList('it names no members');
+      return badList('it is empty');
     case 'self-missing':
-      return badList('it does not name this member');
+      return badList('it does not include this member');
     case 'sender-missing':
-      return badList('it does not name its sender');
+      return badList('it does not include its sender');
     case 'own-row-missing':
       return new MicroclusterError('RECORD_NOT_FOUND', { what: 'CoreClusterMember' });
   }

@@ -151,7 +151,7 @@ export function roundError(reason: 'not-leader' | 'self-missing' | 'not-local'):
       });
     case 'not-local':
       return new MicroclusterError('FORBIDDEN', {
-        reason: 'A heartbeat round is begun through the control socket of the leader only',
+        reason: "A heartbeat round can be started only through the leader's control socket",
       });
   }
 }

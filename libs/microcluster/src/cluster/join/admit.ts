@@ -81,7 +81,9 @@ export function checkJoinRequest(trust: AdmitDeps['trust'], joiner: ClusterMembe
   // Every peer would reject its database connections, and the join would hang until it timed out.
   if (!isWithinValidity(joiner.certificate)) {
     const { validFrom, validTo } = new X509Certificate(joiner.certificate);
-    const message = `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, and here it is ${currentDate().toISOString()}`;
+    const message =
+      `The certificate of "${joiner.name}" is valid from ${validFrom} to ${validTo}, but the cluster's time is ` +
+      `${currentDate().toISOString()}`;
     throw specificError('CLOCKS_DIFFER', message);
   }
   const holder = trust.byAddress(joiner.address);
@@ -246,7 +248,9 @@ function requireNoUpgrade(joiner: ClusterMember, rows: readonly MemberRow[]): vo
     return check.kind === 'wait' ? check.blockedBy : check.newer;
   });
   if (others.length > 0) {
-    const message = `The cluster is being upgraded, and ${[...new Set(others)].join(', ')} has another release than the joining member`;
+    const message =
+      "The cluster is being upgraded, and the joining member's release differs from the release on " +
+      `${[...new Set(others)].join(', ')}`;
     throw specificError('UPGRADE_IN_PROGRESS', message);
   }
 }

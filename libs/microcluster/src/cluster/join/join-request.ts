@@ -54,7 +54,7 @@ export class JoinRequest {
 
   /** The cluster's response. Available once {@link send} has resolved. */
   get admission(): TokenResponse {
-    if (this.response === undefined) throw new Error('nobody has admitted this member yet');
+    if (this.response === undefined) throw new Error('the join request has not been admitted yet');
     return this.response;
   }
 
@@ -220,7 +220,7 @@ function mayHaveTakenEffect(error: unknown): boolean {
 }
 
 function unsuccessful(failures: number, last: Error | undefined, about: string): MicroclusterError {
-  const error = last?.message ?? 'the token names no address';
+  const error = last?.message ?? 'the token contains no address';
   const message = `${failures} join attempts were unsuccessful. Last error: ${error}`;
   const details = { ...(isClientError(last, 'REPLIED') && { status: last.status }), cause: last };
   if (identifyReason(last) === 'TOKEN_NOT_FOUND') {

@@ -35,7 +35,8 @@ export class Membership {
     if (startHooks.haveUsedDatabase) {
       throw new MicroclusterError('FAILED', {
         reason:
-          'Unable to initialize cluster: The application has started with the database that this member had before it was removed; restart the daemon first',
+          "Unable to initialize cluster: The application has already used this member's previous database; " +
+          'restart the daemon first',
       });
     }
     if (control.bootstrap && control.join_token !== '') {

@@ -146,7 +146,7 @@ export class DaemonConfiguration {
     );
     if (failures.length > 0) {
       throw new MicroclusterError('FAILED', {
-        reason: `The configuration was changed, but not every member could be told: ${failures.join('; ')}`,
+        reason: `The configuration was changed, but some members could not be notified: ${failures.join('; ')}`,
       });
     }
   }

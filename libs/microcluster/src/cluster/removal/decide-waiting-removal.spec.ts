@@ -26,7 +26,7 @@ describe('a removal while the database waits for an upgrade', () => {
   });
 
   it.each([
-    ['a member that does not block the upgrade', { blockedBy: ['c2'] }, /does not hold it up/],
+    ['a member that does not block the upgrade', { blockedBy: ['c2'] }, /does not block it/],
     [
       'a member that is running and could be upgraded',
       { isReachable: true },

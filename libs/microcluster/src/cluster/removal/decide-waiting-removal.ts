@@ -31,13 +31,13 @@ export function checkWaitingRemoval(input: WaitingRemovalInput): string | undefi
   if (isWithdrawing) return undefined;
   const waiting = `The database is waiting for an upgrade of ${blockedBy.join(', ')}`;
   if (hasRow && !blockedBy.includes(name)) {
-    return `${waiting}, and "${name}" does not hold it up; remove it when the database is online`;
+    return `${waiting}, and "${name}" does not block it; remove it when the database is online`;
   }
   if (isReachable) {
-    return `${waiting}, and "${name}" is running; upgrade it, or stop its daemon before it is removed by force`;
+    return `${waiting}, and "${name}" is running; upgrade it, or stop its daemon and remove it by force`;
   }
   if (!force) {
-    return `${waiting}; a member that is lost can only be removed by force until then`;
+    return `${waiting}; until then, a lost member can only be removed by force`;
   }
   return undefined;
 }

@@ -23,7 +23,7 @@ describe('the successor of a leader', () => {
       });
     for (const findLeader of [() => Promise.resolve(FORMER), stuck]) {
       await expect(leaderAfter(FORMER, findLeader, never, TIMEOUT_MS)).rejects.toThrow(
-        `${FORMER} leads no more, and no other leader shows; try again in a few seconds`,
+        `${FORMER} is no longer the leader, and no new leader has been found; try again in a few seconds`,
       );
     }
   });

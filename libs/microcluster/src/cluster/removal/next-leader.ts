@@ -42,7 +42,7 @@ export async function leaderAfter(
   } catch (error) {
     signal.throwIfAborted();
     if (!timeout.aborted) throw error;
-    const message = `${former} leads no more, and no other leader shows`;
+    const message = `${former} is no longer the leader, and no new leader has been found`;
     throw specificError('NO_LEADER', message, { cause: error });
   }
 }

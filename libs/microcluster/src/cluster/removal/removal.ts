@@ -195,7 +195,7 @@ export class Removal {
     const leader = await this.deps.runtime.opened.leader(signal);
     if (leader === undefined) {
       throw noLeader(
-        'If a majority is lost for good, nobody can be removed: see "microctl cluster edit --help"',
+        'If quorum is permanently lost, no member can be removed: see "microctl cluster edit --help"',
       );
     }
     return leader;

@@ -63,6 +63,8 @@ async function otherCertificate(
   if (names.length === 0) return [];
   const file = path.join(state.path, 'cluster.crt');
   return [
-    `${names.join(' and ')} ${names.length === 1 ? 'shows' : 'show'} another certificate than ${file}; if somebody has replaced that, put the cluster.crt and cluster.key of before back, or copy those of a member that is well, and start the daemon`,
+    `${names.join(' and ')} ${names.length === 1 ? 'presents' : 'present'} a certificate that differs from ` +
+      `${file}; if that file was replaced, restore the previous cluster.crt and cluster.key or copy them from a ` +
+      'healthy member, then start the daemon',
   ];
 }

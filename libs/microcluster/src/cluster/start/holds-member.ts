@@ -14,7 +14,8 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import { interruptedInitialization } from '../join/initialization-journal.js';
 
 const OTHERWISE =
-  ', or, if the other members are well, remove this one there, empty its state directory and join again';
+  ', or, if the other members are healthy, remove this member from the cluster, empty its state directory and ' +
+  'join again';
 
 /**
  * Inspects the database directory (protocol.md, "State directory").

@@ -45,12 +45,18 @@ export function requireSameIdentity(
   if (before !== undefined) {
     throw new MicroclusterError('STATE_FILE_UNREADABLE', {
       file: path.join(stateDir, 'daemon.yaml'),
-      reason: `it calls this member "${name}", and the cluster knows it as "${before.name}"; write that name there again, since a member keeps its name`,
+      reason:
+        `it names this member "${name}", but the cluster knows it as "${before.name}"; restore that name, ` +
+        'because a member cannot be renamed',
     });
   }
   if (known === undefined) return;
   throw new MicroclusterError('STATE_FILE_UNREADABLE', {
     file: path.join(stateDir, 'server.crt'),
-    reason: `it is not the certificate by which the cluster knows "${name}"; put the server.crt and server.key of before back, start the daemon, and replace them with microctl certificates renew. If they are lost, remove this member and let it join anew, or, if it is the only one, save its data with microctl backup while the daemon is stopped`,
+    reason:
+      `it is not the certificate that the cluster has for "${name}"; restore the previous server.crt and ` +
+      'server.key, start the daemon, and rotate them with microctl certificates renew. If they are lost, remove ' +
+      'this member and join it again. If it is the only member, save its data with microctl backup while the ' +
+      'daemon is stopped',
   });
 }

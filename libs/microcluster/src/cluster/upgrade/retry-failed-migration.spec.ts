@@ -49,7 +49,7 @@ async function start(release: typeof NEW, ...errors: readonly Error[]) {
 describe('a release whose migration fails', () => {
   it('fails its first start, and waits in the next until the migration succeeds', async () => {
     await expect(start(NEW, failure)).rejects.toBe(failure);
-    const why = 'update 2 cannot be applied, and the log of this member says why';
+    const why = "update 2 cannot be applied; see this member's log for the reason";
     expect(await start(NEW, failure, failure)).toEqual({
       knew: [true, true, true],
       waits: [why, why],

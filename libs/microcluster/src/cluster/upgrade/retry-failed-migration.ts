@@ -46,7 +46,7 @@ export async function retryFailedMigration(
         throw error;
       }
       logger.error({ event: 'schema-update-impossible', error: error.message, pauseMs });
-      waiting(`update ${error.version} cannot be applied, and the log of this member says why`);
+      waiting(`update ${error.version} cannot be applied; see this member's log for the reason`);
       await notices.wait(count, pauseMs, signal);
     }
   }

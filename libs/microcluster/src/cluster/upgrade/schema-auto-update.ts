@@ -82,7 +82,9 @@ export class SchemaAutoUpdate {
       child.once('exit', (code, killedBy) => {
         if (code === 0) resolve();
         else
-          reject(new Error(`${program} ended with ${code === null ? killedBy : `status ${code}`}`));
+          reject(
+            new Error(`${program} exited with ${code === null ? killedBy : `status ${code}`}`),
+          );
       });
     });
     logger.log({ event: 'schema-update-finished', program });
