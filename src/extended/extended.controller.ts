@@ -35,11 +35,11 @@ export class ExtendedController {
     @Body() body: unknown,
     @Req() request: { readonly raw: IncomingMessage },
   ): Promise<string> {
-    if (requestContext(request).isNotification) return this.answer(body);
-    return (await this.extended.askOthers()).join('\n');
+    if (requestContext(request).isNotification) return this.respond(body);
+    return (await this.extended.broadcast()).join('\n');
   }
 
-  private answer(body: unknown): string {
+  private respond(body: unknown): string {
     const received = messageSchema.safeParse(body);
     if (!received.success) throw new BadRequestException('Send a sender and a message');
     const { sender, message } = received.data;

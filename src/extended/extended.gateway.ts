@@ -13,11 +13,11 @@ export class ExtendedGateway {
 
   /** @returns an `answer` of each other member, and then `done`, or `failed` with the reason */
   @SubscribeMessage('ask')
-  ask(): Observable<WsResponse<string>> {
+  broadcast(): Observable<WsResponse<string>> {
     return new Observable((client) => {
-      const tell = async () => {
+      const stream = async () => {
         try {
-          await this.extended.askOthers((data) => client.next({ event: 'answer', data }));
+          await this.extended.broadcast((data) => client.next({ event: 'answer', data }));
           client.next({ event: 'done', data: '' });
         } catch (error) {
           const data = error instanceof Error ? error.message : String(error);
@@ -25,7 +25,7 @@ export class ExtendedGateway {
         }
         client.complete();
       };
-      void tell();
+      void stream();
     });
   }
 }

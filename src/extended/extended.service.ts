@@ -8,7 +8,7 @@ export const EXTENDED_PATH = '1.0/extended';
 
 const MESSAGE = 'Testing 1 2 3...';
 
-const answerSchema = z.string();
+const responseSchema = z.string();
 
 @Injectable()
 export class ExtendedService {
@@ -17,18 +17,20 @@ export class ExtendedService {
   /**
    * Sends a message to all others at once.
    *
-   * @param onAnswer is told of each answer as soon as it comes
+   * @param onResponse is told of each answer as soon as it comes
    * @returns all answers
    * @throws what went wrong with the first member that did not answer
    */
-  async askOthers(onAnswer: (answer: string) => void = () => undefined): Promise<string[]> {
+  async broadcast(onResponse: (response: string) => void = () => undefined): Promise<string[]> {
     const body = { sender: this.cluster.address, message: MESSAGE };
     const replies = await this.cluster.askOthers(async (client) => {
       // As a notification, or each of them would ask all others in turn.
       const options = { body, notification: true };
-      const answer = answerSchema.parse(await client.request('POST', `/${EXTENDED_PATH}`, options));
-      onAnswer(answer);
-      return answer;
+      const response = responseSchema.parse(
+        await client.request('POST', `/${EXTENDED_PATH}`, options),
+      );
+      onResponse(response);
+      return response;
     });
     return replies.map((reply) => {
       if ('error' in reply) throw reply.error;

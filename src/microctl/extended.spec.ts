@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { CommandCall } from '@microcluster/cli';
 import { extended } from './extended.js';
 
-const answers = 'cluster member at address "A" received message "M"\nand another';
+const responses = 'cluster member at address "A" received message "M"\nand another';
 
 async function run(args: readonly string[], options: CommandCall['options'] = {}) {
-  const asked: unknown[] = [];
+  const requests: unknown[] = [];
   let printed = '';
   const call: CommandCall = {
     args,
@@ -24,26 +24,26 @@ async function run(args: readonly string[], options: CommandCall['options'] = {}
       ask: async () => '',
       edit: async (text) => text,
     },
-    request: async (...question) => {
-      asked.push(question);
-      return answers;
+    request: async (...request) => {
+      requests.push(request);
+      return responses;
     },
   };
 
   await extended.run(call);
-  return { asked, printed };
+  return { requests, printed };
 }
 
 describe('extended', () => {
   it.each([[[]], [['simple']]])('prints the answers of the others, given %j', async (args) => {
-    const { asked, printed } = await run(args);
-    expect(asked).toEqual([['POST', '/1.0/extended', { query: {} }]]);
-    expect(printed).toBe(`${answers}\n`);
+    const { requests, printed } = await run(args);
+    expect(requests).toEqual([['POST', '/1.0/extended', { query: {} }]]);
+    expect(printed).toBe(`${responses}\n`);
   });
 
   it('names the member that is to ask', async () => {
-    const { asked } = await run(['simple'], { target: 'c2' });
-    expect(asked).toEqual([['POST', '/1.0/extended', { query: { target: 'c2' } }]]);
+    const { requests } = await run(['simple'], { target: 'c2' });
+    expect(requests).toEqual([['POST', '/1.0/extended', { query: { target: 'c2' } }]]);
   });
 
   it.each([

@@ -5,12 +5,12 @@ import {
   type ApplicationCommand,
   type CommandCall,
 } from '@microcluster/cli';
-import { askByWebSocket } from './ask-by-web-socket.js';
+import { broadcastOverWebSocket } from './broadcast-over-web-socket.js';
 
 const PATH = '/1.0/extended';
 
 /** How the member is asked. */
-const WAYS = ['simple', 'websocket'] as const;
+const TRANSPORTS = ['simple', 'websocket'] as const;
 
 export const extended: ApplicationCommand = {
   usage: 'extended [way] [address]',
@@ -21,26 +21,26 @@ export const extended: ApplicationCommand = {
   options: { '--target <name>': 'the member that asks; the request is passed on to it' },
   async run(call) {
     const [first, ...others] = call.args;
-    const given = WAYS.find((way) => way === first);
+    const given = TRANSPORTS.find((transport) => transport === first);
     const [address, excess] = given === undefined ? call.args : others;
     if (excess !== undefined)
       throw new Error(`There is no way "${first}": say simple or websocket`);
     const { target } = call.options;
     const query = typeof target === 'string' ? { target } : {};
     if (given === 'websocket') {
-      await askByWebSocket(call, PATH, query, address);
+      await broadcastOverWebSocket(call, PATH, query, address);
       return;
     }
-    const answer =
+    const response =
       address === undefined
         ? await call.request('POST', PATH, { query })
-        : await askAt(call, address, query);
+        : await requestAt(call, address, query);
     const { z } = await import('zod');
-    call.terminal.out(`${parseAnswer(z.string(), 'the extended request', answer)}\n`);
+    call.terminal.out(`${parseAnswer(z.string(), 'the extended request', response)}\n`);
   },
 };
 
-async function askAt(
+async function requestAt(
   { stateDir, timeoutMs, signal }: CommandCall,
   address: string,
   query: Readonly<Record<string, string>>,

@@ -152,15 +152,15 @@ function settingsOf(durations: Durations): Partial<DaemonFlags> {
   const heartbeat = durations.get('heartbeat');
   const latency = durations.get('network-latency');
   const drain = durations.get('drain-timeout');
-  const limits = (['request', 'ready', 'probe', 'handover', 'stall'] as const).flatMap((name) => {
-    const limit = durations.get(`${name}-timeout`);
-    return limit === undefined ? [] : [[name, limit] as const];
+  const timeouts = (['request', 'ready', 'probe', 'handover', 'stall'] as const).flatMap((name) => {
+    const timeout = durations.get(`${name}-timeout`);
+    return timeout === undefined ? [] : [[name, timeout] as const];
   });
   return {
     ...(heartbeat !== undefined && { heartbeatIntervalMs: heartbeat }),
     ...(latency !== undefined && { networkLatencyMs: latency }),
     ...(drain !== undefined && { drainConnectionsTimeout: drain }),
-    ...(limits.length > 0 && { timeouts: Object.fromEntries(limits) }),
+    ...(timeouts.length > 0 && { timeouts: Object.fromEntries(timeouts) }),
   };
 }
 

@@ -25,7 +25,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-const asked = () =>
+const sentRequests = () =>
   server.requests.map(({ method, url, body }) => `${method} ${url} ${body}`.trim());
 
 describe('the calls on a state directory', () => {
@@ -52,7 +52,7 @@ describe('the calls on a state directory', () => {
     await app.removeClusterMember('c2', { address: '10.0.0.2:1', force: true });
     expect(await app.sql('SELECT 1', { transaction: true })).toEqual({ Results: null });
     await app.shutdown();
-    expect(asked()).toEqual([
+    expect(sentRequests()).toEqual([
       'GET /core/1.0',
       'GET /core/1.0/ready',
       'POST /core/control {"bootstrap":true,"config":{"a":"b"},"join_token":"","address":"10.0.0.1:1","name":"c1"}',
@@ -70,13 +70,13 @@ describe('the calls on a state directory', () => {
   });
 
   it('wait for a daemon until it is ready', async () => {
-    let questions = 0;
+    let attempts = 0;
     server.respond = () => {
-      questions += 1;
-      return questions < 3 ? { status: 503, text: failure(503, 'Daemon is not ready yet') } : {};
+      attempts += 1;
+      return attempts < 3 ? { status: 503, text: failure(503, 'Daemon is not ready yet') } : {};
     };
     await app.ready({ timeoutMs: 60_000 });
-    expect(questions).toBe(3);
+    expect(attempts).toBe(3);
   });
 
   it('give up waiting at the limit and with the signal', async () => {

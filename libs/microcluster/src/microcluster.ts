@@ -50,7 +50,7 @@ export interface Diagnosis {
 }
 
 /** Bootstrap and join wait for disks and elections: this long by default, milliseconds. */
-const INITIALISE_TIMEOUT_MS = 300_000;
+const INITIALIZE_TIMEOUT_MS = 300_000;
 /** A removal runs hooks and changes roles: this long by default, milliseconds. */
 const REMOVE_TIMEOUT_MS = 300_000;
 /** Replacing a certificate asks every member: this long by default, milliseconds. */
@@ -103,7 +103,7 @@ export class Microcluster {
 
   /** Name, address, version and extensions of the daemon; `ready` tells whether its database is open. */
   status(options?: CallOptions): Promise<Server> {
-    return this.#ask((client) => client.serverInfo(options));
+    return this.#withClient((client) => client.serverInfo(options));
   }
 
   /**
@@ -118,7 +118,7 @@ export class Microcluster {
 
   /** Makes the daemon the first member, `name` at `address` (`ip:port`), of a new cluster. Default limit 5 minutes. */
   newCluster(name: string, address: string, options: InitialiseOptions = {}): Promise<void> {
-    return this.#initialise({ name, address, bootstrap: true, join_token: '' }, options);
+    return this.#initialize({ name, address, bootstrap: true, join_token: '' }, options);
   }
 
   /** Makes the daemon a member, `name` at `address` (`ip:port`), of the cluster of `token`. Default limit 5 minutes. */
@@ -128,7 +128,7 @@ export class Microcluster {
     token: string,
     options: InitialiseOptions = {},
   ): Promise<void> {
-    return this.#initialise({ name, address, bootstrap: false, join_token: token }, options);
+    return this.#initialize({ name, address, bootstrap: false, join_token: token }, options);
   }
 
   /**
@@ -145,22 +145,22 @@ export class Microcluster {
     const { expireAfterMs = TOKEN_LIFETIME_MS, anyName, ...call } = options;
     const expire_after = durationFromMilliseconds(expireAfterMs);
     const request = { name, expire_after, ...(anyName === true && { any_name: true }) };
-    return this.#ask((client) => client.issueToken(request, call));
+    return this.#withClient((client) => client.issueToken(request, call));
   }
 
   /** The tokens that can still be used. */
   listJoinTokens(options?: CallOptions): Promise<TokenRecord[]> {
-    return this.#ask((client) => client.listTokens(options));
+    return this.#withClient((client) => client.listTokens(options));
   }
 
   /** Makes the token of `name` useless. @throws MicroclusterClientError 404 when there is none */
   revokeJoinToken(name: string, options?: CallOptions): Promise<void> {
-    return this.#ask((client) => client.revokeToken(name, options));
+    return this.#withClient((client) => client.revokeToken(name, options));
   }
 
   /** All members with role and status. */
   getClusterMembers(options?: CallOptions): Promise<ClusterMember[]> {
-    return this.#ask((client) => client.clusterMembers(options));
+    return this.#withClient((client) => client.clusterMembers(options));
   }
 
   /**
@@ -174,7 +174,7 @@ export class Microcluster {
     name: string,
     options: CallOptions & { readonly address?: string; readonly force?: boolean } = {},
   ): Promise<readonly SkippedStep[]> {
-    return this.#ask((client) =>
+    return this.#withClient((client) =>
       client.removeMember(name, { timeoutMs: REMOVE_TIMEOUT_MS, ...options }),
     );
   }
@@ -188,7 +188,7 @@ export class Microcluster {
     query: string,
     options?: CallOptions & { readonly transaction?: boolean },
   ): Promise<SqlBatch> {
-    return this.#ask((client) => client.sqlBatch(query, options));
+    return this.#withClient((client) => client.sqlBatch(query, options));
   }
 
   /**
@@ -198,14 +198,16 @@ export class Microcluster {
    * @param pair the new one, PEM; without it the daemon makes one that is valid for ten years
    */
   replaceOwnCertificate(pair?: WireKeyPair, options?: CallOptions): Promise<void> {
-    return this.#ask((client) =>
+    return this.#withClient((client) =>
       client.replaceOwnCertificate(pair, { timeoutMs: CERTIFICATE_TIMEOUT_MS, ...options }),
     );
   }
 
   /** Stops the daemon; resolves when it has handed over and closed its database. Default limit 2 minutes. */
   shutdown(options?: CallOptions): Promise<void> {
-    return this.#ask((client) => client.shutdown({ timeoutMs: SHUTDOWN_TIMEOUT_MS, ...options }));
+    return this.#withClient((client) =>
+      client.shutdown({ timeoutMs: SHUTDOWN_TIMEOUT_MS, ...options }),
+    );
   }
 
   /**
@@ -295,7 +297,7 @@ export class Microcluster {
    */
   backUp(file: string, options: CallOptions = {}): Promise<BackupHeader> {
     const target = path.resolve(file);
-    return this.#ask(async (client) => {
+    return this.#withClient(async (client) => {
       const { backUpTo } = await import('./operations/backup/backup-client.js');
       return backUpTo(this.stateDir, client, target, { timeoutMs: 0, ...options });
     });
@@ -321,7 +323,7 @@ export class Microcluster {
    * @throws MicroclusterClientError with the daemon's reason; nothing has changed then
    */
   restore(file: string, options: CallOptions = {}): Promise<RestoredBackup> {
-    return this.#ask(async (client) => {
+    return this.#withClient(async (client) => {
       const { restoreFrom } = await import('./operations/backup/backup-client.js');
       return restoreFrom(client, file, options);
     });
@@ -333,7 +335,7 @@ export class Microcluster {
    * @throws MicroclusterClientError with the daemon's reason; 404 if the daemon does not support imports
    */
   importDatabase(file: string, options: ImportDatabaseOptions = {}): Promise<ImportedDatabase> {
-    return this.#ask(async (client) => {
+    return this.#withClient(async (client) => {
       const { sendDatabase } = await import('./operations/import/import-client.js');
       return sendDatabase(client, file, options);
     });
@@ -348,7 +350,7 @@ export class Microcluster {
     script: AsyncIterable<Uint8Array>,
     options: ImportSqlOptions = {},
   ): Promise<ImportedSql> {
-    return this.#ask(async (client) => {
+    return this.#withClient(async (client) => {
       const { sendSql } = await import('./operations/import/import-client.js');
       return sendSql(client, script, options);
     });
@@ -377,7 +379,7 @@ export class Microcluster {
     });
   }
 
-  #initialise(
+  #initialize(
     member: {
       readonly name: string;
       readonly address: string;
@@ -387,21 +389,21 @@ export class Microcluster {
     { config = {}, ...call }: InitialiseOptions,
   ): Promise<void> {
     const control = { ...member, config: { ...config } };
-    return this.#ask((client) =>
-      client.control(control, { timeoutMs: INITIALISE_TIMEOUT_MS, ...call }),
+    return this.#withClient((client) =>
+      client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS, ...call }),
     );
   }
 
   async #isReady(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    await this.#ask((client) =>
+    await this.#withClient((client) =>
       client.ready({ timeoutMs, ...(signal === undefined ? {} : { signal }) }),
     );
   }
 
-  async #ask<T>(question: (client: MicroclusterClient) => Promise<T>): Promise<T> {
+  async #withClient<T>(call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
     const client = this.localClient();
     try {
-      return await question(client);
+      return await call(client);
     } finally {
       await client.close();
     }

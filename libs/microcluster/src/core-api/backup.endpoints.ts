@@ -53,11 +53,11 @@ export class BackupEndpoints {
     }
     this.isRestoring = true;
     try {
-      const limit = AbortSignal.any([signal, this.daemon.drained]);
+      const combined = AbortSignal.any([signal, this.daemon.drained]);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
         await writeStreamAtomic(file, bodyStream ?? Readable.from([]), 0o600);
-        return this.restoreFile(file, limit);
+        return this.restoreFile(file, combined);
       });
     } finally {
       this.isRestoring = false;

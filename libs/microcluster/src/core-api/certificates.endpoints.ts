@@ -45,11 +45,11 @@ export class CertificatesEndpoints {
       query.get('generate') === '1'
         ? await this.local.successor(name)
         : parseValue(keyPairSchema, body, 'KeyPair');
-    const late = await this.rotation.replace(name, pair, {
+    const failures = await this.rotation.replace(name, pair, {
       fanOut: !context.isNotification,
       replaces: query.get('replaces') ?? undefined,
     });
-    return Object.keys(late).length === 0 ? undefined : { members: late };
+    return Object.keys(failures).length === 0 ? undefined : { members: failures };
   }
 
   /** Another member is about to replace a certificate: it is checked, and accepted beside the present one. */

@@ -20,9 +20,9 @@ import {
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 
 /** How long a removal may take, hooks and changes of roles included, milliseconds. */
-const REMOVAL_LIMIT = 5 * 60_000;
+const REMOVAL_TIMEOUT_MS = 5 * 60_000;
 /** When a joiner that found the queue full should ask again, seconds. */
-const RETRY_AFTER = 5;
+const RETRY_AFTER_SECONDS = 5;
 /** Strangers may send it, and all of it is parsed: a joiner's certificate and extensions have a few kilobytes. */
 const MAX_JOIN_BYTES = 256 * 1024;
 
@@ -44,7 +44,7 @@ export class ClusterEndpoints {
   async members(): Promise<unknown> {
     const { members, ageMs } = await this.list.read();
     const metadata = encodeValue(clusterMembersSchema, members);
-    return ageMs === undefined ? metadata : agedReply(metadata, ageMs);
+    return ageMs === undefined ? metadata : staleReply(metadata, ageMs);
   }
 
   @CoreRoute('POST', '/core/internal/cluster', {
@@ -71,7 +71,7 @@ export class ClusterEndpoints {
     try {
       return encodeValue(tokenResponseSchema, await this.membership.admit(joiner, signal));
     } catch (error) {
-      if (isMicroclusterError(error, 'BUSY_MEMBERSHIP')) return comeBack(error);
+      if (isMicroclusterError(error, 'BUSY_MEMBERSHIP')) return retryLaterReply(error);
       throw error;
     }
   }
@@ -98,7 +98,7 @@ export class ClusterEndpoints {
       address: address === '' ? undefined : Address.parse(address).toString(),
       force: query.get('force') === '1',
       isWithdrawal: context.peer?.name === name || query.get('withdrawn') === '1',
-      signal: AbortSignal.any([this.daemon.signal, timeLimit(REMOVAL_LIMIT)]),
+      signal: AbortSignal.any([this.daemon.signal, timeLimit(REMOVAL_TIMEOUT_MS)]),
       afterReply,
     });
     if (skipped.length === 0) return undefined;
@@ -110,13 +110,13 @@ export class ClusterEndpoints {
     allowedWhileWaiting: true,
     doc: { summary: 'Reset this member, which has been removed' },
   })
-  forget({ afterReply }: CoreRequest): void {
+  resetMember({ afterReply }: CoreRequest): void {
     afterReply(() => this.reset.run());
   }
 }
 
 /** Nobody leads the database, so that the answer is what this member knew before; `Age` says since when (RFC 9111 5.1). */
-function agedReply(metadata: unknown, ageMs: number): RawReply {
+function staleReply(metadata: unknown, ageMs: number): RawReply {
   return new RawReply(200, successEnvelope(metadata), {
     'Content-Type': ENVELOPE_CONTENT_TYPE,
     Age: String(Math.ceil(ageMs / 1_000)),
@@ -124,9 +124,9 @@ function agedReply(metadata: unknown, ageMs: number): RawReply {
 }
 
 /** The queue of joiners at the leader is full. */
-function comeBack({ status, message }: MicroclusterError): RawReply {
+function retryLaterReply({ status, message }: MicroclusterError): RawReply {
   return new RawReply(status, errorEnvelope(status, message), {
     'Content-Type': ENVELOPE_CONTENT_TYPE,
-    'Retry-After': String(RETRY_AFTER),
+    'Retry-After': String(RETRY_AFTER_SECONDS),
   });
 }

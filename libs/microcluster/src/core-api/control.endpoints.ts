@@ -1,4 +1,4 @@
-/** Life and death of this daemon, on the control socket alone: `/core/control` (protocol.md, "Endpoints"). */
+/** Initializes and stops this daemon: `/core/control`, on the control socket only (protocol.md, "Endpoints"). */
 import { Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../cluster/certificates/identity-rotation.js';
 import { Membership } from '../cluster/join/membership.js';
@@ -19,13 +19,13 @@ export class ControlEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'Bootstrap a cluster, or join one with a token', body: controlSchema },
   })
-  async initialise({ body, signal }: CoreRequest): Promise<void> {
+  async initialize({ body, signal }: CoreRequest): Promise<void> {
     await this.membership.initialize(parseValue(controlSchema, body, 'Control'), signal);
   }
 
-  /** Replaces this member's own certificate by the given pair, or by one that is made here. */
+  /** Rotates this member's certificate to the given key pair, or to a generated one. */
   @CoreRoute('POST', '/core/control/certificate', {
-    doc: { summary: "Replace this member's own certificate", body: keyPairSchema },
+    doc: { summary: "Rotate this member's certificate", body: keyPairSchema },
   })
   async replaceCertificate({ body }: CoreRequest): Promise<void> {
     await this.rotation.replace(

@@ -15,12 +15,14 @@ import {
 
 const RESTART = {
   restart:
-    '`true` brings the failure domain in force before the answer, for which the database of this member restarts where it has another one.',
+    '`true` applies the failure domain before the response is sent. If the domain has changed, this restarts ' +
+      "the member's database.",
 };
 
 const IN_FORCE = {
   'in-force':
-    '`true` shows the failure domain by which the database runs, instead of the stored one, which may wait for a restart. It also lists the servers that listen at the address that the application declares.',
+    '`true` shows the failure domain that the database is running with. The stored one may not apply until a ' +
+      'restart. It also lists the servers that listen on the address that the application declares.',
 };
 
 @Injectable()
@@ -28,14 +30,14 @@ export class DaemonEndpoints {
   constructor(private readonly configuration: DaemonConfiguration) {}
 
   @CoreRoute('GET', '/core/1.0/daemon/servers', {
-    doc: { summary: 'Show where the additional servers listen', reply: serverConfigsSchema },
+    doc: { summary: 'Show the addresses of the additional servers', reply: serverConfigsSchema },
   })
   async servers(): Promise<unknown> {
     return encodeValue(serverConfigsSchema, (await this.configuration.read()).servers);
   }
 
   @CoreRoute('PUT', '/core/1.0/daemon/servers', {
-    doc: { summary: 'Change where the additional servers listen', body: serverListenConfigsSchema },
+    doc: { summary: 'Change the addresses of the additional servers', body: serverListenConfigsSchema },
   })
   async replaceServers({ body }: CoreRequest): Promise<void> {
     const servers = parseValue(serversBodySchema, body, 'ServerConfig');
@@ -50,7 +52,7 @@ export class DaemonEndpoints {
     },
   })
   async config({ query }: CoreRequest): Promise<unknown> {
-    const active = isWanted(query, 'in-force');
+    const active = booleanParameter(query, 'in-force');
     const config = await this.configuration.read({ active });
     const reply = encodeValue(daemonConfigSchema, config);
     if (!active) return reply;
@@ -58,7 +60,9 @@ export class DaemonEndpoints {
     return { ...reply, servers: { ...config.servers, ...this.configuration.listening() } };
   }
 
-  /** Replaces everything: what is not named is as the application declares it. Name and address are only compared. */
+  /**
+   * Replaces the whole configuration. Omitted keys revert to the application's options. Name and address cannot change.
+   */
   @CoreRoute('PUT', '/core/1.0/daemon/config', {
     doc: {
       summary: 'Replace the configuration of this member',
@@ -68,25 +72,25 @@ export class DaemonEndpoints {
   })
   async replaceConfig({ body, query }: CoreRequest): Promise<void> {
     const config = parseValue(daemonConfigPatchSchema, body, 'DaemonConfig');
-    await this.configuration.replace(config, { restart: isWanted(query, 'restart') });
+    await this.configuration.replace(config, { restart: booleanParameter(query, 'restart') });
   }
 
-  /** Replaces only the keys that are named. */
+  /** Replaces only the keys in the request. */
   @CoreRoute('PATCH', '/core/1.0/daemon/config', {
     doc: {
-      summary: 'Change parts of the configuration',
+      summary: 'Update part of the configuration of this member',
       body: daemonConfigPatchSchema,
       query: RESTART,
     },
   })
   async patchConfig({ body, query }: CoreRequest): Promise<void> {
     const config = parseValue(daemonConfigPatchSchema, body, 'DaemonConfig');
-    await this.configuration.change(config, { restart: isWanted(query, 'restart') });
+    await this.configuration.change(config, { restart: booleanParameter(query, 'restart') });
   }
 }
 
-/** @throws MicroclusterError `BAD_REQUEST`: whoever misspells it would take the answer for another */
-function isWanted(query: URLSearchParams, name: string): boolean {
+/** @throws MicroclusterError `BAD_REQUEST` for any other value, so that a typo is not silently read as `false` */
+function booleanParameter(query: URLSearchParams, name: string): boolean {
   const given = query.get(name) ?? 'false';
   if (given === 'true' || given === '1') return true;
   if (given === 'false' || given === '0') return false;

@@ -39,9 +39,9 @@ export class EventsEndpoints {
 
   upgrade({ request, socket, head, query, draining }: CoreUpgrade): void {
     this.streams.requireCapacity();
-    this.webSockets.accept(request, socket, head, (sink, gone) => {
+    this.webSockets.accept(request, socket, head, (sink, disconnected) => {
       const after = lastIdOf(request.headers, query);
-      void this.streams.serve(after, AbortSignal.any([gone, draining]), sink);
+      void this.streams.serve(after, AbortSignal.any([disconnected, draining]), sink);
     });
   }
 }

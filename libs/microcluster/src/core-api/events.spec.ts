@@ -43,23 +43,23 @@ async function start(
   await daemon.listeners.openUnix({ path: daemon.socketPath, drainTimeoutMs: 10_000 });
 }
 
-const happen = (member: string) =>
+const emit = (member: string) =>
   log.append({ type: 'role-changed', time: new Date(0), member, from: 'spare', to: 'voter' });
 
 const local = () => new MicroclusterClient({ socketPath: daemon.socketPath });
 
-/** Follows in the background; what came is in `heard`. */
+/** Follows in the background; what came is in `received`. */
 function listen(client: MicroclusterClient, options: { lastEventId?: string } = {}) {
   const ended = new AbortController();
-  const heard: string[] = [];
+  const received: string[] = [];
   const run = async () => {
     for await (const event of client.events({ ...options, signal: ended.signal })) {
-      heard.push(event.type === 'gap' ? 'gap' : event.member);
+      received.push(event.type === 'gap' ? 'gap' : event.member);
     }
   };
   const done = run();
   done.catch(() => undefined);
-  return { heard, ended, done };
+  return { received, ended, done };
 }
 
 /** Whether a further client is served. */
@@ -76,7 +76,7 @@ const open = (options: { headers?: Record<string, string> } = {}) =>
 describe('server-sent events', () => {
   it('reach the client as they happen, with all that they say', async () => {
     await start();
-    const events = local().events({ onOpen: () => void happen('m2') });
+    const events = local().events({ onOpen: () => void emit('m2') });
     const { value } = await events.next();
     expect(value).toMatchObject({
       type: 'role-changed',
@@ -90,14 +90,14 @@ describe('server-sent events', () => {
 
   it('go on after the last one that the client has, or say that some are missing', async () => {
     await start({}, 3);
-    const [first, second] = ['m1', 'm2', 'm3', 'm4'].map(happen);
-    const { heard } = listen(local(), { lastEventId: second?.id ?? '' });
-    const { heard: heardLate } = listen(local(), { lastEventId: first?.id ?? '' });
-    await expect.poll(() => heard).toEqual(['m3', 'm4']);
-    await expect.poll(() => heardLate).toEqual(['m2', 'm3', 'm4']);
-    happen('m5');
-    const { heard: heardTooLate } = listen(local(), { lastEventId: first?.id ?? '' });
-    await expect.poll(() => heardTooLate).toEqual(['gap', 'm3', 'm4', 'm5']);
+    const [first, second] = ['m1', 'm2', 'm3', 'm4'].map(emit);
+    const { received } = listen(local(), { lastEventId: second?.id ?? '' });
+    const { received: receivedLate } = listen(local(), { lastEventId: first?.id ?? '' });
+    await expect.poll(() => received).toEqual(['m3', 'm4']);
+    await expect.poll(() => receivedLate).toEqual(['m2', 'm3', 'm4']);
+    emit('m5');
+    const { received: receivedTooLate } = listen(local(), { lastEventId: first?.id ?? '' });
+    await expect.poll(() => receivedTooLate).toEqual(['gap', 'm3', 'm4', 'm5']);
   });
 
   it('are text/event-stream, with keep-alive comments while nothing happens', async () => {
@@ -116,21 +116,21 @@ describe('server-sent events', () => {
 
   it('end cleanly when the listener drains, instead of being cut at its limit', async () => {
     await start();
-    const { done, heard } = listen(local(), { lastEventId: 'unknown' });
-    await expect.poll(() => heard).toEqual(['gap']);
+    const { done, received } = listen(local(), { lastEventId: 'unknown' });
+    await expect.poll(() => received).toEqual(['gap']);
     const socket = await dialPlain({ path: daemon.socketPath });
     await exchange(socket, requestText('GET', EVENTS_PATH), /connected/);
-    const cut = await daemon.listeners.close('unix');
+    const aborted = await daemon.listeners.close('unix');
     await done;
     expect(await readUntil(socket)).toMatch(/0\r\n\r\n$/);
-    expect(cut).toBe(0);
+    expect(aborted).toBe(0);
   });
 
   it('end cleanly when the daemon begins to stop, whatever its listeners do then', async () => {
     const stopping = new AbortController();
     await start({}, undefined, stopping.signal);
-    const { done, heard } = listen(local(), { lastEventId: 'unknown' });
-    await expect.poll(() => heard).toEqual(['gap']);
+    const { done, received } = listen(local(), { lastEventId: 'unknown' });
+    await expect.poll(() => received).toEqual(['gap']);
     stopping.abort();
     await expect(done).resolves.toBeUndefined();
   });
@@ -142,7 +142,7 @@ describe('server-sent events', () => {
       listen(client, { lastEventId: 'unknown' }),
       listen(client, { lastEventId: 'unknown' }),
     ];
-    await expect.poll(() => [...one.heard, ...other.heard]).toEqual(['gap', 'gap']);
+    await expect.poll(() => [...one.received, ...other.received]).toEqual(['gap', 'gap']);
     one.ended.abort();
     await expect(one.done).rejects.toMatchObject({ code: 'ABORTED' });
     await client.close();
@@ -151,8 +151,8 @@ describe('server-sent events', () => {
 
   it('break off with DISCONNECTED when the daemon is gone', async () => {
     await start();
-    const { done, heard } = listen(local(), { lastEventId: 'unknown' });
-    await expect.poll(() => heard).toEqual(['gap']);
+    const { done, received } = listen(local(), { lastEventId: 'unknown' });
+    await expect.poll(() => received).toEqual(['gap']);
     await daemon.listeners.close('unix', { drainMs: 0 });
     await expect(done).rejects.toMatchObject({ code: 'DISCONNECTED' });
   });
@@ -163,7 +163,7 @@ describe('server-sent events', () => {
     await exchange(socket, requestText('GET', EVENTS_PATH), /connected/);
     socket.pause();
     const name = 'm'.repeat(64 * 1024);
-    for (let sent = 0; sent < 200; sent += 1) happen(name);
+    for (let sent = 0; sent < 200; sent += 1) emit(name);
     // Only the place of this one client is free again once it was cut.
     await expect.poll(() => isServed()).toBe(true);
     socket.resume();
@@ -187,7 +187,7 @@ describe('access', () => {
     const port = await daemon.openTls('core');
     const fingerprint = fingerprintOf(daemon.memberPair.certificate);
     daemon.trusted.set(fingerprint, { name: 'm2', address: '127.0.0.1:1' });
-    const ask = async (pair: typeof daemon.memberPair, upgrade: boolean, until: RegExp) => {
+    const statusLine = async (pair: typeof daemon.memberPair, upgrade: boolean, until: RegExp) => {
       const socket = await dialSecure({
         port,
         host: '127.0.0.1',
@@ -207,10 +207,10 @@ describe('access', () => {
       socket.destroy();
       return text.slice(0, 'HTTP/1.1 200'.length);
     };
-    expect(await ask(daemon.memberPair, false, /connected/)).toBe('HTTP/1.1 200');
-    expect(await ask(daemon.memberPair, true, /\r\n\r\n/)).toBe('HTTP/1.1 101');
-    expect(await ask(daemon.strangerPair, false, /not authorized/)).toBe('HTTP/1.1 403');
-    expect(await ask(daemon.strangerPair, true, /not authorized/)).toBe('HTTP/1.1 403');
+    expect(await statusLine(daemon.memberPair, false, /connected/)).toBe('HTTP/1.1 200');
+    expect(await statusLine(daemon.memberPair, true, /\r\n\r\n/)).toBe('HTTP/1.1 101');
+    expect(await statusLine(daemon.strangerPair, false, /not authorized/)).toBe('HTTP/1.1 403');
+    expect(await statusLine(daemon.strangerPair, true, /not authorized/)).toBe('HTTP/1.1 403');
 
     daemon.preInitTrusts = true;
     const early = await daemon.openTls('pre-init');
@@ -242,8 +242,8 @@ describe('a WebSocket', () => {
 
   it('carries one event in each message, and resumes by header or query', async () => {
     await start();
-    const { id } = happen('m1');
-    happen('m2');
+    const { id } = emit('m1');
+    emit('m2');
     const byHeader = messages(open({ headers: { 'Last-Event-ID': id } }));
     const url = `ws+unix://${daemon.socketPath}:${EVENTS_PATH}?last_event_id=unknown`;
     const byQuery = messages(new WebSocket(url));
@@ -262,15 +262,15 @@ describe('a WebSocket', () => {
 
   it('is pinged, and cut when it does not answer', async () => {
     await start({ keepAliveMs: 1_000 });
-    const answering = open();
+    const responsive = open();
     const silent = new WebSocket(`ws+unix://${daemon.socketPath}:${EVENTS_PATH}`, {
       autoPong: false,
     });
     const pings: unknown[] = [];
-    answering.on('ping', () => pings.push(1));
+    responsive.on('ping', () => pings.push(1));
     await once(silent, 'close');
     await expect.poll(() => pings.length).toBeGreaterThan(1);
-    expect(answering.readyState).toBe(WebSocket.OPEN);
+    expect(responsive.readyState).toBe(WebSocket.OPEN);
   });
 
   it('that is none is told so', async () => {

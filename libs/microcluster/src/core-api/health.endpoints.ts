@@ -21,7 +21,7 @@ export class HealthEndpoints {
     doc: { summary: 'Tell whether the daemon works', reply: healthReportSchema },
   })
   live({ context }: CoreRequest): unknown {
-    return answer('The daemon is not live', this.health.live(), context.trusted);
+    return probeReply('The daemon is not live', this.health.live(), context.trusted);
   }
 
   @CoreRoute('GET', '/core/1.0/readyz', {
@@ -29,12 +29,12 @@ export class HealthEndpoints {
     doc: { summary: 'Tell whether the daemon can serve', reply: healthReportSchema },
   })
   async ready({ context }: CoreRequest): Promise<unknown> {
-    return answer('The daemon is not ready', await this.health.ready(), context.trusted);
+    return probeReply('The daemon is not ready', await this.health.ready(), context.trusted);
   }
 }
 
 /** 200 or 503 with the checks as metadata; strangers get the status alone. */
-function answer(text: string, report: HealthReport, trusted: boolean): unknown {
+function probeReply(text: string, report: HealthReport, trusted: boolean): unknown {
   const status = report.status === 'ok' ? 200 : 503;
   if (!trusted) return new RawReply(status);
   if (status === 200) return report;

@@ -16,7 +16,7 @@ import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../protocol/schemas.js';
 
 /** How long one request may take, milliseconds. */
-const SQL_LIMIT = 30_000;
+const SQL_TIMEOUT_MS = 30_000;
 const DUMP: CoreRouteOptions = {
   listeners: [UNIX_LISTENER],
   doc: {
@@ -65,7 +65,7 @@ export class SqlEndpoints {
   private async dump({ query, signal }: CoreRequest): Promise<unknown> {
     const text = await dumpDatabase(this.runtime.opened.sql, {
       schemaOnly: query.get('schema') === '1',
-      signal: this.limit(signal),
+      signal: this.withTimeout(signal),
     });
     return encodeValue(sqlDumpSchema, { text });
   }
@@ -75,12 +75,12 @@ export class SqlEndpoints {
     rejectClusterTableChanges(text);
     const results = await runSqlBatch(this.runtime.opened.sql, text, {
       transaction: query.get('transaction') === '1',
-      signal: this.limit(signal),
+      signal: this.withTimeout(signal),
     });
     return encodeValue(sqlBatchSchema, results);
   }
 
-  private limit(client: AbortSignal): AbortSignal {
-    return AbortSignal.any([client, this.daemon.drained, timeLimit(SQL_LIMIT)]);
+  private withTimeout(client: AbortSignal): AbortSignal {
+    return AbortSignal.any([client, this.daemon.drained, timeLimit(SQL_TIMEOUT_MS)]);
   }
 }

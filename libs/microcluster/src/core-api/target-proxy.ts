@@ -61,7 +61,7 @@ export class TargetProxy {
       );
       return { metadata };
     } catch (cause) {
-      throw unsent(target, cause);
+      throw forwardingError(target, cause);
     }
   }
 
@@ -89,7 +89,7 @@ export class TargetProxy {
       connection.write(`GET ${path}?${query} HTTP/1.1\r\n${lines.join('')}\r\n`, 'latin1');
       return connection;
     } catch (cause) {
-      throw unsent(target, cause);
+      throw forwardingError(target, cause);
     }
   }
 
@@ -112,7 +112,7 @@ export class TargetProxy {
   }
 }
 
-function unsent(target: string, cause: unknown): MicroclusterError {
+function forwardingError(target: string, cause: unknown): MicroclusterError {
   const reason = errorMessage(cause);
   return new MicroclusterError(
     'FAILED',

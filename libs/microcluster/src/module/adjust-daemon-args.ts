@@ -20,7 +20,7 @@ export const DAEMON_ARGS_ADJUSTMENT = Symbol.for('@microcluster/nest:daemon-args
 const adjustments = new AsyncLocalStorage<DaemonArgsAdjustment>();
 
 /** Outside of tests the settings are used as they were given, but within {@link withAdjustment}. */
-export const UNADJUSTED: ValueProvider<DaemonArgsAdjustment> = {
+export const DEFAULT_ADJUSTMENT: ValueProvider<DaemonArgsAdjustment> = {
   provide: DAEMON_ARGS_ADJUSTMENT,
   useValue: (args) => adjustments.getStore()?.(args) ?? args,
 };

@@ -19,7 +19,7 @@ export function adapterOf(host: HttpAdapterHost): MicroclusterAdapter {
 }
 
 /** What the listeners hand requests to: the adapter, which a testing module makes later than its providers. */
-export function sinkOf(host: HttpAdapterHost): RequestTaker {
+export function lazyDispatcher(host: HttpAdapterHost): RequestTaker {
   let known: MicroclusterAdapter | undefined;
   const adapter = (): MicroclusterAdapter => (known ??= adapterOf(host));
   return {

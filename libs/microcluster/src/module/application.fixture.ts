@@ -31,13 +31,13 @@ export class TestApplication implements AsyncDisposable {
     configure?: (app: NestFastifyApplication) => void,
     http?: MicroclusterAdapterOptions,
   ): Promise<TestApplication> {
-    const made = await TestApplication.create(args, metadata, http);
+    const created = await TestApplication.create(args, metadata, http);
     try {
-      configure?.(made.app);
-      await made.app.init();
-      return made;
+      configure?.(created.app);
+      await created.app.init();
+      return created;
     } catch (error) {
-      await made.removeFiles();
+      await created.removeFiles();
       throw error;
     }
   }
@@ -86,19 +86,19 @@ export class TestApplication implements AsyncDisposable {
   async bootstrap(): Promise<string> {
     const address = await freeAddress();
     const payload = { bootstrap: true, name: 'c1', address };
-    const answer = await this.app.inject({ method: 'POST', url: '/core/control', payload });
-    if (answer.statusCode !== 200) throw new Error(answer.body);
+    const response = await this.app.inject({ method: 'POST', url: '/core/control', payload });
+    if (response.statusCode !== 200) throw new Error(response.body);
     return address;
   }
 
   /** GET over the control socket. */
   async get(url: string): Promise<{ readonly status: number | undefined; readonly body: string }> {
     const sent = request({ socketPath: this.socketPath, path: url }).end();
-    const [answer]: IncomingMessage[] = await once(sent, 'response');
-    if (answer === undefined) throw new Error('no answer');
+    const [response]: IncomingMessage[] = await once(sent, 'response');
+    if (response === undefined) throw new Error('no answer');
     let body = '';
-    for await (const chunk of answer.setEncoding('utf8')) body += String(chunk);
-    return { status: answer.statusCode, body };
+    for await (const chunk of response.setEncoding('utf8')) body += String(chunk);
+    return { status: response.statusCode, body };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,7 @@
-/** Makes the two data sources of a daemon, which share the entities and options of the application. */
+/** Creates the daemon's two data sources, which share the application's entities and TypeORM options. */
 import type { ModulesContainer } from '@nestjs/core';
 import { DqliteDataSource } from '@microcluster/dqlite';
-import type { StartHooks } from '../cluster/hooks/start-hooks.js';
+import type { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import type { DaemonState } from '../cluster/member/daemon-state.js';
 import {
   ApplicationDataSource,
@@ -11,35 +11,35 @@ import { GatedEngine } from '../database/application/gated-engine.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { featureEntities } from './application-classes.js';
-import { refuseOtherDatabase } from './refuse-other-database.js';
+import { rejectSecondDatabase } from './reject-second-database.js';
 
 const TOO_EARLY =
-  'the application is not initialised: use it in onModuleInit, not in a constructor or the factory of a provider';
+  'the application is not initialized: use it in onModuleInit, not in a constructor or a provider factory';
 
-/** What both work with. */
+/** The dependencies of both data sources. */
 export interface DataSourceDeps {
   readonly args: Pick<ParsedDaemonArgs, 'typeorm' | 'entities'>;
   readonly slot: EngineSlot;
   readonly modules: ModulesContainer;
 }
 
-/** The framework's own, which migrations use, too. */
-export async function makeOwnDataSource(deps: DataSourceDeps): Promise<DqliteDataSource> {
+/** Creates the data source that the framework and migrations use. */
+export async function createInternalDataSource(deps: DataSourceDeps): Promise<DqliteDataSource> {
   const settings = settingsOf(deps);
-  if (settings.entities?.length !== 0) refuseOtherDatabase(deps.modules);
+  if (settings.entities?.length !== 0) rejectSecondDatabase(deps.modules);
   return new DqliteDataSource({ ...settings, engine: deps.slot.current }).buildMetadatasEarly();
 }
 
-/** The application's, which waits at a door until the database is open. */
-export async function makeApplicationDataSource(
-  deps: DataSourceDeps & { readonly startHooks: StartHooks; readonly life: DaemonState },
+/** Creates the application's data source, whose queries are gated until the database is open. */
+export async function createApplicationDataSource(
+  deps: DataSourceDeps & { readonly hookGate: LifecycleHookGate; readonly life: DaemonState },
 ): Promise<ApplicationDataSource> {
-  const { slot, startHooks, life } = deps;
+  const { slot, hookGate, life } = deps;
   const gate = new GatedEngine({
     engine: slot.current,
-    admits: (signal) => startHooks.admits(signal),
-    waitInBackground: (reason, signal) => startHooks.waitInBackground(reason, signal),
-    reason: () => (startHooks.areToCome ? TOO_EARLY : life.databaseStatus().text),
+    admits: (signal) => hookGate.admits(signal),
+    waitInBackground: (reason, signal) => hookGate.waitInBackground(reason, signal),
+    reason: () => (hookGate.beforeHooks ? TOO_EARLY : life.databaseStatus().text),
   });
   return ApplicationDataSource.create(gate, settingsOf(deps));
 }

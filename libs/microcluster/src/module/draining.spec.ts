@@ -17,14 +17,14 @@ import {
 import { TestApplication } from './application.fixture.js';
 
 /** Longer than any test: whoever waits this long has failed. */
-const FOR_EVER_MS = 3_600_000;
+const FOREVER_MS = 3_600_000;
 
 /** Between its two queries, a request waits here. */
 class Pause {
   begun = false;
-  goOn: () => void = () => undefined;
+  resume: () => void = () => undefined;
   private readonly over = new Promise<void>((resolve) => {
-    this.goOn = resolve;
+    this.resume = resolve;
   });
 
   async here(): Promise<void> {
@@ -65,13 +65,13 @@ async function start(drainConnectionsTimeout: number): Promise<void> {
 }
 
 const dial = (): Promise<Socket> => dialPlain({ path: application.socketPath });
-const ask = async (request: string) => parseAnswer(await exchange(await dial(), request));
+const send = async (request: string) => parseAnswer(await exchange(await dial(), request));
 
 /** A handler of the application that has asked the database once, and will again. */
 async function queryInFlight() {
-  const answer = ask(requestText('GET', '/1.0/queries'));
+  const response = send(requestText('GET', '/1.0/queries'));
   await expect.poll(() => pause.begun).toBe(true);
-  return { answer, goOn: pause.goOn };
+  return { response, resume: pause.resume };
 }
 
 /** A restore of which all but the last byte has come. */
@@ -89,8 +89,8 @@ async function restoreInFlight() {
     )
     .toBe(true);
   return {
-    answer: readUntil(socket).then(parseAnswer),
-    goOn: () => void socket.write(bytes.subarray(-1)),
+    response: readUntil(socket).then(parseAnswer),
+    resume: () => void socket.write(bytes.subarray(-1)),
   };
 }
 
@@ -101,36 +101,36 @@ async function networkIsClosed(): Promise<void> {
 }
 
 describe('a daemon that drains', () => {
-  beforeEach(() => start(FOR_EVER_MS));
+  beforeEach(() => start(FOREVER_MS));
   afterEach(() => application[Symbol.asyncDispose]());
 
   it.each([
     ['a handler of the application', queryInFlight],
     ['a restore', restoreInFlight],
   ])('keeps the database for %s on the control socket', async (_what, inFlight) => {
-    const { answer, goOn } = await inFlight();
+    const { response, resume } = await inFlight();
     const stopped = daemon.stop();
     await networkIsClosed();
     // Each of these takes a way through the daemon, in which it could have closed the database.
     for (let count = 0; count < 5; count += 1) await application.get('/core/1.0/livez');
-    goOn();
-    expect((await answer).status).toBe(200);
+    resume();
+    expect((await response).status).toBe(200);
     await stopped;
     expect(daemon.databaseStatus().text).toBe('Database is offline');
   });
 
   it('answers the request to shut down after the others', async () => {
-    const answered: string[] = [];
-    const { answer, goOn } = await queryInFlight();
-    const shutdown = ask(requestText('POST', '/core/control/shutdown')).then(({ status }) => {
-      answered.push('shutdown');
+    const completed: string[] = [];
+    const { response, resume } = await queryInFlight();
+    const shutdown = send(requestText('POST', '/core/control/shutdown')).then(({ status }) => {
+      completed.push('shutdown');
       return status;
     });
     await networkIsClosed();
-    goOn();
-    expect((await answer.finally(() => answered.push('query'))).status).toBe(200);
+    resume();
+    expect((await response.finally(() => completed.push('query'))).status).toBe(200);
     expect(await shutdown).toBe(200);
-    expect(answered).toEqual(['query', 'shutdown']);
+    expect(completed).toEqual(['query', 'shutdown']);
   });
 
   it('does not wait for who follows the events, whose streams end in good order', async () => {
@@ -141,13 +141,13 @@ describe('a daemon that drains', () => {
   });
 
   it('refuses what comes meanwhile, and still tells how it is', async () => {
-    const { answer, goOn } = await queryInFlight();
+    const { response, resume } = await queryInFlight();
     const stopped = daemon.stop();
     await networkIsClosed();
     expect((await application.get('/1.0/queries')).status).toBe(503);
     expect((await application.get('/core/1.0/livez')).status).toBe(200);
-    goOn();
-    expect((await answer).status).toBe(200);
+    resume();
+    expect((await response).status).toBe(200);
     await stopped;
   });
 });
@@ -157,9 +157,9 @@ describe('a daemon that drains for a moment', () => {
   afterEach(() => application[Symbol.asyncDispose]());
 
   it('cuts what takes longer, and closes the database', async () => {
-    const { answer } = await restoreInFlight();
+    const { response } = await restoreInFlight();
     await daemon.stop();
-    expect((await answer).status).toBeNaN();
+    expect((await response).status).toBeNaN();
   });
 });
 
@@ -171,10 +171,10 @@ describe('a daemon that does not drain', () => {
     ['a handler of the application', queryInFlight],
     ['a restore', restoreInFlight],
   ])('stops under %s', async (_what, inFlight) => {
-    const { answer } = await inFlight();
+    const { response } = await inFlight();
     await daemon.stop();
     await daemon.release();
-    expect((await answer).status).toBeNaN();
-    pause.goOn();
+    expect((await response).status).toBeNaN();
+    pause.resume();
   });
 });

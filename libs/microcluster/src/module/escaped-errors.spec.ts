@@ -38,7 +38,7 @@ it.each([
   ['wrong', 500, 'Internal server error', 'SQL'],
   ['refused', 500, 'Internal server error', 'STATEMENT_REFUSED'],
 ])('%s: %d %s, with the code %s', async (name, status, error, code) => {
-  const answer = await application.app.inject(`/statements/${name}`);
-  expect(answer.json()).toMatchObject({ error_code: status, error });
-  expect(answer.headers['x-microcluster-error']).toBe(code);
+  const response = await application.app.inject(`/statements/${name}`);
+  expect(response.json()).toMatchObject({ error_code: status, error });
+  expect(response.headers['x-microcluster-error']).toBe(code);
 });

@@ -58,7 +58,7 @@ class Fails {
 let seen: unknown[] = [];
 
 @Catch()
-class Answering implements ExceptionFilter {
+class Responding implements ExceptionFilter {
   catch(error: Error, host: ArgumentsHost) {
     seen.push(error.message);
     const reply: FastifyReply = host.switchToHttp().getResponse();
@@ -121,42 +121,46 @@ async function start(arrangement: Arrangement): Promise<(url: string) => Promise
     controllers,
   })
   class Root {}
-  const made = await NestFactory.create<NestFastifyApplication>(Root, new MicroclusterAdapter(), {
-    logger: false,
-    abortOnError: false,
-  });
-  app = made;
-  configure?.(made);
-  await made.init();
+  const created = await NestFactory.create<NestFastifyApplication>(
+    Root,
+    new MicroclusterAdapter(),
+    {
+      logger: false,
+      abortOnError: false,
+    },
+  );
+  app = created;
+  configure?.(created);
+  await created.init();
   return async (url) => {
-    const answer = await made.inject(url);
-    const { type, error }: { type?: string; error?: string } = answer.json();
-    const code = answer.headers['x-microcluster-error'];
-    return [answer.statusCode, type, error, ...(code === undefined ? [] : [code])];
+    const response = await created.inject(url);
+    const { type, error }: { type?: string; error?: string } = response.json();
+    const code = response.headers['x-microcluster-error'];
+    return [response.statusCode, type, error, ...(code === undefined ? [] : [code])];
   };
 }
 
 describe('a filter of the application', () => {
   it.each<[string, Arrangement]>([
-    ['the root module', { root: [global(Answering)] }],
-    ['a module imported before', { before: [global(Answering)] }],
-    ['a module imported after', { after: [global(Answering)] }],
-    ['useGlobalFilters', { configure: (made) => made.useGlobalFilters(new Answering()) }],
-    ['a request', { root: [global(Answering, Scope.REQUEST)] }],
+    ['the root module', { root: [global(Responding)] }],
+    ['a module imported before', { before: [global(Responding)] }],
+    ['a module imported after', { after: [global(Responding)] }],
+    ['useGlobalFilters', { configure: (created) => created.useGlobalFilters(new Responding()) }],
+    ['a request', { root: [global(Responding, Scope.REQUEST)] }],
   ])('answers instead of the framework when it is of %s', async (_where, arrangement) => {
-    const ask = await start(arrangement);
-    expect(await ask('/fails/defect')).toEqual([418, 'error', 'mine: a defect']);
-    expect(await ask('/fails/missing')).toEqual([418, 'error', 'mine: no such thing']);
+    const send = await start(arrangement);
+    expect(await send('/fails/defect')).toEqual([418, 'error', 'mine: a defect']);
+    expect(await send('/fails/missing')).toEqual([418, 'error', 'mine: no such thing']);
     expect(seen).toEqual(['a defect', 'no such thing']);
   });
 
   it('for one class of exceptions leaves all others to the framework', async () => {
     @Catch(Teapot)
-    class ForTeapots extends Answering {}
-    const ask = await start({ root: [global(ForTeapots)] });
-    expect(await ask('/fails/teapot')).toEqual([418, 'error', 'mine: short and stout']);
-    expect(await ask('/fails/defect')).toEqual([500, 'error', 'Internal server error']);
-    expect(await ask('/fails/missing')).toEqual([404, 'error', 'no such thing']);
+    class ForTeapots extends Responding {}
+    const send = await start({ root: [global(ForTeapots)] });
+    expect(await send('/fails/teapot')).toEqual([418, 'error', 'mine: short and stout']);
+    expect(await send('/fails/defect')).toEqual([500, 'error', 'Internal server error']);
+    expect(await send('/fails/missing')).toEqual([404, 'error', 'no such thing']);
     expect(seen).toEqual(['short and stout']);
   });
 });
@@ -168,8 +172,8 @@ describe("a filter that leaves the answer to Nest's own", () => {
     [
       'given to useGlobalFilters',
       (filter) => ({
-        configure: (made) =>
-          made.useGlobalFilters(new filter(made.get(HttpAdapterHost).httpAdapter)),
+        configure: (created) =>
+          created.useGlobalFilters(new filter(created.get(HttpAdapterHost).httpAdapter)),
       }),
     ],
     [
@@ -186,13 +190,13 @@ describe("a filter that leaves the answer to Nest's own", () => {
     ],
   ])('sees every error and changes no answer when it is one %s', async (_where, arrange) => {
     const urls = ['defect', 'missing', 'outage', 'nowhere'].map((name) => `/fails/${name}`);
-    const askPlain = await start({});
+    const sendPlain = await start({});
     const plain = [];
-    for (const url of urls) plain.push(await askPlain(url));
+    for (const url of urls) plain.push(await sendPlain(url));
     await app?.close();
 
-    const ask = await start(arrange(reportingFilter()));
-    for (const [at, url] of urls.entries()) expect(await ask(url)).toEqual(plain[at]);
+    const send = await start(arrange(reportingFilter()));
+    for (const [at, url] of urls.entries()) expect(await send(url)).toEqual(plain[at]);
 
     expect(plain.map(([status, , , code]) => [status, code])).toEqual([
       [500, undefined],
@@ -218,8 +222,8 @@ it('a class of filters answers as by Nest in another application of the process'
   });
   try {
     await plain.init();
-    const answer = await plain.inject('/fails/outage');
-    expect(answer.json()).toEqual({ statusCode: 500, message: 'Internal server error' });
+    const response = await plain.inject('/fails/outage');
+    expect(response.json()).toEqual({ statusCode: 500, message: 'Internal server error' });
   } finally {
     await plain.close();
   }

@@ -15,7 +15,7 @@ import { Defaults, Item, SHOP, shopOf } from '../cluster/hooks/shop.fixture.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberReset } from '../cluster/removal/member-reset.js';
 import { PreInit, ServeUnix } from '../http/access/decorators.js';
-import { StartHooks } from '../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import { Metrics } from '../operations/metrics/metrics.js';
 import { TestApplication } from './application.fixture.js';
 
@@ -140,7 +140,7 @@ describe('before the database is open', () => {
       { ...SHOP, stateDir },
       { controllers: [Early] },
     );
-    started.app.get(StartHooks).ownsProcess = true;
+    started.app.get(LifecycleHookGate).ownsProcess = true;
     const metrics = started.app.get(Metrics);
     const collect = () => started.app.get(Early).note('collector');
     metrics.registry.registerMetric(
@@ -154,7 +154,7 @@ describe('before the database is open', () => {
 
 it("makes background work in a daemon's own process wait again after a removal", async () => {
   await using started = await start(Counter);
-  started.app.get(StartHooks).ownsProcess = true;
+  started.app.get(LifecycleHookGate).ownsProcess = true;
   await started.bootstrap();
   await started.app.get(MemberReset).run();
   const noted = started.app.get(Counter).note('worker');

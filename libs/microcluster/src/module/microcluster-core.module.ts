@@ -14,7 +14,7 @@ import {
   HttpAdapterHost,
   ModulesContainer,
 } from '@nestjs/core';
-import { StartHooks } from '../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import { NEST_COMPATIBILITY_CHECK } from '../compat/nest/compatibility-check.js';
 import { installFallbackFilter } from '../compat/nest/exception-filters.js';
 import {
@@ -27,7 +27,7 @@ import {
 import { CORE_ENDPOINTS } from '../core-api/core-endpoints.js';
 import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filter.js';
 import { adapterOf } from './application-adapter.js';
-import { Attachment } from './attachment.js';
+import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
 import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
@@ -35,9 +35,9 @@ import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 @Module({})
 export class MicroclusterCoreModule implements NestModule, OnModuleInit {
   constructor(
-    private readonly attachment: Attachment,
+    private readonly binder: AdapterBinder,
     private readonly modules: ModulesContainer,
-    private readonly startHooks: StartHooks,
+    private readonly hookGate: LifecycleHookGate,
     private readonly config: ApplicationConfig,
     private readonly filter: EnvelopeExceptionFilter,
     private readonly host: HttpAdapterHost,
@@ -58,7 +58,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
         ...settings.providers,
         ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
-        Attachment,
+        AdapterBinder,
         DaemonLifetime,
         EnvelopeExceptionFilter,
       ],
@@ -68,17 +68,17 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
 
   /** Registers no middleware: of all that Nest calls, this alone comes before the routes are registered. */
   configure(_consumer: MiddlewareConsumer): void {
-    this.attachment.attach();
+    this.binder.bind();
     installFallbackFilter(this.config, this.modules, this.filter);
     adapterOf(this.host).onBeforeClose(() => {
-      this.wrap(SHUTDOWN_HOOKS, (...hook) => this.startHooks.runShutdownHook(...hook));
+      this.wrap(SHUTDOWN_HOOKS, (...hook) => this.hookGate.runShutdownHook(...hook));
     });
   }
 
   /** Runs before the hooks of all other modules, and after Nest has created the middleware. */
   onModuleInit(): void {
-    this.wrap(STARTUP_HOOKS, (...hook) => this.startHooks.run(...hook));
-    this.startHooks.begin();
+    this.wrap(STARTUP_HOOKS, (...hook) => this.hookGate.run(...hook));
+    this.hookGate.begin();
   }
 
   private wrap(methods: readonly string[], run: RunHook): void {

@@ -72,7 +72,7 @@ afterEach(async () => {
 });
 
 /** The module in an application that opens another database, too, which is the default one unless it has a name. */
-function besideAnother(name?: string, entities = [Note]): DynamicModule {
+function withSecondDatabase(name?: string, entities = [Note]): DynamicModule {
   const module = MicroclusterModule.forRoot({ ...settings(), entities });
   const other = TypeOrmModule.forRootAsync({
     ...(name !== undefined && { name }),
@@ -101,12 +101,15 @@ async function start(
   const builder = Test.createTestingModule({ imports: [Application] });
   override(builder);
   const compiled = await builder.compile();
-  const made = compiled.createNestApplication<NestFastifyApplication>(new MicroclusterAdapter(), {
-    logger: false,
-  });
-  app = made;
-  await made.init();
-  return made;
+  const created = compiled.createNestApplication<NestFastifyApplication>(
+    new MicroclusterAdapter(),
+    {
+      logger: false,
+    },
+  );
+  app = created;
+  await created.init();
+  return created;
 }
 
 const settings = (): DynamicDaemonArgs => ({
@@ -165,11 +168,11 @@ describe('MicroclusterModule', () => {
         }),
     ],
   ])('%s makes an uninitialised daemon', async (_form, module) => {
-    const made = await start(module());
-    const answer = await made.inject('/core/1.0');
-    expect(answer.json()).toMatchObject({ metadata: { version: '2.0.0', ready: false } });
-    expect(made.get<ParsedDaemonArgs>(DAEMON_ARGS)).toMatchObject({ engine: 'sqlite' });
-    expect((await made.inject('/core/1.0/ready')).statusCode).toBe(200);
+    const created = await start(module());
+    const response = await created.inject('/core/1.0');
+    expect(response.json()).toMatchObject({ metadata: { version: '2.0.0', ready: false } });
+    expect(created.get<ParsedDaemonArgs>(DAEMON_ARGS)).toMatchObject({ engine: 'sqlite' });
+    expect((await created.inject('/core/1.0/ready')).statusCode).toBe(200);
   });
 
   describe.each(['migrations', 'extensionsSchema'])('the option %s', (option) => {
@@ -182,12 +185,12 @@ describe('MicroclusterModule', () => {
       ['forRoot', () => MicroclusterModule.forRoot({ ...settings(), ...options })],
       ['forRootAsync', () => MicroclusterModule.forRootAsync({ useFactory: settings, ...options })],
     ])('applies its migrations with %s', async (_form, module) => {
-      const made = await start(module());
+      const created = await start(module());
       const payload = { bootstrap: true, name: 'c1', address: await freeAddress() };
 
-      await made.inject({ method: 'POST', url: '/core/control', payload });
+      await created.inject({ method: 'POST', url: '/core/control', payload });
 
-      expect((await made.inject('/1.0/notes')).json()).toMatchObject({ metadata: [] });
+      expect((await created.inject('/1.0/notes')).json()).toMatchObject({ metadata: [] });
     });
   });
 
@@ -202,10 +205,10 @@ describe('MicroclusterModule', () => {
   });
 
   it('injects repositories before the database is open; queries are answered 503', async () => {
-    const made = await start(MicroclusterModule.forRoot({ ...settings(), entities: [Note] }));
-    const answer = await made.inject('/1.0/notes');
-    expect(answer.statusCode).toBe(503);
-    expect(answer.json()).toMatchObject({
+    const created = await start(MicroclusterModule.forRoot({ ...settings(), entities: [Note] }));
+    const response = await created.inject('/1.0/notes');
+    expect(response.statusCode).toBe(503);
+    expect(response.json()).toMatchObject({
       type: 'error',
       error: 'Database is not yet initialized',
     });
@@ -227,41 +230,41 @@ describe('MicroclusterModule', () => {
 
   it('gives TypeORM its options, and the entities that modules ask for', async () => {
     const typeorm = { autoLoadEntities: true, entityPrefix: 'app_' };
-    const made = await start(MicroclusterModule.forRoot({ ...settings(), typeorm }));
-    expect(made.get(DataSource).getMetadata(Note).tablePath).toBe('app_notes');
-    expect((await made.inject('/1.0/notes')).statusCode).toBe(503);
+    const created = await start(MicroclusterModule.forRoot({ ...settings(), typeorm }));
+    expect(created.get(DataSource).getMetadata(Note).tablePath).toBe('app_notes');
+    expect((await created.inject('/1.0/notes')).statusCode).toBe(503);
   });
 
   it('refuses to share the application with the database that it had before', async () => {
-    await expect(start(besideAnother())).rejects.toThrow(
+    await expect(start(withSecondDatabase())).rejects.toThrow(
       /^TypeOrmModule.forRoot\(\) opens a second database in addition to the cluster's/,
     );
   });
 
   it('leaves an application its database that has no entities in the cluster', async () => {
-    await expect(start(besideAnother(undefined, []))).resolves.toBeDefined();
+    await expect(start(withSecondDatabase(undefined, []))).resolves.toBeDefined();
   });
 
   it('takes a second database that has a name of its own', async () => {
-    const made = await start(besideAnother('archive'));
-    expect(made.get(getDataSourceToken('archive'))).not.toBe(made.get(DataSource));
+    const created = await start(withSecondDatabase('archive'));
+    expect(created.get(getDataSourceToken('archive'))).not.toBe(created.get(DataSource));
   });
 
   it('lets a test override a provider of the application', async () => {
     const module = MicroclusterModule.forRoot({ ...settings(), entities: [Note] });
-    const made = await start(module, (builder) => {
+    const created = await start(module, (builder) => {
       builder.overrideProvider(GREETING).useValue('overridden');
     });
-    const answer = await made.inject('/1.0/notes/greeting');
-    expect(answer.json()).toMatchObject({ status_code: 200, metadata: 'overridden' });
+    const response = await created.inject('/1.0/notes/greeting');
+    expect(response.json()).toMatchObject({ status_code: 200, metadata: 'overridden' });
   });
 
   it('lets a test override a part of the daemon, for the parts that take it, too', async () => {
     const module = MicroclusterModule.forRoot({ ...settings(), entities: [Note] });
-    const made = await start(module, (builder) => {
+    const created = await start(module, (builder) => {
       builder.overrideProvider(EventLoopMonitor).useValue({ delayMs: 60_000, limitMs: 5_000 });
     });
-    expect((await made.inject('/core/1.0/livez')).statusCode).toBe(503);
+    expect((await created.inject('/core/1.0/livez')).statusCode).toBe(503);
   });
 
   it('refuses a factory that is none, and settings that are wrong, before anything starts', async () => {

@@ -9,7 +9,7 @@ import {
 } from '../settings/parse-daemon-args.js';
 import {
   DAEMON_ARGS_ADJUSTMENT,
-  UNADJUSTED,
+  DEFAULT_ADJUSTMENT,
   type DaemonArgsAdjustment,
 } from './adjust-daemon-args.js';
 import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
@@ -47,10 +47,10 @@ export class MicroclusterModule {
   static forRoot(args: DaemonArgs): DynamicModule {
     // The directory and the environment are an operator's: the start reports them in a sentence, without a stack.
     parseDaemonArgs({ ...args, stateDir: args.stateDir === '' ? '' : '.' }, {});
-    return MicroclusterModule.around(
+    return MicroclusterModule.register(
       [],
       [
-        UNADJUSTED,
+        DEFAULT_ADJUSTMENT,
         {
           provide: DAEMON_ARGS,
           inject: [DAEMON_ARGS_ADJUSTMENT],
@@ -62,10 +62,10 @@ export class MicroclusterModule {
 
   /** As {@link forRoot}, with the settings made by a factory when the application starts. */
   static forRootAsync(options: DaemonArgsAsync): DynamicModule {
-    return MicroclusterModule.around(options.imports ?? [], providersOf(options));
+    return MicroclusterModule.register(options.imports ?? [], providersOf(options));
   }
 
-  private static around(
+  private static register(
     imports: NonNullable<DynamicModule['imports']>,
     providers: readonly Provider[],
   ): DynamicModule {
@@ -100,7 +100,7 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   const { useFactory, useClass, useExisting } = options;
   if (useFactory !== undefined) {
     return [
-      UNADJUSTED,
+      DEFAULT_ADJUSTMENT,
       {
         provide: DAEMON_ARGS,
         inject: [DAEMON_ARGS_ADJUSTMENT, ...(options.inject ?? [])],
@@ -116,13 +116,13 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
     );
   }
   return [
-    UNADJUSTED,
+    DEFAULT_ADJUSTMENT,
     ...(useClass === undefined ? [] : [useClass]),
     {
       provide: DAEMON_ARGS,
       inject: [DAEMON_ARGS_ADJUSTMENT, factory],
-      useFactory: async (adjust: DaemonArgsAdjustment, maker: DaemonArgsFactory) =>
-        combine(adjust, await maker.createDaemonArgs()),
+      useFactory: async (adjust: DaemonArgsAdjustment, instance: DaemonArgsFactory) =>
+        combine(adjust, await instance.createDaemonArgs()),
     },
   ];
 }

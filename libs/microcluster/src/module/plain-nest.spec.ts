@@ -113,19 +113,19 @@ class CatsModule implements NestModule {
   }
 }
 
-interface Answer {
+interface RecordedResponse {
   readonly status: number | undefined;
   readonly headers: NodeJS.Dict<string | string[]>;
   readonly body: string;
 }
 
-async function ask(
+async function send(
   port: number,
   method: string,
   path: string,
   body?: string,
   headers: Record<string, string> = {},
-): Promise<Answer> {
+): Promise<RecordedResponse> {
   const outgoing = httpRequest({ port, host: '127.0.0.1', method, path, agent: false, headers });
   outgoing.end(body);
   const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
@@ -248,14 +248,14 @@ describe('a public server answers as Nest on Fastify does', () => {
   afterAll(() => pair[Symbol.asyncDispose]());
 
   it.each(REQUESTS)('%s %.40s', async (method, path, body, headers) => {
-    const wanted = await ask(ports.plain, method, path, body, headers);
-    expect(await ask(ports.ours, method, path, body, headers)).toEqual(wanted);
+    const expected = await send(ports.plain, method, path, body, headers);
+    expect(await send(ports.ours, method, path, body, headers)).toEqual(expected);
   });
 
   it('but for what is tagged, which stays where its tags put it', async () => {
-    expect((await ask(ports.ours, 'GET', '/members')).status).toBe(404);
-    const answer = await application.get('/members');
-    expect(JSON.parse(answer.body)).toMatchObject({ type: 'sync', metadata: ['m1'] });
+    expect((await send(ports.ours, 'GET', '/members')).status).toBe(404);
+    const result = await application.get('/members');
+    expect(JSON.parse(result.body)).toMatchObject({ type: 'sync', metadata: ['m1'] });
   });
 });
 
@@ -269,12 +269,13 @@ it('settings of Node and Fastify hold on a public server, too', async () => {
   });
   const { plain, ours } = pair.ports;
   const large = { 'x-large': 'x'.repeat(2_000) };
-  const wanted = [
-    await ask(plain, 'GET', '/cats', undefined, large),
-    await ask(plain, 'GET', '/%'),
+  const expected = [
+    await send(plain, 'GET', '/cats', undefined, large),
+    await send(plain, 'GET', '/%'),
   ];
-  expect(wanted.map(({ status }) => status)).toEqual([431, 400]);
-  expect([await ask(ours, 'GET', '/cats', undefined, large), await ask(ours, 'GET', '/%')]).toEqual(
-    wanted,
-  );
+  expect(expected.map(({ status }) => status)).toEqual([431, 400]);
+  expect([
+    await send(ours, 'GET', '/cats', undefined, large),
+    await send(ours, 'GET', '/%'),
+  ]).toEqual(expected);
 });

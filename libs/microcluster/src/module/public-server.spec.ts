@@ -57,9 +57,9 @@ class PollingAdapter extends WsAdapter {
     const server: Server = this.httpServer;
     const others = server.listeners('request');
     server.removeAllListeners('request');
-    server.on('request', (asked: IncomingMessage, response: ServerResponse) => {
-      if (asked.url?.startsWith(`${options.path}/`) === true) response.end('polled');
-      else for (const other of others) Reflect.apply(other, server, [asked, response]);
+    server.on('request', (incoming: IncomingMessage, response: ServerResponse) => {
+      if (incoming.url?.startsWith(`${options.path}/`) === true) response.end('polled');
+      else for (const other of others) Reflect.apply(other, server, [incoming, response]);
     });
     return super.create(port, options);
   }
@@ -99,8 +99,8 @@ async function upgrade(address: string, target: string): Promise<string | undefi
       `GET ${target} HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
         'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n',
     );
-    const [answer] = await once(socket, 'data');
-    return String(answer).split('\r\n')[0];
+    const [result] = await once(socket, 'data');
+    return String(result).split('\r\n')[0];
   } finally {
     socket.destroy();
   }
@@ -171,8 +171,8 @@ describe('a public server', () => {
     expect(await say(`wss://${core}/members`)).toBe(403);
     expect(await say(`wss://${core}/chat`)).toBe(404);
     for (const target of ['/chat', '/x/../members', '//x/members', 'ws://x/members']) {
-      const wanted = target === '/chat' ? '101 Switching Protocols' : '404 Not Found';
-      expect(await upgrade(address, target)).toBe(`HTTP/1.1 ${wanted}`);
+      const expected = target === '/chat' ? '101 Switching Protocols' : '404 Not Found';
+      expect(await upgrade(address, target)).toBe(`HTTP/1.1 ${expected}`);
     }
   });
 
@@ -234,7 +234,7 @@ describe('what nobody could reach, or too many, stops the start', () => {
     });
     const adapter = application.app.get(HttpAdapterHost).httpAdapter as MicroclusterAdapter;
     await expect(adapter.complete()).rejects.toThrow(/^A plugin of the application could not/);
-    const answer = await application.get('/items');
-    expect(answer).toMatchObject({ status: 503, body: expect.not.stringContaining('secret') });
+    const result = await application.get('/items');
+    expect(result).toMatchObject({ status: 503, body: expect.not.stringContaining('secret') });
   });
 });

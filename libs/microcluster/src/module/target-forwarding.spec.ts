@@ -21,7 +21,7 @@ afterEach(async () => {
   daemon = undefined;
 });
 
-class Refusing implements CanActivate {
+class Rejecting implements CanActivate {
   canActivate(): boolean {
     throw new ForbiddenException('not you');
   }
@@ -34,7 +34,7 @@ class Items {
   @Post() @ProxyTarget() create(@Body() body: unknown) {
     return { here: body };
   }
-  @Post('guarded') @ProxyTarget() @UseGuards(Refusing) guarded() {
+  @Post('guarded') @ProxyTarget() @UseGuards(Rejecting) guarded() {
     return 'here';
   }
   @Post('local') local() {

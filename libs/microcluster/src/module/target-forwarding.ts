@@ -48,18 +48,18 @@ export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy)
   const fastify: FastifyInstance = adapter.getInstance();
   fastify.addHook('onRoute', (route) => {
     if (routeAccessIn(route.config)?.rule.proxyTarget !== true) return;
-    route.preParsing = [keepProxied, route.preParsing ?? []].flat();
+    route.preParsing = [bufferIfForwarded, route.preParsing ?? []].flat();
   });
 }
 
 /** With a callback, since a promise would cost every request that is for this member. */
-const keepProxied: preParsingHookHandler = (request, _reply, payload, done) => {
+const bufferIfForwarded: preParsingHookHandler = (request, _reply, payload, done) => {
   const isProxied = requestContext(request).trusted && targetOf(request.raw) !== '';
-  if (isProxied) void keepPayload(request, payload, done);
+  if (isProxied) void bufferPayload(request, payload, done);
   else done(null, payload);
 };
 
-async function keepPayload(
+async function bufferPayload(
   request: FastifyRequest,
   payload: AsyncIterable<unknown>,
   done: (error: Error | null, payload?: Readable) => void,
@@ -78,7 +78,7 @@ async function keepPayload(
 /** The provider of `FORWARD_TO_TARGET`: what the interceptor of `@ProxyTarget()` calls. */
 export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
   return async (target, request, reply, body) => {
-    const gone = abortWhenGone(reply);
+    const disconnected = abortOnDisconnect(reply);
     const [path, query] = split(request.raw);
     return proxy.forward(target, {
       method: request.method,
@@ -86,7 +86,7 @@ export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
       query,
       headers: request.headers,
       body,
-      signal: gone,
+      signal: disconnected,
     });
   };
 }
@@ -105,7 +105,7 @@ function abortWhenClosed(socket: Duplex): AbortSignal {
   return controller.signal;
 }
 
-function abortWhenGone(reply: FastifyReply): AbortSignal {
+function abortOnDisconnect(reply: FastifyReply): AbortSignal {
   const controller = new AbortController();
   reply.raw.once('close', () => {
     if (!reply.raw.writableFinished) {

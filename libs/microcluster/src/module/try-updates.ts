@@ -1,4 +1,4 @@
-/** Tries the schema updates of an application on a copy of real data, without being a member of the cluster. */
+/** Runs an application's pending migrations on a copy of real data, without joining the cluster. */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -19,15 +19,16 @@ import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { withAdjustment } from './adjust-daemon-args.js';
 
-/** The daemon that is made has nothing to tell: what came out is the one thing that is printed. */
+/** The result is the only output of a dry run, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
- * Makes the application, but starts nothing of it: its providers are there, no hook runs, and nothing listens.
+ * Creates the application without starting it. Its providers exist, but no hook runs and no listener opens.
  *
- * @param backup the file with the data. Default: that of the member in the application's state directory
- * @returns what has come out, in one sentence
- * @throws SchemaUpdateError when an update fails; MicroclusterError or MicroclusterClientError when there is no data
+ * @param backup the backup file to use. Default: a new backup of the member in the application's state directory.
+ * @returns the result, in one sentence
+ * @throws SchemaUpdateError if a migration fails
+ * @throws MicroclusterError or MicroclusterClientError if the data cannot be read
  */
 export async function tryUpdates(
   module: Type,
@@ -36,19 +37,19 @@ export async function tryUpdates(
 ): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'updates-'));
   try {
-    return await tryWithin(directory, module, backup, signal);
+    return await dryRunIn(directory, module, backup, signal);
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
-async function tryWithin(
+async function dryRunIn(
   directory: string,
   module: Type,
   backup: string | undefined,
   signal: AbortSignal,
 ): Promise<string> {
-  const { app, stateDir } = await makeApplication(module, path.join(directory, 'state'));
+  const { app, stateDir } = await createApplication(module, path.join(directory, 'state'));
   try {
     let file = backup;
     if (file === undefined) {
@@ -66,14 +67,14 @@ async function tryWithin(
     return await withCopy(copy, name, records, signal, async (sql) => {
       const began = performance.now();
       const applied = await app.get(SchemaGate).applyOn(sql, signal);
-      return describe(applied, performance.now() - began);
+      return summarize(applied, performance.now() - began);
     });
   } finally {
     await app.close();
   }
 }
 
-/** The data of the member in `stateDir`, whether its daemon runs or not. */
+/** Backs up the member in `stateDir`, whether or not its daemon is running. */
 async function backUp(stateDir: string, file: string, signal: AbortSignal): Promise<void> {
   if (stateDir === '') throw new TypeError('Missing state directory');
   const directory = stateDirectoryPath(stateDir);
@@ -85,8 +86,8 @@ async function backUp(stateDir: string, file: string, signal: AbortSignal): Prom
   }
 }
 
-/** The application with a state directory that is nobody's, and the one that it would have. */
-async function makeApplication(
+/** Creates the application with a scratch state directory. Also returns the directory that it would normally use. */
+async function createApplication(
   module: Type,
   scratch: string,
 ): Promise<{ readonly app: NestFastifyApplication; readonly stateDir: string }> {
@@ -105,10 +106,11 @@ async function makeApplication(
   return { app, stateDir };
 }
 
-function describe({ internal, external }: AppliedMigrations, ms: number): string {
+function summarize({ internal, external }: AppliedMigrations, ms: number): string {
   if (internal.length + external.length === 0) {
-    return 'The data has all schema updates of this release';
+    return 'No migrations are pending for this release';
   }
   const numbers = [...internal.map((number) => `${number} of the framework`), ...external];
-  return `The schema updates that are missing can be applied: ${numbers.join(', ')}; on a copy of the data they took ${(ms / 1_000).toFixed(1)} s`;
+  return `The pending migrations can be applied: ${numbers.join(', ')}. They took ${(ms / 1_000).toFixed(1)} s on a ` +
+    'copy of the data';
 }

@@ -8,7 +8,7 @@ import { parseDaemonArgs } from './parse-daemon-args.js';
 const good: DaemonArgs = { stateDir: '/var/lib/itemsd', version: '1.0.0' };
 
 /** What is said about each wrong field of settings that a program without types could pass. */
-function faults(wrong: object, environment: NodeJS.ProcessEnv = {}): string[] {
+function problemsOf(wrong: object, environment: NodeJS.ProcessEnv = {}): string[] {
   const prefix = 'The options of MicroclusterModule are not usable: ';
   try {
     parseDaemonArgs({ ...good, ...wrong }, environment);
@@ -123,14 +123,14 @@ describe('the settings of a daemon', () => {
     [{ timeouts: { handover: null } }, /^timeouts.handover must be a number/],
   ])('%j gets one message', (wrong, message) => {
     const [field] = Object.keys(wrong);
-    const said = faults(wrong).filter((text) => text.startsWith(`${field}`));
-    expect(said).toHaveLength(1);
-    expect(said[0]).toMatch(message);
+    const messages = problemsOf(wrong).filter((text) => text.startsWith(`${field}`));
+    expect(messages).toHaveLength(1);
+    expect(messages[0]).toMatch(message);
   });
 
   it('list every wrong field at once', () => {
-    const said = faults({ version: 1, engine: 'x', timeouts: { request: 0, ready: 0 } });
-    expect(said.map((text) => text.split(' ')[0])).toEqual([
+    const messages = problemsOf({ version: 1, engine: 'x', timeouts: { request: 0, ready: 0 } });
+    expect(messages.map((text) => text.split(' ')[0])).toEqual([
       'version',
       'engine',
       'timeouts.request',

@@ -24,7 +24,7 @@ export const DAEMON_ARGS = Symbol.for('@microcluster/nest:daemon-args');
 export const MAX_UNTRUSTED_CONNECTIONS = 1_024;
 
 /** All settings of a daemon, with what only the module and tests add. */
-export interface GivenSettings extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'> {
+export interface UnparsedDaemonArgs extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'> {
   /** Functions by the name of their hook. Default: none. */
   readonly hooks?: object;
   /** Only in tests. Default: none. */
@@ -236,7 +236,7 @@ function isLogger(value: unknown): boolean {
  *   directory that cannot be meant
  */
 export function parseDaemonArgs(
-  args: GivenSettings,
+  args: UnparsedDaemonArgs,
   environment: NodeJS.ProcessEnv = process.env,
 ): ParsedDaemonArgs {
   const parsed = settings.safeParse({
@@ -255,9 +255,9 @@ export function parseDaemonArgs(
     problems.set('migrations', 'and extensionsSchema are the same option, so set only migrations');
   }
   if (!parsed.success || problems.size > 0) {
-    const faults = [...problems].map(([name, message]) => `${name} ${message}`);
+    const details = [...problems].map(([name, message]) => `${name} ${message}`);
     throw new ConfigurationError(
-      `The options of MicroclusterModule are not usable: ${faults.join('; ')}`,
+      `The options of MicroclusterModule are not usable: ${details.join('; ')}`,
     );
   }
   const { extensionsSchema: _alias, ...data } = parsed.data;

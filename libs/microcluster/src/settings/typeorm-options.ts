@@ -1,17 +1,17 @@
 /** Which options of TypeORM an application may set; the others would break its cluster. */
 import { z } from 'zod';
 
-const OPENED_BY_US = 'is not for the application: the daemon opens the database';
-const SCHEMA_BY_UPDATES =
+const SET_BY_DAEMON = 'is not for the application: the daemon opens the database';
+const USE_MIGRATIONS =
   'would change the schema under members that run another release: use the migrations option of MicroclusterModule';
 
 /** What is said of an option that cannot be set. */
-const REFUSED: ReadonlyMap<string, string> = new Map([
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ...['type', 'database', 'driver', 'engine', 'extra', 'poolSize', 'replication'].map(
-    (name) => [name, OPENED_BY_US] as const,
+    (name) => [name, SET_BY_DAEMON] as const,
   ),
   ...['synchronize', 'dropSchema', 'migrationsRun', 'migrations'].map(
-    (name) => [name, SCHEMA_BY_UPDATES] as const,
+    (name) => [name, USE_MIGRATIONS] as const,
   ),
   ['migrationsTableName', 'has no effect: the cluster records its schema version itself'],
   ['migrationsTransactionMode', 'has no effect: all pending migrations run in one transaction'],
@@ -26,7 +26,7 @@ export const typeormOptions = z
     { error: "must be an object with options of TypeORM's data source" },
   )
   .superRefine((options, context) => {
-    for (const [name, message] of REFUSED) {
+    for (const [name, message] of UNSUPPORTED) {
       if (Object.hasOwn(options, name)) {
         context.addIssue({ code: 'custom', path: [name], message });
       }

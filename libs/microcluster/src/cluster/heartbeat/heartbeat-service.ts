@@ -7,7 +7,7 @@ import type { TokensTable } from '../../database/tables/tokens-table.js';
 import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import type { HeartbeatInfo } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
-import { runWithin } from '../hooks/hook-limit.js';
+import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import type { RoleChange } from '../hooks/lifecycle-hooks.js';
 import { trustFromTable } from '../records/trust-from-table.js';
 import { decideReceive, heartbeatError, type HeartbeatSender } from './decide-receive.js';
@@ -207,9 +207,9 @@ export class HeartbeatService {
   private async runHook(roles: RoleChanges, signal: AbortSignal): Promise<void> {
     const { intervalMs, onRound, logger } = this.deps;
     if (onRound === undefined) return;
-    const timeout = { hook: 'heartbeat', limitMs: HOOK_INTERVALS * intervalMs, signal } as const;
+    const timeout = { hook: 'heartbeat', timeoutMs: HOOK_INTERVALS * intervalMs, signal } as const;
     try {
-      await runWithin(timeout, (bounded) => onRound(roles, bounded));
+      await runHookWithTimeout(timeout, (bounded) => onRound(roles, bounded));
     } catch (error) {
       if (!isMicroclusterError(error, 'HOOK_TIMEOUT')) throw error;
       logger.warn({ event: 'hook-abandoned', error });

@@ -1,12 +1,12 @@
 /** Keeps requests from an application that has not started yet, as plain Nest does by not listening. */
 import { notStarted } from '../../errors/not-started.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
-import type { StartHooks } from './start-hooks.js';
+import type { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
 /** The daemon as the application's own routes see it: its database opens when the application has started. */
-export function viewOfApplication(
+export function applicationView(
   view: DaemonView & { readonly isApplicationStarting: boolean },
-  hooks: Pick<StartHooks, 'runRequest'>,
+  hooks: Pick<LifecycleHookGate, 'runRequest'>,
 ): DaemonView {
   return {
     isShuttingDown: () => view.isShuttingDown(),

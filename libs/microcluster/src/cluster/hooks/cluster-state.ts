@@ -1,4 +1,4 @@
-/** What a handler or hook may know of its member and cluster, and do with them. */
+/** Gives handlers and hooks access to their member and its cluster. */
 import type { DqliteDataSource, NodeInfo } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { EntityManager } from 'typeorm';
@@ -17,7 +17,7 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { PeerAnswer, Peers } from '../peers/peers.js';
 
-/** The daemon's parts that the state shows. */
+/** The dependencies of {@link ClusterState}. */
 export interface ClusterStateDeps {
   readonly args: ParsedDaemonArgs;
   readonly state: StateDirectory;
@@ -31,7 +31,7 @@ export interface ClusterStateDeps {
   readonly declared: DeclaredServers;
 }
 
-/** Where a member keeps what it must remember; all absolute. */
+/** The absolute paths of a member's state files and directories. */
 export interface StatePaths {
   readonly root: string;
   readonly database: string;
@@ -41,7 +41,7 @@ export interface StatePaths {
 }
 
 /**
- * This member and its cluster, as seen now. Injectable anywhere, and part of the context of every hook.
+ * The current state of this member and its cluster. Inject it anywhere, or take it from the context of a hook.
  *
  * @example
  * constructor(private readonly cluster: ClusterState) {}
@@ -49,12 +49,12 @@ export interface StatePaths {
 export class ClusterState {
   constructor(private readonly deps: ClusterStateDeps) {}
 
-  /** This member's name; the host's before initialisation. */
+  /** This member's name. Before initialization, it is the host name. */
   get name(): string {
     return this.deps.identity.name;
   }
 
-  /** This member's `ip:port`; empty before initialisation. */
+  /** This member's `ip:port`. Before initialization, it is empty. */
   get address(): string {
     return this.deps.identity.address;
   }
@@ -75,54 +75,66 @@ export class ClusterState {
     };
   }
 
-  /** This member's own certificate, PEM: its identity towards the others. */
+  /** This member's certificate in PEM format. It identifies the member to its peers. */
   get serverCertificate(): string {
     return this.deps.identity.server.certificate;
   }
 
-  /** The certificate that all members show, PEM. @throws MicroclusterError `NOT_INITIALISED` */
+  /**
+   * The cluster certificate in PEM format, which all members present.
+   *
+   * @throws MicroclusterError `NOT_INITIALISED` before initialization
+   */
   get clusterCertificate(): string {
     return this.deps.identity.cluster.certificate;
   }
 
-  /** Whether the database is open, with the status text of the Core API. */
+  /** Whether the database is open, and the status message that the Core API reports. */
   get databaseStatus(): { readonly open: boolean; readonly text: string } {
     const { open, text } = this.deps.daemon.databaseStatus();
     return { open, text };
   }
 
-  /** The schema that this release brings the database to. */
+  /** The schema versions that this release migrates the database to. */
   get schemaVersions(): SchemaVersions {
     return this.deps.schema.versions;
   }
 
-  /** The members that are trusted at this moment, this one included. */
+  /** The members in the trust store, including this one. */
   get trustedMembers(): readonly TrustedMember[] {
     return this.deps.trust.list();
   }
 
-  /** Names of the servers whose listeners can be configured while the daemon runs (protocol.md, "Configuration"). */
+  /** The names of the servers whose listeners can be configured at run time (protocol.md, "Configuration"). */
   get additionalServers(): readonly string[] {
     return this.deps.declared.additional.map((server) => server.name);
   }
 
-  /** Whether this release has an API extension; every member has the same ones. */
+  /** Whether this release has the named API extension. All members have the same extensions. */
   hasExtension(name: string): boolean {
     return this.deps.schema.extensions.includes(name);
   }
 
-  /** Runs `work` in a transaction of the replicated database. @throws DqliteError `NOT_OPEN` before it is open */
+  /**
+   * Runs `work` in a transaction on the replicated database.
+   *
+   * @throws DqliteError `NOT_OPEN` if the database is not open
+   */
   transaction<T>(work: (manager: EntityManager) => Promise<T>): Promise<T> {
     return this.deps.dataSource.transaction(work);
   }
 
-  /** The database nodes with their roles, from the leader. */
-  databaseMembers(signal: AbortSignal = this.limit()): Promise<readonly NodeInfo[]> {
+  /** Fetches the database nodes and their roles from the leader. */
+  databaseMembers(signal: AbortSignal = this.requestSignal()): Promise<readonly NodeInfo[]> {
     return this.deps.runtime.opened.members(signal);
   }
 
-  /** Address of the leader. @throws MicroclusterError 503 when there is none within the request limit */
-  async leaderAddress(signal: AbortSignal = this.limit()): Promise<string> {
+  /**
+   * Returns the address of the leader.
+   *
+   * @throws MicroclusterError 503 if no leader is found within `timeouts.request`
+   */
+  async leaderAddress(signal: AbortSignal = this.requestSignal()): Promise<string> {
     const leader = await this.deps.runtime.opened.leader(signal);
     if (leader === undefined) {
       throw noLeader();
@@ -130,45 +142,48 @@ export class ClusterState {
     return leader;
   }
 
-  /** Whether this member leads the database right now. */
+  /** Whether this member is currently the leader. */
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     return (await this.leaderAddress(signal)) === this.address;
   }
 
   /**
-   * Asks the leader one question.
+   * Runs `call` with a client that is connected to the leader.
    *
-   * @throws MicroclusterClientError when the leader refuses or cannot be reached; MicroclusterError 503 without one
+   * @throws MicroclusterClientError if the leader rejects the request or is unreachable
+   * @throws MicroclusterError 503 if there is no leader
    */
-  async askLeader<T>(question: (client: MicroclusterClient) => Promise<T>): Promise<T> {
-    return this.deps.peers.with(await this.leaderAddress(), question);
+  async askLeader<T>(call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
+    return this.deps.peers.with(await this.leaderAddress(), call);
   }
 
-  /** Asks the member called `name` one question. @throws MicroclusterError 404 when nobody of that name is trusted */
-  async askMember<T>(
-    name: string,
-    question: (client: MicroclusterClient) => Promise<T>,
-  ): Promise<T> {
+  /**
+   * Runs `call` with a client that is connected to the member `name`.
+   *
+   * @throws MicroclusterError 404 if the trust store has no member of that name
+   */
+  async askMember<T>(name: string, call: (client: MicroclusterClient) => Promise<T>): Promise<T> {
     const member = this.deps.trust.byName(name);
     if (member === undefined) {
       throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Cluster member "${name}"` });
     }
-    return this.deps.peers.with(member.address, question);
+    return this.deps.peers.with(member.address, call);
   }
 
   /**
-   * Asks all other members at once and waits for every answer; in a cluster of one the list is empty.
+   * Runs `call` concurrently for every other member, and waits for all results.
    *
-   * @param question pass `notification: true` with a call that the others would pass on in turn
-   * @returns an answer or an error for each of them; never rejects because of one
+   * @param call pass `notification: true` with a request that the other members would otherwise forward in turn
+   * @returns a result or an error for each other member, so one failure does not reject the promise. The list is empty
+   * in a cluster of one.
    */
   askOthers<T>(
-    question: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
+    call: (client: MicroclusterClient, member: TrustedMember) => Promise<T>,
   ): Promise<PeerAnswer<T>[]> {
-    return this.deps.peers.callEach(this.deps.peers.others(), question);
+    return this.deps.peers.callEach(this.deps.peers.others(), call);
   }
 
-  private limit(): AbortSignal {
+  private requestSignal(): AbortSignal {
     return AbortSignal.any([this.deps.daemon.signal, timeLimit(this.deps.args.timeouts.request)]);
   }
 }

@@ -2,7 +2,7 @@
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
-import { runWithin } from './hook-limit.js';
+import { runHookWithTimeout } from './hook-timeout.js';
 import type { HookRunner } from './hook-runner.js';
 
 /** What {@link DatabaseHooks} needs. */
@@ -10,7 +10,7 @@ export interface DatabaseHooksDeps {
   readonly hooks: Pick<HookRunner, 'run'>;
   readonly logger: Pick<LoggerService, 'error'>;
   /** How long `databaseClose` may take, in milliseconds. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
 }
 
 export class DatabaseHooks {
@@ -41,8 +41,8 @@ export class DatabaseHooks {
   async close(): Promise<void> {
     if (this.session === undefined) return;
     this.abort();
-    const { hooks, logger, limitMs } = this.deps;
-    await runWithin({ hook: 'databaseClose', limitMs }, (signal) =>
+    const { hooks, logger, timeoutMs } = this.deps;
+    await runHookWithTimeout({ hook: 'databaseClose', timeoutMs }, (signal) =>
       hooks.run('databaseClose', { signal }),
     ).catch((error: unknown) => {
       logger.error({ event: 'database-close-hook-failed', error });

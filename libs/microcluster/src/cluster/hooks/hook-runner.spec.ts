@@ -9,7 +9,7 @@ import { ClusterState } from './cluster-state.js';
 import { OnHeartbeat, OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
 import { HookRunner } from './hook-runner.js';
 import type { HookContext, InitConfig, LifecycleHooks, RoleChange } from './lifecycle-hooks.js';
-import { StartHooks } from './start-hooks.js';
+import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
 const context = { signal: new AbortController().signal };
 const state: ClusterState = Object.create(ClusterState.prototype);
@@ -58,7 +58,7 @@ async function runner(hooks: LifecycleHooks, metadata: ModuleMetadata) {
       HookRunner,
       { provide: DAEMON_ARGS, useValue: args },
       { provide: ClusterState, useValue: state },
-      { provide: StartHooks, useValue: new StartHooks({ warn: () => undefined }) },
+      { provide: LifecycleHookGate, useValue: new LifecycleHookGate({ warn: () => undefined }) },
     ],
   }).compile();
   return { calls, hooks: module.get(HookRunner) };

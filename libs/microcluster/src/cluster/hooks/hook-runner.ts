@@ -6,7 +6,7 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-
 import { ClusterState } from './cluster-state.js';
 import { HOOK_METADATA } from './hook-decorators.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
-import { StartHooks } from './start-hooks.js';
+import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
 /** Runs lifecycle hooks: first the function in `DaemonArgs.hooks`, then decorated methods in the order of their modules. */
 @Injectable()
@@ -16,7 +16,7 @@ export class HookRunner {
     private readonly modules: ModuleRef,
     private readonly discovery: DiscoveryService,
     private readonly scanner: MetadataScanner,
-    private readonly startHooks: StartHooks,
+    private readonly hookGate: LifecycleHookGate,
   ) {}
 
   /**
@@ -33,7 +33,9 @@ export class HookRunner {
     const state = this.modules.get(ClusterState);
     for (const hook of this.hooks(name)) {
       context.signal.throwIfAborted();
-      await this.startHooks.runAhead(() => hook({ signal: context.signal, state }, ...details));
+      await this.hookGate.runWithPriority(() =>
+        hook({ signal: context.signal, state }, ...details),
+      );
     }
   }
 

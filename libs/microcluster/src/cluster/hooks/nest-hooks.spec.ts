@@ -141,31 +141,31 @@ describe('hooks that have to wait', () => {
   });
 
   it('are told when the daemon stops', async () => {
-    const told = vi.fn<(error: unknown) => void>();
+    const onError = vi.fn<(error: unknown) => void>();
     @Injectable()
-    class Minding extends Defaults {
+    class Catching extends Defaults {
       override onModuleInit(): Promise<void> {
-        return super.onModuleInit().catch(told);
+        return super.onModuleInit().catch(onError);
       }
     }
     {
-      await using _started = await start(Minding);
-      expect(told).not.toHaveBeenCalled();
+      await using _started = await start(Catching);
+      expect(onError).not.toHaveBeenCalled();
     }
-    expect(told.mock.calls).toEqual([
+    expect(onError.mock.calls).toEqual([
       [expect.objectContaining({ message: expect.stringContaining('Daemon is shutting down') })],
     ]);
   });
 
   it('may begin a transaction whose attempts have a deadline together', async () => {
     @Injectable()
-    class Repeating implements OnModuleInit {
+    class Retrying implements OnModuleInit {
       constructor(private readonly source: DqliteDataSource) {}
       async onModuleInit(): Promise<void> {
         await this.source.retryableTransaction((manager) => manager.insert(Item, { name: 'pen' }));
       }
     }
-    await using started = await start(Repeating);
+    await using started = await start(Retrying);
     await started.bootstrap();
     expect(await namesIn(started)).toEqual(['pen']);
   });
@@ -278,7 +278,7 @@ it('answers requests when the start hooks are over, but for those that are serve
   );
   const statusOf = async (url: string): Promise<number> =>
     (await started.app.inject(url)).statusCode;
-  const initialised = started.bootstrap();
+  const initialized = started.bootstrap();
   await expect.poll(() => statusOf('/core/1.0/ready')).toBe(503);
   expect((await started.app.inject('/1.0/items')).json()).toMatchObject({
     error_code: 503,
@@ -288,7 +288,7 @@ it('answers requests when the start hooks are over, but for those that are serve
   expect(await statusOf('/core/1.0/cluster')).toBe(200);
 
   finish();
-  await initialised;
+  await initialized;
 
   expect(await statusOf('/core/1.0/ready')).toBe(200);
   expect((await started.app.inject('/1.0/items')).json()).toMatchObject({ metadata: 2 });
@@ -321,7 +321,7 @@ it('finds the hooks of middleware, too', async () => {
 
 it('lets a start hook initialise the member, whose own hooks use the database', async () => {
   @Injectable()
-  class Founder implements OnApplicationBootstrap {
+  class Bootstrapper implements OnApplicationBootstrap {
     constructor(
       private readonly host: HttpAdapterHost,
       @InjectRepository(Item) private readonly items: Repository<Item>,
@@ -333,11 +333,11 @@ it('lets a start hook initialise the member, whose own hooks use the database', 
       await this.items.insert({ name: 'third' });
     }
     @OnPostBootstrap()
-    async found(): Promise<void> {
+    async seed(): Promise<void> {
       await this.items.insert({ name: 'first' });
     }
   }
-  await using started = await start(Defaults, Founder);
+  await using started = await start(Defaults, Bootstrapper);
   expect(await namesIn(started)).toEqual(['first', 'third']);
 });
 

@@ -45,9 +45,9 @@ it('skips a query that may not run yet', async () => {
 });
 
 it('forgets a query whose signal aborts', async () => {
-  const limit = new AbortController();
-  const aborted = query('aborted', limit.signal);
-  limit.abort('too long');
+  const timeout = new AbortController();
+  const aborted = query('aborted', timeout.signal);
+  timeout.abort('too long');
   await expect(aborted).rejects.toBe('too long');
   await open();
   expect([ran, backlog.size]).toEqual([[], 0]);

@@ -7,7 +7,7 @@ import { backUpOperatorKeys } from '../../state/certificates/operator-keys.js';
 import { dnsNamesOf } from '../../state/certificates/inspect.js';
 import { writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import { requireUsable } from '../certificates/handshake-check.js';
-import { runWithin } from '../hooks/hook-limit.js';
+import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { InitConfig } from '../hooks/lifecycle-hooks.js';
 import type { Daemon } from '../member/daemon.js';
@@ -144,8 +144,9 @@ export function lastSteps(
  */
 async function runPreRemove({ daemon, hooks, args }: InitializationDeps): Promise<void> {
   const { signal } = daemon;
-  await runWithin({ hook: 'preRemove', limitMs: args.timeouts.request, signal }, (bounded) =>
-    hooks.run('preRemove', { signal: bounded }, { force: true }),
+  await runHookWithTimeout(
+    { hook: 'preRemove', timeoutMs: args.timeouts.request, signal },
+    (bounded) => hooks.run('preRemove', { signal: bounded }, { force: true }),
   );
 }
 

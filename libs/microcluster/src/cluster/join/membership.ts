@@ -5,7 +5,7 @@ import { specificError } from '../../errors/specific-error.js';
 import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
-import type { StartHooks } from '../hooks/start-hooks.js';
+import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
 import { joinCluster, type JoinDeps } from './join.js';
@@ -13,7 +13,7 @@ import { joinCluster, type JoinDeps } from './join.js';
 export type MembershipDeps = JoinDeps &
   AdmissionDeps & {
     /** The application's Nest lifecycle hooks. */
-    readonly startHooks: Pick<StartHooks, 'haveUsedDatabase' | 'outside'>;
+    readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase' | 'runOutsideHook'>;
   };
 
 /** The endpoints call this service. Removals go through `Removal` instead. */
@@ -27,12 +27,12 @@ export class Membership {
    * @param signal aborts when the caller disconnects, which rolls back the operation
    */
   async initialize(control: Control, signal: AbortSignal): Promise<void> {
-    const { daemon, startHooks } = this.deps;
+    const { daemon, hookGate } = this.deps;
     if (!daemon.accepts({ type: 'start' })) {
       const message = `Unable to initialize cluster: ${daemon.databaseStatus().text}`;
       throw specificError('ALREADY_INITIALISED', message, { verbatim: true });
     }
-    if (startHooks.haveUsedDatabase) {
+    if (hookGate.hooksUsedDatabase) {
       throw new MicroclusterError('FAILED', {
         reason:
           "Unable to initialize cluster: The application has already used this member's previous database; " +
@@ -56,7 +56,7 @@ export class Membership {
     };
     // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
     // hook.
-    await startHooks.outside(async () => {
+    await hookGate.runOutsideHook(async () => {
       if (control.bootstrap) {
         await bootstrapCluster(this.deps, request, signal);
       } else {

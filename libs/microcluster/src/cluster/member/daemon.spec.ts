@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { DatabaseHooks } from '../hooks/database-hooks.js';
-import { StartHooks } from '../hooks/start-hooks.js';
+import { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { DaemonState } from './daemon-state.js';
 import { Daemon, type BringUp, type DaemonDeps } from './daemon.js';
 
@@ -32,8 +32,8 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     servers: { checkCoreAddress: never, openBeforeInit: done, retirePreInit: never },
     runtime: { handOver: done, closeListeners: done, closeDatabase: done },
     hooks,
-    databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, limitMs: 1_000 }),
-    startHooks: new StartHooks({ warn: never }),
+    databaseHooks: new DatabaseHooks({ hooks, logger: { error: never }, timeoutMs: 1_000 }),
+    hookGate: new LifecycleHookGate({ warn: never }),
     logger: { log: never, warn: never, error: never },
     isInitialized: () => Promise.resolve(true),
     restart,

@@ -14,7 +14,7 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { DatabaseHooks } from '../hooks/database-hooks.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
-import type { StartHooks } from '../hooks/start-hooks.js';
+import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import type { Waiting } from '../upgrade/schema-gate.js';
 import type { DaemonState } from './daemon-state.js';
 import type { DatabaseStatus, LifeCycleEvent, LifeCycleState } from './life-cycle.js';
@@ -38,9 +38,9 @@ export interface DaemonDeps {
   readonly runtime: Pick<MemberRuntime, 'handOver' | 'closeListeners' | 'closeDatabase'>;
   readonly hooks: Pick<HookRunner, 'run'>;
   /** The application's Nest lifecycle hooks. */
-  readonly startHooks: Pick<
-    StartHooks,
-    'failed' | 'areRunning' | 'letIn' | 'stop' | 'closeDatabase' | 'dispose'
+  readonly hookGate: Pick<
+    LifecycleHookGate,
+    'failed' | 'isHoldingRequests' | 'open' | 'stop' | 'closeDatabase' | 'dispose'
   >;
   readonly databaseHooks: Pick<DatabaseHooks, 'isOpen' | 'open' | 'close' | 'abort'>;
   readonly logger: LoggerService;
@@ -63,7 +63,7 @@ export class Daemon implements DaemonView {
   private readonly exitListeners = new Set<(failure: Error | undefined) => void>();
 
   constructor(private readonly deps: DaemonDeps) {
-    const { failed } = deps.startHooks;
+    const { failed } = deps.hookGate;
     failed.addEventListener('abort', () => {
       this.failStart(failed.reason);
     });
@@ -92,8 +92,8 @@ export class Daemon implements DaemonView {
 
   /** Whether the database is open, but a Nest lifecycle hook or a `databaseOpen` hook has not succeeded yet. */
   get isApplicationStarting(): boolean {
-    const { life, startHooks, databaseHooks } = this.deps;
-    return life.name === 'ready' && (startHooks.areRunning || !databaseHooks.isOpen);
+    const { life, hookGate, databaseHooks } = this.deps;
+    return life.name === 'ready' && (hookGate.isHoldingRequests || !databaseHooks.isOpen);
   }
 
   /** Whether this daemon belongs to a cluster, or a bootstrap or join has begun. */
@@ -142,7 +142,7 @@ export class Daemon implements DaemonView {
    * socket may bootstrap or join immediately, so the socket opens only once the daemon knows whether it is a member.
    */
   async start(): Promise<void> {
-    const { hooks, startHooks } = this.deps;
+    const { hooks, hookGate } = this.deps;
     try {
       if (await this.deps.isInitialized()) {
         await this.openControlSocket();
@@ -154,7 +154,7 @@ export class Daemon implements DaemonView {
         await this.openControlSocket();
       }
       await hooks.run('start', { signal: this.signal });
-      startHooks.failed.throwIfAborted();
+      hookGate.failed.throwIfAborted();
       this.startFinished = true;
     } catch (error) {
       await this.stop({ handover: false });
@@ -168,9 +168,9 @@ export class Daemon implements DaemonView {
    * `databaseOpen`. If a hook fails, the process exits.
    */
   async startApplication(): Promise<void> {
-    const { life, startHooks, databaseHooks } = this.deps;
+    const { life, hookGate, databaseHooks } = this.deps;
     // The member can be stopped or removed during each step.
-    if (life.name === 'ready') await startHooks.letIn();
+    if (life.name === 'ready') await hookGate.open();
     if (life.name !== 'ready') return;
     await databaseHooks.open().catch((error: Error) => {
       this.failStart(error);
@@ -188,7 +188,7 @@ export class Daemon implements DaemonView {
    */
   private async bringUp(): Promise<void> {
     const { signal: forgotten } = this.forgotten;
-    const { failed } = this.deps.startHooks;
+    const { failed } = this.deps.hookGate;
     try {
       const outcome = await this.deps.restart(
         AbortSignal.any([this.signal, forgotten, failed]),
@@ -273,7 +273,7 @@ export class Daemon implements DaemonView {
     if (this.shutdownResponse !== undefined) {
       await untilAbort(this.shutdownResponse, timeLimit(SHUTDOWN_RESPONSE_MS));
     }
-    this.deps.startHooks.dispose();
+    this.deps.hookGate.dispose();
     await this.deps.listeners.closeAll({ drainMs: this.deps.args.drainConnectionsTimeout });
     await this.deps.trust.close();
     await this.deps.state.close();
@@ -291,7 +291,7 @@ export class Daemon implements DaemonView {
     this.forgotten.abort(new MicroclusterError('UNAVAILABLE', { reason: 'This member was reset' }));
     try {
       await this.deps.databaseHooks.close();
-      this.deps.startHooks.closeDatabase();
+      this.deps.hookGate.closeDatabase();
       await forget();
       this.transition({ type: 'wiped' });
       await this.openPreInitListener();
@@ -325,7 +325,7 @@ export class Daemon implements DaemonView {
     try {
       await this.drain(options);
     } finally {
-      this.deps.startHooks.closeDatabase();
+      this.deps.hookGate.closeDatabase();
       await this.deps.runtime.closeDatabase().finally(() => {
         this.transition({ type: 'stopped' });
       });
@@ -338,7 +338,7 @@ export class Daemon implements DaemonView {
     const reason = new MicroclusterError('SHUTTING_DOWN', {});
     this.transition({ type: 'stop' });
     this.context.abort(reason);
-    this.deps.startHooks.stop(reason);
+    this.deps.hookGate.stop(reason);
     if (drainMs === 0) this.drainFinished.abort(reason);
     if (options.handover) await runtime.handOver();
     try {

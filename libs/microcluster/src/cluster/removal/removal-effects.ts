@@ -5,7 +5,7 @@ import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
-import { runWithin } from '../hooks/hook-limit.js';
+import { runHookWithTimeout } from '../hooks/hook-timeout.js';
 import type { HookRunner } from '../hooks/hook-runner.js';
 import type { Peers } from '../peers/peers.js';
 import type { TrustPropagation } from '../peers/trust-propagation.js';
@@ -84,9 +84,9 @@ export class NetworkEffects implements RemovalEffects {
     const { hooks, peers, identity, args, isOpen } = this.deps;
     const missed: string[] = [];
     if (isOpen()) {
-      const timeout = { hook: 'postRemove', limitMs: args.timeouts.request, signal } as const;
+      const timeout = { hook: 'postRemove', timeoutMs: args.timeouts.request, signal } as const;
       const run = (bounded: AbortSignal) => hooks.run('postRemove', { signal: bounded }, { force });
-      await runWithin(timeout, run).catch(
+      await runHookWithTimeout(timeout, run).catch(
         failedWith(`Failed to execute post-remove hook on cluster member "${identity.name}"`),
       );
     } else {

@@ -1,9 +1,9 @@
 /** The Core API's endpoints on one listener, from their declarations. */
 import type { CoreRouteDefinition } from '../../http/core-routes/core-route.js';
 import {
-  NOTHING,
+  EMPTY_METADATA,
   reasonPhrase,
-  refusals,
+  accessErrors,
   securityOf,
   successSchema,
   targetParameter,
@@ -38,7 +38,7 @@ function operationOf(
   const { method, path, rule, doc } = route;
   const body = doc?.body;
   return {
-    operationId: `${method.toLowerCase()}${[...path.matchAll(WORD)].map(([word]) => capitalised(word)).join('')}`,
+    operationId: `${method.toLowerCase()}${[...path.matchAll(WORD)].map(([word]) => capitalize(word)).join('')}`,
     ...(doc && { summary: doc.summary }),
     tags: [TAG],
     parameters: [...pathParameters(path), ...queryParameters(doc?.query), ...targetParameter(rule)],
@@ -51,7 +51,7 @@ function operationOf(
     responses: {
       200: success(route, names),
       ...(body && { 400: { $ref: '#/components/responses/Error' } }),
-      ...refusals(rule, listener),
+      ...accessErrors(rule, listener),
     },
     ...securityOf(rule, listener),
   };
@@ -61,7 +61,8 @@ function success({ doc }: CoreRouteDefinition, names: SchemaNames): OpenApiRespo
   const description = reasonPhrase(200);
   if (doc?.rawType === '') return { description };
   if (doc?.rawType !== undefined) return { description, content: { [doc.rawType]: {} } };
-  const metadata = doc?.reply === undefined ? NOTHING : wireSchema(doc.reply, 'reply', names);
+  const metadata =
+    doc?.reply === undefined ? EMPTY_METADATA : wireSchema(doc.reply, 'reply', names);
   return { description, content: { 'application/json': { schema: successSchema(200, metadata) } } };
 }
 
@@ -84,6 +85,6 @@ function queryParameters(query: Readonly<Record<string, string>> = {}): object[]
   }));
 }
 
-function capitalised(word: string): string {
+function capitalize(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }

@@ -11,7 +11,7 @@ import type { JsonSchema } from './wire-schema.js';
 export const TRUSTED_CERTIFICATE = 'trustedCertificate';
 
 /** What 'returns nothing' travels as. */
-export const NOTHING: JsonSchema = { type: 'object', additionalProperties: false };
+export const EMPTY_METADATA: JsonSchema = { type: 'object', additionalProperties: false };
 
 /** The success envelope around `metadata` (protocol.md, "Envelope"). */
 export function successSchema(status: number, metadata: object): JsonSchema {
@@ -87,7 +87,7 @@ export const NEST_ERROR: OpenApiResponse = {
 };
 
 /** The error statuses that the access rule alone leads to, by status; each is answered with `error`. */
-export function refusals(
+export function accessErrors(
   rule: AccessRule,
   listener: string,
   error: OpenApiResponse | OpenApiReference = ERROR,

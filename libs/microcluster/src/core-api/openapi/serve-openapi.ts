@@ -44,8 +44,8 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
       proxyTarget: false,
     },
     json: (listener) => {
-      const made = documents.get(listener);
-      if (made !== undefined) return made;
+      const cached = documents.get(listener);
+      if (cached !== undefined) return cached;
       const text = JSON.stringify(openApiDocument(app, listener, described));
       documents.set(listener, text);
       return text;

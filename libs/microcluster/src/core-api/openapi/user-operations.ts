@@ -7,7 +7,7 @@ import {
   ERROR,
   NEST_ERROR,
   reasonPhrase,
-  refusals,
+  accessErrors,
   securityOf,
   successSchema,
   targetParameter,
@@ -42,7 +42,7 @@ export function userOperations(
   const paths: Record<string, Record<string, OpenApiOperation>> = {};
   for (const [path, item] of Object.entries(described.paths)) {
     for (const [method, operation] of Object.entries(item)) {
-      const route = served.routes.find((known) => isOf(known, method, path));
+      const route = served.routes.find((known) => matchesRoute(known, method, path));
       if (route === undefined || !isOperation(operation)) continue;
       const operations = (paths[path] ??= {});
       operations[method] = enveloped(operation, route, served.listener);
@@ -61,7 +61,7 @@ export function userOperations(
 }
 
 /** `/items/:id` is `/items/{id}`; a wildcard has any name. */
-function isOf(route: RegisteredRoute, method: string, path: string): boolean {
+function matchesRoute(route: RegisteredRoute, method: string, path: string): boolean {
   const shape = (text: string) => text.replaceAll(/\{[^}]+\}|:[^/]+|\*[^/]*/g, '*');
   return route.method.toLowerCase() === method && shape(route.path) === shape(path);
 }
@@ -91,7 +91,7 @@ function enveloped(
     parameters,
     responses: {
       ...(takesInput && { 400: error }),
-      ...refusals(rule, listener, error),
+      ...accessErrors(rule, listener, error),
       ...Object.fromEntries(responses),
     },
     ...securityOf(rule, listener),

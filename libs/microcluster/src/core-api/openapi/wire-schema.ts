@@ -34,14 +34,14 @@ function convert(
   direction: WireDirection,
   names: SchemaNames,
 ): JsonSchema {
-  const behind = objectBehind(schema, direction);
-  const { $schema: _dialect, ...converted } = z.toJSONSchema(behind ?? schema, {
+  const unwrapped = unwrapCodec(schema, direction);
+  const { $schema: _dialect, ...converted } = z.toJSONSchema(unwrapped ?? schema, {
     io: 'input',
     // A bigint is an integer in our JSON, which Zod does not know.
     unrepresentable: 'any',
     override: ({ zodSchema, jsonSchema }) => {
       if (zodSchema instanceof z.ZodBigInt) jsonSchema.type = 'integer';
-      if (zodSchema === (behind ?? schema) || objectBehind(zodSchema, direction) === undefined)
+      if (zodSchema === (unwrapped ?? schema) || unwrapCodec(zodSchema, direction) === undefined)
         return;
       for (const key of Object.keys(jsonSchema)) Reflect.deleteProperty(jsonSchema, key);
       Object.assign(jsonSchema, wireSchema(zodSchema, direction, names));
@@ -54,7 +54,7 @@ function convert(
  * What stands behind a codec that only tidies JSON up before the real schema reads it, as in `goObject`:
  * Zod would describe the codec, which takes anything.
  */
-function objectBehind(
+function unwrapCodec(
   schema: z.core.$ZodType,
   direction: WireDirection,
 ): z.core.$ZodType | undefined {

@@ -9,8 +9,8 @@ export interface NotificationFacts {
   readonly name: string;
   readonly address: string;
   /** How long a start may wait for the other members, and a stop for them and for clients, milliseconds. */
-  readonly startLimitMs: number;
-  readonly stopLimitMs: number;
+  readonly startTimeoutMs: number;
+  readonly stopTimeoutMs: number;
 }
 
 /**
@@ -25,7 +25,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
     case 'starting':
       return {
         status: 'Starting: looking for the other members',
-        extendMs: facts.startLimitMs,
+        extendMs: facts.startTimeoutMs,
       };
     case 'waiting':
       return { ready: true, status: databaseStatus(state).text };
@@ -34,7 +34,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
     case 'resetting':
       return { status: 'Leaving the cluster' };
     case 'stopping':
-      return { stopping: true, status: 'Stopping', extendMs: facts.stopLimitMs };
+      return { stopping: true, status: 'Stopping', extendMs: facts.stopTimeoutMs };
     case 'offline':
       return { status: 'Stopped' };
   }

@@ -2,7 +2,7 @@
 import type { LoggerService, NestApplicationOptions, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { STARTUP_ERROR_CONTEXT } from '../../compat/nest/log-contexts.js';
 import { errorMessage, stackOf } from '../../errors/causes.js';
@@ -77,14 +77,14 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
   const { tryUpdates = fromEnvironment(process.env['MICROCLUSTER_TRY_UPDATES']) } = options;
   if (tryUpdates !== false) {
     const backup = tryUpdates === true ? undefined : tryUpdates;
-    process.exit(await printTrial(module, backup, options.signals ?? STOP_SIGNALS));
+    process.exit(await printDryRun(module, backup, options.signals ?? STOP_SIGNALS));
   }
   const { logger = new DaemonLogger(options.logs) } = options;
   const manager = ServiceManager.fromEnvironment(logger === false ? SILENT : logger);
   let app: NestFastifyApplication | undefined;
   let stopping: Promise<void> | undefined;
   const stop = (reason: StopReason) => {
-    stopping ??= end(app, manager, reason);
+    stopping ??= closeAndExit(app, manager, reason);
   };
   const removeSignalHandlers = handleSignals(options.signals ?? STOP_SIGNALS, (signal) => {
     stop({ signal });
@@ -97,8 +97,8 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
       logger: logger === false ? false : withoutStartFailures(logger),
     });
     const daemon = app.get(Daemon);
-    const startHooks = app.get(StartHooks);
-    startHooks.ownsProcess = true;
+    const hookGate = app.get(LifecycleHookGate);
+    hookGate.ownsProcess = true;
     daemon.onExitRequest((failure) => {
       // To shutdown hooks, `microctl shutdown` looks like a stop by the service manager.
       stop(failure === undefined ? { signal: 'SIGTERM' } : { failure });
@@ -119,7 +119,7 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
       if (name !== 'offline' || stopping !== undefined) return;
       // The program has closed the application itself and keeps the process, as hot module replacement does.
       removeSignalHandlers();
-      startHooks.ownsProcess = false;
+      hookGate.ownsProcess = false;
     });
     manager?.notify({ ready: true });
   } catch (error) {
@@ -172,7 +172,7 @@ function fromEnvironment(text = ''): boolean | string {
 }
 
 /** Says whether the schema updates can be applied. @returns the exit status */
-async function printTrial(
+async function printDryRun(
   module: Type,
   backup: string | undefined,
   signals: readonly NodeJS.Signals[],
@@ -194,7 +194,7 @@ async function printTrial(
 const SILENT = { warn: () => undefined };
 
 /** Closes what is open and ends the process; a second failure does not hide the first. */
-async function end(
+async function closeAndExit(
   app: NestFastifyApplication | undefined,
   manager: ServiceManager | undefined,
   { signal, failure }: StopReason,

@@ -83,7 +83,7 @@ describe('a service manager', () => {
       })
       .toBeGreaterThan(2);
     expect(new Set(taken)).toEqual(new Set(['WATCHDOG=1']));
-    let asked = 0;
+    let checks = 0;
     isAlive = false;
     const dead = ServiceManager.fromEnvironment(logger, {
       NOTIFY_SOCKET: receiver.address,
@@ -91,10 +91,10 @@ describe('a service manager', () => {
     });
     receiver.take();
     dead?.watch(() => {
-      asked += 1;
+      checks += 1;
       return false;
     });
-    await expect.poll(() => asked).toBeGreaterThan(2);
+    await expect.poll(() => checks).toBeGreaterThan(2);
     expect(receiver.take()).toEqual([]);
     const other = ServiceManager.fromEnvironment(
       logger,
@@ -111,8 +111,8 @@ describe('each state of a daemon', () => {
   const facts = {
     name: 'c1',
     address: '10.0.0.1:8443',
-    startLimitMs: 150_000,
-    stopLimitMs: 40_000,
+    startTimeoutMs: 150_000,
+    stopTimeoutMs: 40_000,
   };
   const states: [LifeCycleState, object][] = [
     [
@@ -179,7 +179,7 @@ describe('each state of a daemon', () => {
     ['the drain of a server alone', 0, [3_600_000], 10 + 3_600],
   ])(
     'announces a stop that covers %s, and a margin',
-    async (_what, drainConnectionsTimeout, drainLimits, seconds) => {
+    async (_what, drainConnectionsTimeout, drainTimeouts, seconds) => {
       using receiver = new DatagramReceiver(path.join(directory, 'notify'));
       const manager = new ServiceManager(receiver.address, undefined, logger);
       const timeouts = {
@@ -195,7 +195,7 @@ describe('each state of a daemon', () => {
         identity: { name: 'c1', address: '' },
         health: { live: () => ({ status: 'ok', checks: [] }) },
         args: { timeouts, drainConnectionsTimeout, updateTrialTimeout: 0 },
-        servers: { additional: drainLimits.map((drainTimeoutMs) => ({ drainTimeoutMs })) },
+        servers: { additional: drainTimeouts.map((drainTimeoutMs) => ({ drainTimeoutMs })) },
       });
       await manager.flush();
       expect(receiver.take().join()).toContain(`EXTEND_TIMEOUT_USEC=${seconds + 5 + 30}000000\n`);

@@ -7,7 +7,7 @@ import { eventLogger } from '../../logging/event-logger.js';
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
 /** A manager that does not read is asked again, so often and after so many milliseconds. */
 const ATTEMPTS = 50;
-const PAUSE_MS = 20;
+const RETRY_DELAY_MS = 20;
 
 /** What a message may say. */
 export interface Notification {
@@ -49,11 +49,11 @@ export class ServiceManager {
     const { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID } = environment;
     for (const name of VARIABLES) delete environment[name];
     if (NOTIFY_SOCKET === undefined || !/^[/@]./.test(NOTIFY_SOCKET)) return undefined;
-    const isMeant = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === pid;
+    const isForThisProcess = WATCHDOG_PID === undefined || Number(WATCHDOG_PID) === pid;
     const watchdogMs = Number(WATCHDOG_USEC) / 1000;
     return new ServiceManager(
       NOTIFY_SOCKET,
-      isMeant && watchdogMs > 0 ? watchdogMs : undefined,
+      isForThisProcess && watchdogMs > 0 ? watchdogMs : undefined,
       eventLogger(logger),
     );
   }
@@ -87,7 +87,7 @@ export class ServiceManager {
     try {
       for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
         if (sendUnixDatagram(this.socket, text)) return;
-        await wait(PAUSE_MS);
+        await wait(RETRY_DELAY_MS);
       }
       throw new Error('it does not read its messages');
     } catch (error) {

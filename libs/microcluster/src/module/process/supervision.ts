@@ -32,8 +32,8 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
         state,
         name: identity.name,
         address: identity.address,
-        startLimitMs: args.timeouts.ready + args.updateTrialTimeout + MARGIN_MS,
-        stopLimitMs: stopLimit(supervised),
+        startTimeoutMs: args.timeouts.ready + args.updateTrialTimeout + MARGIN_MS,
+        stopTimeoutMs: stopTimeout(supervised),
       }),
     );
   });
@@ -43,7 +43,7 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
  * How long a stop may take, milliseconds: the hand-over; all listeners, which drain at the same time, each within its
  * own limit; the `databaseClose` hook; then what is left on the control socket, which closes after the database.
  */
-function stopLimit({ args, servers }: Pick<Supervised, 'args' | 'servers'>): number {
+function stopTimeout({ args, servers }: Pick<Supervised, 'args' | 'servers'>): number {
   const { timeouts, drainConnectionsTimeout } = args;
   const ofServers = servers.additional.map(({ drainTimeoutMs }) => drainTimeoutMs);
   const longestDrain = Math.max(drainConnectionsTimeout, ...ofServers);

@@ -4,7 +4,7 @@ import { ModulesContainer } from '@nestjs/core';
 import { DqliteDataSource } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { DataSource, EntityManager } from 'typeorm';
-import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
@@ -15,7 +15,7 @@ import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { buildExtensions } from '../../protocol/extensions.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
-import { makeApplicationDataSource, makeOwnDataSource } from '../data-sources.js';
+import { createApplicationDataSource, createInternalDataSource } from '../data-sources.js';
 
 /** Token of the data source that the framework and migrations use. Applications cannot inject it. */
 export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
@@ -29,15 +29,15 @@ export const DATABASE_PROVIDERS: Provider[] = [
     useFactory: (args: ParsedDaemonArgs) => new DaemonState(args.logger),
   },
   {
-    provide: StartHooks,
+    provide: LifecycleHookGate,
     inject: [DAEMON_ARGS],
-    useFactory: (args: ParsedDaemonArgs) => new StartHooks(args.logger),
+    useFactory: (args: ParsedDaemonArgs) => new LifecycleHookGate(args.logger),
   },
   {
     provide: INTERNAL_DATA_SOURCE,
     inject: [DAEMON_ARGS, EngineSlot, ModulesContainer],
     useFactory: (args: ParsedDaemonArgs, slot: EngineSlot, modules: ModulesContainer) =>
-      makeOwnDataSource({ args, slot, modules }),
+      createInternalDataSource({ args, slot, modules }),
   },
   {
     provide: ApplicationDataSource,
@@ -45,7 +45,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
       DAEMON_ARGS,
       EngineSlot,
       ModulesContainer,
-      StartHooks,
+      LifecycleHookGate,
       DaemonState,
       // Unused, but must be created first: TypeORM binds Active Record entities to the last data source created.
       INTERNAL_DATA_SOURCE,
@@ -54,9 +54,9 @@ export const DATABASE_PROVIDERS: Provider[] = [
       args: ParsedDaemonArgs,
       slot: EngineSlot,
       modules: ModulesContainer,
-      startHooks: StartHooks,
+      hookGate: LifecycleHookGate,
       life: DaemonState,
-    ) => makeApplicationDataSource({ args, slot, modules, startHooks, life }),
+    ) => createApplicationDataSource({ args, slot, modules, hookGate, life }),
   },
   { provide: DqliteDataSource, useExisting: ApplicationDataSource },
   { provide: DataSource, useExisting: ApplicationDataSource },

@@ -4,7 +4,7 @@ import type { DqliteDataSource } from '@microcluster/dqlite';
 import { ClusterState } from '../../cluster/hooks/cluster-state.js';
 import { DatabaseHooks } from '../../cluster/hooks/database-hooks.js';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
-import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { DaemonConfiguration } from '../../cluster/member/daemon-configuration.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -80,7 +80,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       Peers,
       DaemonState,
       HookRunner,
-      StartHooks,
+      LifecycleHookGate,
       SchemaGate,
       ClusterRecords,
       MemberRuntime,
@@ -96,7 +96,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       peers: Peers,
       life: DaemonState,
       hooks: HookRunner,
-      startHooks: StartHooks,
+      hookGate: LifecycleHookGate,
       schema: SchemaGate,
       records: ClusterRecords,
       runtime: MemberRuntime,
@@ -112,10 +112,10 @@ export const MEMBER_PROVIDERS: Provider[] = [
         servers,
         life,
         hooks,
-        startHooks,
+        hookGate,
         runtime,
         logger,
-        databaseHooks: new DatabaseHooks({ hooks, logger, limitMs: args.timeouts.request }),
+        databaseHooks: new DatabaseHooks({ hooks, logger, timeoutMs: args.timeouts.request }),
         isInitialized: async () => {
           await undoInterrupted(startupDeps);
           return isInitialized(state);

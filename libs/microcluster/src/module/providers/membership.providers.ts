@@ -1,7 +1,7 @@
 /** Providers that add and remove members, and that forward requests to them. */
 import type { Provider } from '@nestjs/common';
 import { HookRunner } from '../../cluster/hooks/hook-runner.js';
-import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
@@ -56,7 +56,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       Daemon,
       MemberRuntime,
       HookRunner,
-      StartHooks,
+      LifecycleHookGate,
       SchemaGate,
       ClusterRecords,
       ConsistencyCheck,
@@ -73,7 +73,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
       daemon: Daemon,
       runtime: MemberRuntime,
       hooks: HookRunner,
-      startHooks: StartHooks,
+      hookGate: LifecycleHookGate,
       schema: SchemaGate,
       records: ClusterRecords,
       consistency: ConsistencyCheck,
@@ -90,7 +90,7 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
         daemon,
         runtime,
         hooks,
-        startHooks,
+        hookGate,
         schema,
         records,
         consistency,

@@ -2,7 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { presentedExpiries } from '../../cluster/certificates/presented-certificates.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
-import { StartHooks } from '../../cluster/hooks/start-hooks.js';
+import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -62,7 +62,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       MemberIdentity,
       Daemon,
       MemberRuntime,
-      StartHooks,
+      LifecycleHookGate,
       EngineSlot,
       LeadershipTracker,
       HeartbeatService,
@@ -73,7 +73,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
-      startHooks: StartHooks,
+      hookGate: LifecycleHookGate,
       slot: EngineSlot,
       watch: LeadershipTracker,
       heartbeats: HeartbeatService,
@@ -90,7 +90,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,
           }),
-        (collect) => startHooks.runAhead(collect),
+        (collect) => hookGate.runWithPriority(collect),
       );
       slot.observe(metrics.observeTransaction);
       return metrics;

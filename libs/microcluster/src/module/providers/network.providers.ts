@@ -12,7 +12,7 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
 import { TrustStore } from '../../state/trust/trust-store.js';
-import { sinkOf } from '../application-adapter.js';
+import { lazyDispatcher } from '../application-adapter.js';
 import { controllersIn } from '../application-classes.js';
 
 export const NETWORK_PROVIDERS: Provider[] = [
@@ -30,7 +30,7 @@ export const NETWORK_PROVIDERS: Provider[] = [
       inherited: InheritedSockets,
       trust: TrustStore,
     ) =>
-      new ListenerSet(sinkOf(host), {
+      new ListenerSet(lazyDispatcher(host), {
         inherited,
         limits: { maxUntrustedConnections: args.maxUntrustedConnections },
         isMember: (fingerprint) => trust.byFingerprint(fingerprint) !== undefined,

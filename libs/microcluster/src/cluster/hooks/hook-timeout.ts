@@ -5,11 +5,11 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { HookName } from './lifecycle-hooks.js';
 
 /** How long a hook may take. */
-export interface HookLimit {
+export interface HookTimeout {
   /** For the error that says which hook hangs. */
   readonly hook: HookName;
   /** Milliseconds. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   /** Gives up what the hook belongs to. */
   readonly signal?: AbortSignal;
 }
@@ -21,12 +21,19 @@ export interface HookLimit {
  * @param run is given a signal that aborts at the limit, too
  * @throws MicroclusterError `HOOK_TIMEOUT` when the limit came first; the reason of `signal`; whatever the hook throws
  */
-export async function runWithin(
-  { hook, limitMs, signal }: HookLimit,
+export async function runHookWithTimeout(
+  { hook, timeoutMs, signal }: HookTimeout,
   run: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const bounded = AbortSignal.any([timeLimit(limitMs), ...(signal === undefined ? [] : [signal])]);
+  const bounded = AbortSignal.any([
+    timeLimit(timeoutMs),
+    ...(signal === undefined ? [] : [signal]),
+  ]);
   if (await untilAbort(run(bounded), bounded)) return;
   signal?.throwIfAborted();
-  throw new MicroclusterError('HOOK_TIMEOUT', { hook, limitMs }, { cause: bounded.reason });
+  throw new MicroclusterError(
+    'HOOK_TIMEOUT',
+    { hook, limitMs: timeoutMs },
+    { cause: bounded.reason },
+  );
 }

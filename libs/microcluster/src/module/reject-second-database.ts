@@ -10,7 +10,7 @@ import { MicroclusterError } from '../errors/microcluster-error.js';
  *
  * @throws MicroclusterError `DATABASE_TWICE`
  */
-export function refuseOtherDatabase(modules: ModulesContainer): void {
+export function rejectSecondDatabase(modules: ModulesContainer): void {
   if (isProvidedByTypeOrmRoot(modules, DataSource))
     throw new MicroclusterError('DATABASE_TWICE', {});
 }

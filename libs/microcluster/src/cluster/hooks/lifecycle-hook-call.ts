@@ -6,30 +6,30 @@ import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
  * How long a hook that waits may go on to ask, milliseconds: what it does in parallel gets there by then. What comes
  * later is asked by timers that it has set, which would pile up.
  */
-const GATHERING_MS = 10_000;
+const QUERY_WINDOW_MS = 10_000;
 
-export class StartHook {
+export class LifecycleHookCall {
   /** Whether Nest's start went on without it. */
-  isLeft = false;
+  isDeferred = false;
   /** Whether its promise has settled. */
   hasEnded = false;
   /** Settles with the hook. */
-  over: Promise<void> = Promise.resolve();
+  settled: Promise<void> = Promise.resolve();
   /** Resolves when the hook begins to wait for the database. */
-  readonly leaving: Promise<void>;
-  private goOn: () => void = () => undefined;
+  readonly deferred: Promise<void>;
+  private resolveDeferred: () => void = () => undefined;
   /** What is asked from now on was begun by the hook, and is not part of it. */
-  private isPast = false;
-  private askedAt: number | undefined;
+  private isExpired = false;
+  private firstQueryAt: number | undefined;
 
   /** @param before the hooks that Nest has called earlier and that wait */
   constructor(
     readonly owner: HookOwner,
     private readonly method: string,
-    readonly before: readonly StartHook[],
+    readonly predecessors: readonly LifecycleHookCall[],
   ) {
-    this.leaving = new Promise((resolve) => {
-      this.goOn = resolve;
+    this.deferred = new Promise((resolve) => {
+      this.resolveDeferred = resolve;
     });
   }
 
@@ -37,34 +37,34 @@ export class StartHook {
     return `${this.method} of ${this.owner.name}`;
   }
 
-  /** Takes the promise of the hook, and calls `onPast` when nothing that is asked is the hook's own any more. */
-  runs(over: Promise<void>, onPast: () => void = () => undefined): void {
-    this.over = over;
+  /** Takes the promise of the hook, and calls `onExpired` when nothing that is asked is the hook's own any more. */
+  track(settled: Promise<void>, onExpired: () => void = () => undefined): void {
+    this.settled = settled;
     const end = (): void => {
       this.hasEnded = true;
       // A hook that does not await what it has just begun means it as its own all the same.
       setImmediate(() => {
-        this.isPast = true;
-        onPast();
+        this.isExpired = true;
+        onExpired();
       });
     };
-    over.then(end, end);
+    settled.then(end, end);
   }
 
   /** Whether a question that comes at `now` is the hook's own. */
-  asks(now: number): boolean {
-    if (this.isPast) return false;
-    this.askedAt ??= now;
-    return now - this.askedAt < GATHERING_MS;
+  ownsQuery(now: number): boolean {
+    if (this.isExpired) return false;
+    this.firstQueryAt ??= now;
+    return now - this.firstQueryAt < QUERY_WINDOW_MS;
   }
 
   /** Once a hook has been let in, what it has begun and did not await goes on, too. */
-  get isAhead(): boolean {
-    return this.askedAt !== undefined;
+  get hasPriority(): boolean {
+    return this.firstQueryAt !== undefined;
   }
 
-  leave(): void {
-    this.isLeft = true;
-    this.goOn();
+  defer(): void {
+    this.isDeferred = true;
+    this.resolveDeferred();
   }
 }

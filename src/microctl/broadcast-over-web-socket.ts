@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { assertAddress, parseAnswer, type CommandCall } from '@microcluster/cli';
 
 /** Prints each answer as soon as it comes. @throws Error when the member says so, or leaves before it is done */
-export async function askByWebSocket(
+export async function broadcastOverWebSocket(
   { stateDir, timeoutMs, signal, terminal }: CommandCall,
   path: string,
   query: Readonly<Record<string, string>>,
@@ -16,10 +16,10 @@ export async function askByWebSocket(
   const app = new Microcluster(stateDir);
   const client = address === undefined ? app.localClient() : await app.remoteClient(address);
   // Of the whole exchange, not of its opening alone.
-  const limit =
+  const deadline =
     timeoutMs === 0 ? signal : AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    const socket = await client.webSocket(path, { query, timeoutMs, signal: limit });
+    const socket = await client.webSocket(path, { query, timeoutMs, signal: deadline });
     await new Promise<void>((done, fail) => {
       const receive = (data: unknown) => {
         const message: unknown = JSON.parse(String(data));
@@ -36,7 +36,7 @@ export async function askByWebSocket(
         }
       });
       socket.addEventListener('close', () => {
-        const reason = limit.aborted
+        const reason = deadline.aborted
           ? `not done within ${timeoutMs} ms; give it longer with --timeout`
           : 'closed by the member before it was done';
         fail(new Error(`The connection was ${reason}`));
@@ -44,7 +44,7 @@ export async function askByWebSocket(
       socket.send(JSON.stringify({ event: 'ask', data: '' }));
     });
     socket.close();
-    await once(socket, 'close', { signal: limit });
+    await once(socket, 'close', { signal: deadline });
   } finally {
     await client.close();
   }

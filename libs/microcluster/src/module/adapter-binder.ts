@@ -1,8 +1,8 @@
 /** Puts the daemon behind the HTTP adapter: access decisions, Core API, tunnel, and the user's servers. */
 import { Inject, Injectable } from '@nestjs/common';
 import { ApplicationConfig, DiscoveryService, HttpAdapterHost, ModuleRef } from '@nestjs/core';
-import { viewOfApplication } from '../cluster/hooks/application-view.js';
-import { StartHooks } from '../cluster/hooks/start-hooks.js';
+import { applicationView } from '../cluster/hooks/application-view.js';
+import { LifecycleHookGate } from '../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { findGateways } from '../compat/nest/gateways.js';
@@ -20,7 +20,7 @@ import { forwardTargets } from './target-forwarding.js';
 
 /** Done once, when the application is initialised and before its routes are registered. */
 @Injectable()
-export class Attachment {
+export class AdapterBinder {
   constructor(
     private readonly host: HttpAdapterHost,
     private readonly modules: ModuleRef,
@@ -29,16 +29,16 @@ export class Attachment {
     private readonly declared: DeclaredServers,
     private readonly proxy: TargetProxy,
     private readonly metrics: Metrics,
-    private readonly startHooks: StartHooks,
+    private readonly hookGate: LifecycleHookGate,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly discovery: DiscoveryService,
     private readonly application: ApplicationConfig,
   ) {}
 
   /** @throws TypeError when the application has another adapter; MicroclusterError for contradicting settings */
-  attach(): void {
+  bind(): void {
     const adapter = adapterOf(this.host);
-    adapter.attach(this.daemon, viewOfApplication(this.daemon, this.startHooks));
+    adapter.attach(this.daemon, applicationView(this.daemon, this.hookGate));
     for (const endpoints of CORE_ENDPOINTS) {
       adapter.serveCore(this.modules.get(endpoints));
     }

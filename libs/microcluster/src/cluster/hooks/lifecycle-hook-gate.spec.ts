@@ -3,15 +3,15 @@ import { AsyncResource } from 'node:async_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
-import { StartHooks } from './start-hooks.js';
+import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
 const MINUTE = 60_000;
 let now: number;
-let hooks: StartHooks;
+let hooks: LifecycleHookGate;
 
 beforeEach(() => {
   now = 0;
-  hooks = new StartHooks({ warn: () => undefined }, () => now);
+  hooks = new LifecycleHookGate({ warn: () => undefined }, () => now);
 });
 
 afterEach(() => {
@@ -25,45 +25,45 @@ function run(name: string, hook: () => unknown): Promise<void> {
 }
 
 /** What was answered, after everything that happens by itself. */
-function answerTo(question: Promise<boolean>): Promise<unknown> {
-  return Promise.race([question.catch((error: unknown) => error), turn('waits')]);
+function resultOf(query: Promise<boolean>): Promise<unknown> {
+  return Promise.race([query.catch((error: unknown) => error), turn('waits')]);
 }
 
 /** What a timer that is made here will be answered. */
 function timer(): () => Promise<unknown> {
-  const ask = AsyncResource.bind(() => hooks.admits());
-  return () => answerTo(ask());
+  const admits = AsyncResource.bind(() => hooks.admits());
+  return () => resultOf(admits());
 }
 
 describe('a start hook', () => {
   it('waits until it is let in, with all that it does at once', async () => {
-    let ring = timer();
+    let tick = timer();
     await run('Shop', async () => {
-      ring = timer();
+      tick = timer();
       await hooks.admits();
     });
     now += 1_000;
-    expect(await ring()).toBe('waits');
-    expect(hooks.areRunning).toBe(false);
-    await hooks.letIn();
-    expect(await ring()).toBe(true);
-    expect(hooks.areRunning).toBe(false);
+    expect(await tick()).toBe('waits');
+    expect(hooks.isHoldingRequests).toBe(false);
+    await hooks.open();
+    expect(await tick()).toBe(true);
+    expect(hooks.isHoldingRequests).toBe(false);
   });
 
   it('may let the hooks in itself', async () => {
     await run('Founder', async () => {
-      const question = hooks.admits();
-      await hooks.letIn();
-      await question;
+      const query = hooks.admits();
+      await hooks.open();
+      await query;
     });
     await turn();
-    expect(await answerTo(hooks.admits())).toBe(true);
+    expect(await resultOf(hooks.admits())).toBe(true);
   });
 
   it('is named in the log when it takes long', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const warn = vi.fn<(event: unknown) => void>();
-    hooks = new StartHooks({ warn });
+    hooks = new LifecycleHookGate({ warn });
     let end = () => undefined;
     await run('Import', async () => {
       await hooks.admits();
@@ -71,22 +71,22 @@ describe('a start hook', () => {
         end = () => void resolve();
       });
     });
-    const over = hooks.letIn();
+    const finished = hooks.open();
     await turn();
     vi.advanceTimersByTime(MINUTE);
     expect(warn.mock.calls).toEqual([
       [{ event: 'start-hooks-slow', hooks: ['onModuleInit of Import'] }],
     ]);
     end();
-    await over;
+    await finished;
   });
 
   it('gives up with its own signal', async () => {
-    const limit = new AbortController();
-    let question = Promise.resolve(true);
-    await run('Shop', () => (question = hooks.admits(limit.signal)));
-    limit.abort('too long');
-    expect(await answerTo(question)).toBe('too long');
+    const timeout = new AbortController();
+    let query = Promise.resolve(true);
+    await run('Shop', () => (query = hooks.admits(timeout.signal)));
+    timeout.abort('too long');
+    expect(await resultOf(query)).toBe('too long');
   });
 
   it('is not let in when another one has failed before it', async () => {
@@ -99,10 +99,10 @@ describe('a start hook', () => {
       });
     await begin('Roles', new Error('no roles'));
     await begin('Users');
-    await expect(hooks.letIn()).rejects.toThrow('Failed to run onModuleInit of Roles: no roles');
+    await expect(hooks.open()).rejects.toThrow('Failed to run onModuleInit of Roles: no roles');
     expect(order).toEqual(['Roles']);
     expect(hooks.failed.reason).toMatchObject({ message: expect.stringContaining('Roles') });
-    expect(hooks.areRunning).toBe(true);
+    expect(hooks.isHoldingRequests).toBe(true);
   });
 
   it('does not fail when the daemon stops', async () => {
@@ -115,40 +115,40 @@ describe('a start hook', () => {
 
 describe('everybody else', () => {
   it('never waits, and is admitted when the start hooks are over', async () => {
-    expect(await answerTo(hooks.admits())).toBe(true);
+    expect(await resultOf(hooks.admits())).toBe(true);
     await run('Shop', () => hooks.admits());
-    expect(await answerTo(hooks.admits())).toBe(false);
-    await hooks.letIn();
-    expect(await answerTo(hooks.admits())).toBe(true);
+    expect(await resultOf(hooks.admits())).toBe(false);
+    await hooks.open();
+    expect(await resultOf(hooks.admits())).toBe(true);
   });
 
   it('includes the timers of a start hook that is over', async () => {
-    let ring = timer();
+    let tick = timer();
     await run('Clock', () => {
-      ring = timer();
+      tick = timer();
     });
     await run('Shop', () => hooks.admits());
     await turn();
-    expect(await ring()).toBe(false);
+    expect(await tick()).toBe(false);
   });
 
   it('includes the timers of a start hook that waits for long: they would pile up', async () => {
-    let ring = timer();
+    let tick = timer();
     await run('Shop', async () => {
-      ring = timer();
+      tick = timer();
       await hooks.admits();
     });
     now += MINUTE;
-    expect(await ring()).not.toBe('waits');
+    expect(await tick()).not.toBe('waits');
   });
 
   it('comes after the hooks of the cluster, but not after what these have begun', async () => {
     await run('Shop', () => hooks.admits());
-    let ring = timer();
-    await hooks.runAhead(async () => {
-      ring = timer();
+    let tick = timer();
+    await hooks.runWithPriority(async () => {
+      tick = timer();
       expect(await hooks.admits()).toBe(true);
     });
-    expect(await ring()).toBe(false);
+    expect(await tick()).toBe(false);
   });
 });

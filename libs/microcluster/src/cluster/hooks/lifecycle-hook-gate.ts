@@ -13,18 +13,18 @@ import type { LoggerService } from '@nestjs/common';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 import { failedWith } from '../../errors/failed-with.js';
 import { QueryBacklog } from './query-backlog.js';
-import { StartHook } from './start-hook.js';
+import { LifecycleHookCall } from './lifecycle-hook-call.js';
 
 /** Hooks that use the open database longer than this are named in the log, milliseconds. */
-const SLOW_MS = 10_000;
+const SLOW_HOOK_MS = 10_000;
 
 /** How long a shutdown hook may take while background work waits for a database that will not open, in milliseconds. */
 const BLOCKED_SHUTDOWN_MS = 3_000;
 
 /** A request, a cluster hook or a shutdown hook. Its caller waits for the result, so its queries never wait. */
-interface Foreground {
+interface ForegroundContext {
   /** Whether it may use an open database before the start hooks have finished. */
-  readonly isAhead: boolean;
+  readonly hasPriority: boolean;
   /** Once this is true, whatever it has left running is background work. */
   readonly hasEnded: boolean;
 }
@@ -34,25 +34,27 @@ interface Foreground {
  * there before the application. A start hook that is too early waits; Nest's start goes on without it, so that there is
  * a daemon that can be initialised. Background work that is too early waits in the backlog.
  */
-export class StartHooks {
+export class LifecycleHookGate {
   /**
    * Whether a query that no hook or request has started is background work. This holds in a daemon's own process. In a
    * test, such a query comes from the test itself, which could not bootstrap the member while it waits.
    */
   ownsProcess = false;
-  private readonly context = new AsyncLocalStorage<StartHook | Foreground | undefined>();
+  private readonly context = new AsyncLocalStorage<
+    LifecycleHookCall | ForegroundContext | undefined
+  >();
   private readonly backlog: QueryBacklog;
   /** Those that have used the database, or wait for it, and have not ended well. */
-  private readonly unfinished = new Set<StartHook>();
+  private readonly unfinished = new Set<LifecycleHookCall>();
   private readonly failing = new AbortController();
   private readonly stopping = new AbortController();
-  private haveBegun = false;
+  private hasBegun = false;
   private isOpen = false;
-  private open: () => void = () => undefined;
+  private resolveOpened: () => void = () => undefined;
   private readonly opened = new Promise<void>((resolve) => {
-    this.open = resolve;
+    this.resolveOpened = resolve;
   });
-  private haveServed = false;
+  private wasUsedByHook = false;
   private isDisposed = false;
   private loggedReason: string | undefined;
   /** How many hooks run now, of both kinds. */
@@ -74,22 +76,22 @@ export class StartHooks {
 
   /** Nest has made all providers, and calls their hooks from now on. */
   begin(): void {
-    this.haveBegun = true;
+    this.hasBegun = true;
   }
 
   /** Whether providers are still being made: nothing can wait for the database then, since nobody could initialise it. */
-  get areToCome(): boolean {
-    return !this.haveBegun;
+  get beforeHooks(): boolean {
+    return !this.hasBegun;
   }
 
   /** Whether start hooks use the open database, or have failed with it: the application has not started yet. */
-  get areRunning(): boolean {
+  get isHoldingRequests(): boolean {
     return this.isOpen && this.unfinished.size > 0;
   }
 
   /** Whether a start hook has used the database. Nest calls none a second time. */
-  get haveUsedDatabase(): boolean {
-    return this.haveServed;
+  get hooksUsedDatabase(): boolean {
+    return this.wasUsedByHook;
   }
 
   /**
@@ -98,34 +100,34 @@ export class StartHooks {
    * @throws what the hook throws; where it had used the database, an error that names it
    */
   async run(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
-    const left = this.left();
-    const hook = new StartHook(owner, method, left);
+    const deferredHooks = this.deferredHooks();
+    const hook = new LifecycleHookCall(owner, method, deferredHooks);
     // Nest calls the hooks of a provider's dependencies first, and waits for them.
-    const mustFollow = left.some((other) => owner.dependsOn(other.owner));
+    const mustFollow = deferredHooks.some((other) => owner.dependsOn(other.owner));
     this.running += 1;
     const result = this.context.run(hook, async () => {
       if (mustFollow) await this.admits();
       await call();
     });
-    hook.runs(this.ended(hook, result), () => {
+    hook.track(this.recordOutcome(hook, result), () => {
       this.running -= 1;
-      this.forgetAskers();
+      this.stopTrackingIfIdle();
     });
-    await Promise.race([hook.over, hook.leaving]);
+    await Promise.race([hook.settled, hook.deferred]);
   }
 
   /** Runs code of the application that the daemon awaits. It may use an open database, and never waits for a closed one. */
-  async runAhead<T>(hook: () => Promise<T>): Promise<T> {
-    const asker = { isAhead: true, hasEnded: false };
+  async runWithPriority<T>(hook: () => Promise<T>): Promise<T> {
+    const caller = { hasPriority: true, hasEnded: false };
     this.running += 1;
     try {
-      return await this.context.run(asker, hook);
+      return await this.context.run(caller, hook);
     } finally {
       // What it has begun goes on as everything else.
-      asker.isAhead = false;
-      asker.hasEnded = true;
+      caller.hasPriority = false;
+      caller.hasEnded = true;
       this.running -= 1;
-      this.forgetAskers();
+      this.stopTrackingIfIdle();
     }
   }
 
@@ -135,7 +137,7 @@ export class StartHooks {
    * treats the job like that of a worker that has crashed.
    */
   async runShutdownHook(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
-    const result = this.runAhead(async () => {
+    const result = this.runWithPriority(async () => {
       await call();
     });
     const abandon = new AbortController();
@@ -157,7 +159,7 @@ export class StartHooks {
       return;
     }
     const request = {
-      isAhead: false,
+      hasPriority: false,
       get hasEnded() {
         return response.writableEnded;
       },
@@ -166,7 +168,7 @@ export class StartHooks {
   }
 
   /** Runs `work` as if no hook had asked for it: it may be what that hook waits for. */
-  outside<T>(work: () => T): T {
+  runOutsideHook<T>(work: () => T): T {
     return this.context.getStore() === undefined ? work() : this.context.run(undefined, work);
   }
 
@@ -178,17 +180,18 @@ export class StartHooks {
    * @throws the reason of `signal`, or why the daemon stops; the error of a hook before this one
    */
   async admits(signal?: AbortSignal): Promise<boolean> {
-    const asker = this.context.getStore();
-    if (!(asker instanceof StartHook) || !asker.asks(this.now())) {
-      return this.unfinished.size === 0 || asker?.isAhead === true;
+    const caller = this.context.getStore();
+    if (!(caller instanceof LifecycleHookCall) || !caller.ownsQuery(this.now())) {
+      return this.unfinished.size === 0 || caller?.hasPriority === true;
     }
-    if (!asker.hasEnded) this.unfinished.add(asker);
-    if (!this.isOpen || asker.before.some((other) => this.unfinished.has(other))) {
-      if (!asker.isLeft) this.logger.verbose?.({ event: 'start-hook-waits', hook: asker.name });
-      asker.leave();
-      await this.turnOf(asker, signal);
+    if (!caller.hasEnded) this.unfinished.add(caller);
+    if (!this.isOpen || caller.predecessors.some((other) => this.unfinished.has(other))) {
+      if (!caller.isDeferred)
+        this.logger.verbose?.({ event: 'start-hook-waits', hook: caller.name });
+      caller.defer();
+      await this.waitForTurn(caller, signal);
     }
-    this.haveServed = true;
+    this.wasUsedByHook = true;
     return true;
   }
 
@@ -202,12 +205,12 @@ export class StartHooks {
    * @throws the reason of `signal`
    */
   async waitInBackground(reason: string, signal?: AbortSignal): Promise<(() => void) | undefined> {
-    const asker = this.context.getStore();
-    if (!(await this.isBackground(asker))) return undefined;
+    const caller = this.context.getStore();
+    if (!(await this.isBackground(caller))) return undefined;
     const mayRun = (): boolean =>
       this.isOpen &&
-      (asker instanceof StartHook
-        ? !asker.before.some((hook) => this.unfinished.has(hook))
+      (caller instanceof LifecycleHookCall
+        ? !caller.predecessors.some((hook) => this.unfinished.has(hook))
         : this.unfinished.size === 0);
     if (mayRun()) return () => undefined;
     if (reason !== this.loggedReason) this.logger.log?.({ event: 'background-work-waits', reason });
@@ -220,21 +223,21 @@ export class StartHooks {
    *
    * @throws the error of the first that fails, which names it
    */
-  async letIn(): Promise<void> {
+  async open(): Promise<void> {
     this.isOpen = true;
-    this.open();
+    this.resolveOpened();
     this.backlog.resume();
-    this.forgetAskers();
+    this.stopTrackingIfIdle();
     const slow = setTimeout(() => {
       const hooks = [...this.unfinished].map(({ name }) => name);
       this.logger.warn({ event: 'start-hooks-slow', hooks });
-    }, SLOW_MS).unref();
+    }, SLOW_HOOK_MS).unref();
     // One that has asked for the initialisation waits for the end of this itself.
-    const asker = this.context.getStore();
-    const others = () => this.left().filter((hook) => hook !== asker);
+    const caller = this.context.getStore();
+    const others = () => this.deferredHooks().filter((hook) => hook !== caller);
     try {
-      for (let left = others(); left.length > 0; left = others()) {
-        await Promise.all(left.map((hook) => hook.over));
+      for (let pending = others(); pending.length > 0; pending = others()) {
+        await Promise.all(pending.map((hook) => hook.settled));
       }
     } finally {
       clearTimeout(slow);
@@ -249,7 +252,7 @@ export class StartHooks {
   /** Stops tracking asynchronous contexts, once the application is closed. */
   dispose(): void {
     this.isDisposed = true;
-    this.forgetAskers();
+    this.stopTrackingIfIdle();
   }
 
   /** Ends the wait of every start hook. What hooks throw from now on is no failure. */
@@ -261,7 +264,7 @@ export class StartHooks {
    * Everybody is admitted once the application has started, whoever asks. To go on noting that would cost each request
    * (see `OnDemandAsyncStorage` of the data source).
    */
-  private forgetAskers(): void {
+  private stopTrackingIfIdle(): void {
     if (this.running === 0 && (this.hasStarted || this.isDisposed)) this.context.disable();
   }
 
@@ -269,37 +272,41 @@ export class StartHooks {
     return this.isOpen && this.unfinished.size === 0;
   }
 
-  private async isBackground(asker: StartHook | Foreground | undefined): Promise<boolean> {
-    if (asker === undefined) return this.ownsProcess && this.haveBegun;
-    if (asker instanceof StartHook) return !asker.asks(this.now());
+  private async isBackground(
+    caller: LifecycleHookCall | ForegroundContext | undefined,
+  ): Promise<boolean> {
+    if (caller === undefined) return this.ownsProcess && this.hasBegun;
+    if (caller instanceof LifecycleHookCall) return !caller.ownsQuery(this.now());
     // A hook or handler that starts a query without awaiting it ends within this turn of the event loop.
-    if (!asker.hasEnded) await nextTurn();
-    return asker.hasEnded;
+    if (!caller.hasEnded) await nextTurn();
+    return caller.hasEnded;
   }
 
-  private left(): readonly StartHook[] {
-    return [...this.unfinished].filter((hook) => hook.isLeft);
+  private deferredHooks(): readonly LifecycleHookCall[] {
+    return [...this.unfinished].filter((hook) => hook.isDeferred);
   }
 
-  private async turnOf(hook: StartHook, signal?: AbortSignal): Promise<void> {
-    const turn = this.opened.then(() => Promise.all(hook.before.map((other) => other.over)));
+  private async waitForTurn(hook: LifecycleHookCall, signal?: AbortSignal): Promise<void> {
+    const turn = this.opened.then(() =>
+      Promise.all(hook.predecessors.map((other) => other.settled)),
+    );
     const { signal: stopped } = this.stopping;
-    const limit = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
-    if (await untilAbort(turn, limit)) return;
+    const combined = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
+    if (await untilAbort(turn, combined)) return;
     // Nobody awaits this question any more: its error would end the process in the middle of the stop.
     if (stopped.aborted && hook.hasEnded) await new Promise(() => undefined);
-    limit.throwIfAborted();
+    combined.throwIfAborted();
   }
 
   /** Settles with the hook. One that has not used the database fails as in plain Nest, others by their name. */
-  private async ended(hook: StartHook, result: Promise<void>): Promise<void> {
+  private async recordOutcome(hook: LifecycleHookCall, result: Promise<void>): Promise<void> {
     try {
       await result.catch((error: unknown) => {
         if (!this.unfinished.has(hook)) throw error;
         failedWith(`Failed to run ${hook.name}`)(error);
       });
     } catch (error) {
-      if (hook.isLeft && !this.stopping.signal.aborted) this.failing.abort(error);
+      if (hook.isDeferred && !this.stopping.signal.aborted) this.failing.abort(error);
       throw error;
     }
     this.unfinished.delete(hook);
