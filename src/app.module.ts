@@ -1,4 +1,4 @@
-/** The example application: a cluster member that keeps items. */
+/** The example application: a cluster member that stores items. */
 import { Module, type INestApplication, type Type } from '@nestjs/common';
 import { WsAdapter } from '@nestjs/platform-ws';
 import { MicroclusterModule, type DaemonTimeouts } from '@microcluster/nest';
@@ -9,25 +9,25 @@ import { Item } from './items/item.entity.js';
 import { ItemsController } from './items/items.controller.js';
 import { ItemsModule } from './items/items.module.js';
 
-/** What the command line decides; everything else is fixed in this file. */
+/** The options that come from the command line. All others are fixed in this file. */
 export interface AppOptions {
   readonly stateDir: string;
   readonly version: string;
   readonly socketGroup?: string;
   readonly heartbeatIntervalMs?: number;
   readonly networkLatencyMs?: number;
-  /** Where metrics are served by plain HTTP, beside the control socket. */
+  /** The address for metrics over plain HTTP, in addition to the control socket. */
   readonly metricsAddress?: string;
   readonly drainConnectionsTimeout?: number;
   readonly timeouts?: DaemonTimeouts;
 }
 
-/** What is said to the application itself, before it starts: its gateways speak plain WebSocket. */
+/** Configures the application before it starts. Its gateways use plain WebSockets. */
 export function configure(app: INestApplication): void {
   app.useWebSocketAdapter(new WsAdapter(app));
 }
 
-/** The root module of a daemon with these options. */
+/** Creates the root module of a daemon with these options. */
 export function appModule({ metricsAddress, ...options }: AppOptions): Type {
   @Module({
     imports: [

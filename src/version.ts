@@ -1,7 +1,7 @@
-/** The version of the example programs: that of the package they are in. */
+/** The example programs report the version of their package. */
 import { existsSync, readFileSync } from 'node:fs';
 
-/** Reads the version from the nearest package.json above this file, wherever a build has put it. */
+/** Reads the version from the nearest package.json above this file, whose location depends on the build. */
 export function packageVersion(): string {
   let folder = new URL('.', import.meta.url);
   while (!existsSync(new URL('package.json', folder)) && folder.pathname !== '/') {
@@ -14,7 +14,7 @@ export function packageVersion(): string {
     !('version' in manifest) ||
     typeof manifest.version !== 'string'
   ) {
-    throw new Error('package.json beside the programs has no version');
+    throw new Error('The package.json of the example programs has no version');
   }
   return manifest.version;
 }

@@ -7,9 +7,11 @@ const HOOKS = 'libs/microcluster/src/module/daemon-args.ts';
 const SECTIONS = [
   ['The daemon', ['DynamicSettings', 'DynamicDaemonArgs']],
   ['The application', ['StaticDaemonArgs']],
-  ['A server of `servers`', ['ServerArgs', 'ServerSettings']],
+  ['Each entry of `servers`', ['ServerArgs', 'ServerSettings']],
   ['`serverConfig` of a server', ['ServerListenConfig']],
   ['`timeouts`', ['DaemonTimeouts']],
+  ['`metrics`', ['MetricsArgs']],
+  ['`backups`', ['BackupSettings']],
   ['`typeorm`', ['TypeormArgs']],
 ];
 
@@ -31,15 +33,22 @@ export async function daemonArgsPage(root) {
       codeCell(type),
       cell(doc.replaceAll(/\{@link [\w.]*?(\w+)\}/g, '`$1`')),
     ]);
-    return `## ${title}\n\n${table(['Option', 'Required', 'Type', 'Meaning'], rows)}`;
+    return `## ${title}\n\n${table(['Option', 'Required', 'Type', 'Description'], rows)}`;
   });
   return `# Options of MicroclusterModule
 
 <!-- Made by npm run docs from ${SETTINGS} and ${HOOKS}. -->
 
-What \`MicroclusterModule.forRoot(...)\` takes. With \`forRootAsync\`, those under "The application" are given statically, and those under "The daemon" come from \`useFactory\`, from the method \`createDaemonArgs\` of \`useClass\` or \`useExisting\`, or from both: name, flags and resources of a server are static, its other settings may be either.
+Pass these options to \`MicroclusterModule.forRoot()\`. Their type is \`MicroclusterModuleOptions\`, which is also exported as \`DaemonArgs\`. All durations are in milliseconds.
 
-All options are checked when the application starts; what is wrong is said in one sentence for each field.
+\`MicroclusterModule.forRootAsync()\` splits the options in two:
+
+- Pass the options under [The application](#the-application) directly, because Nest needs them before any factory runs.
+- Return the options under [The daemon](#the-daemon) from \`useFactory\`, or from the \`createDaemonArgs()\` method of \`useClass\` or \`useExisting\`.
+
+A server's name, flags and resources are always static. Its \`serverConfig\`, \`dedicatedCertificate\` and \`drainConnectionsTimeout\` can come from either place, and the factory takes precedence.
+
+The options are validated at startup. The error lists every invalid option with its expected value.
 
 ${sections.join('\n\n')}
 `;

@@ -40,12 +40,14 @@ export async function hooksPage(root) {
 
 <!-- Made by npm run docs from ${HOOKS} and ${DECORATORS}. -->
 
-A hook is a decorated method of any provider, or a function in the option \`hooks\` of \`MicroclusterModule\` under the name in the second column. It is called with a context and what the last column says, and may be asynchronous.
+Cluster hooks run your code at points in a member's lifecycle. To register one, put its decorator on a method of any provider, or pass a function under its name in the \`hooks\` option of \`MicroclusterModule\`. For examples, see the [guide to hooks and events](../how-to/hooks-and-events.md).
 
-${table(['Decorator', 'Name', 'Runs', 'Called with the context and'], rows)}
+Every hook receives [the context](#the-context) as its first argument, and may be asynchronous. Hooks of the same name run one at a time: first the function, then the decorated methods in module order. The first failure skips the remaining hooks.
+
+${table(['Decorator', 'Name', 'When it runs', 'Further arguments'], rows)}
 
 ## The context
 
-${table(['Property', 'Type', 'Meaning'], context)}
+${table(['Property', 'Type', 'Description'], context)}
 `;
 }

@@ -54,7 +54,10 @@ export async function exportsOf(file) {
 
 /** Text for a cell of a table. */
 export function cell(text) {
-  return flat(text).replaceAll('|', '\\|').replaceAll('<', '&lt;');
+  // Markdown shows an entity literally inside a code span, so `<` is escaped only outside of one.
+  return flat(text)
+    .replaceAll('|', '\\|')
+    .replaceAll(/`[^`]*`|</g, (found) => (found === '<' ? '&lt;' : found));
 }
 
 /** Code for a cell of a table. */

@@ -1,4 +1,4 @@
-/** Asks all other members by one request, which is answered when all of them have. */
+/** Broadcasts a message to all other members, and responds once all of them have responded. */
 import type { IncomingMessage } from 'node:http';
 import { BadRequestException, Body, Controller, Post, Req } from '@nestjs/common';
 import {
@@ -24,9 +24,9 @@ export class ExtendedController {
   ) {}
 
   /**
-   * A client's request is passed on to all other members; one that a member has passed on is answered.
+   * Broadcasts a client's request to all other members, or responds to another member's broadcast.
    *
-   * @returns the answers of the others, a line each; or this member's own
+   * @returns one line for each other member's response, or this member's own response
    */
   @Post()
   @AllowUntrusted()

@@ -1,4 +1,4 @@
-/** Asks all other members over a WebSocket, on which each answer comes as soon as there is one. */
+/** Broadcasts a message to all other members, and streams their responses over a WebSocket. */
 import { SubscribeMessage, WebSocketGateway, type WsResponse } from '@nestjs/websockets';
 import { CoreApi, ProxyTarget, ServeUnix } from '@microcluster/nest';
 import { Observable } from 'rxjs';
@@ -11,7 +11,7 @@ import { EXTENDED_PATH, ExtendedService } from './extended.service.js';
 export class ExtendedGateway {
   constructor(private readonly extended: ExtendedService) {}
 
-  /** @returns an `answer` of each other member, and then `done`, or `failed` with the reason */
+  /** @returns an `answer` event for each other member, followed by `done`, or by `failed` with the reason */
   @SubscribeMessage('ask')
   broadcast(): Observable<WsResponse<string>> {
     return new Observable((client) => {

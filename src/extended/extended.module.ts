@@ -1,4 +1,4 @@
-/** The endpoints that ask the whole cluster, to be imported by the application. */
+/** The endpoints that broadcast to the whole cluster. */
 import { Module } from '@nestjs/common';
 import { ExtendedController } from './extended.controller.js';
 import { ExtendedGateway } from './extended.gateway.js';

@@ -1,9 +1,9 @@
-/** Has all other members answer this one: how an application talks to the whole cluster. */
+/** Shows how an application sends a request to all other members. */
 import { Injectable } from '@nestjs/common';
 import { ClusterState } from '@microcluster/nest';
 import { z } from 'zod';
 
-/** Where controller and gateway are. */
+/** The path of the controller and the gateway. */
 export const EXTENDED_PATH = '1.0/extended';
 
 const MESSAGE = 'Testing 1 2 3...';
@@ -15,16 +15,16 @@ export class ExtendedService {
   constructor(private readonly cluster: ClusterState) {}
 
   /**
-   * Sends a message to all others at once.
+   * Sends a message to all other members concurrently.
    *
-   * @param onResponse is told of each answer as soon as it comes
-   * @returns all answers
-   * @throws what went wrong with the first member that did not answer
+   * @param onResponse called with each response as soon as it arrives
+   * @returns all responses
+   * @throws the error of the first member that failed
    */
   async broadcast(onResponse: (response: string) => void = () => undefined): Promise<string[]> {
     const body = { sender: this.cluster.address, message: MESSAGE };
     const replies = await this.cluster.askOthers(async (client) => {
-      // As a notification, or each of them would ask all others in turn.
+      // Sent as a notification, because each member would otherwise broadcast it again.
       const options = { body, notification: true };
       const response = responseSchema.parse(
         await client.request('POST', `/${EXTENDED_PATH}`, options),

@@ -1,4 +1,4 @@
-/** The first schema update of the example application: the table of {@link Item}. */
+/** The example application's first migration, which creates the table for {@link Item}. */
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 export class CreateItems1700000000000 implements MigrationInterface {

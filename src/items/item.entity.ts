@@ -1,4 +1,4 @@
-/** What the example application stores: a named item. */
+/** The entity that the example application stores. */
 import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 
 @Entity({ name: 'items' })

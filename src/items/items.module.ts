@@ -1,4 +1,4 @@
-/** Everything about items, to be imported by the application. */
+/** The items feature of the example application. */
 import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { Item } from './item.entity.js';

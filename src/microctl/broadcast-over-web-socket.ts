@@ -1,8 +1,12 @@
-/** Has a member ask all others over a WebSocket. */
+/** The WebSocket transport of `microctl extended`. */
 import { once } from 'node:events';
 import { assertAddress, parseAnswer, type CommandCall } from '@microcluster/cli';
 
-/** Prints each answer as soon as it comes. @throws Error when the member says so, or leaves before it is done */
+/**
+ * Prints each response as soon as it arrives.
+ *
+ * @throws Error if the member reports a failure or closes the connection early
+ */
 export async function broadcastOverWebSocket(
   { stateDir, timeoutMs, signal, terminal }: CommandCall,
   path: string,
@@ -15,7 +19,7 @@ export async function broadcastOverWebSocket(
   const messageSchema = z.object({ event: z.enum(['answer', 'done', 'failed']), data: z.string() });
   const app = new Microcluster(stateDir);
   const client = address === undefined ? app.localClient() : await app.remoteClient(address);
-  // Of the whole exchange, not of its opening alone.
+  // The deadline covers the whole exchange, not only the handshake.
   const deadline =
     timeoutMs === 0 ? signal : AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
@@ -23,7 +27,7 @@ export async function broadcastOverWebSocket(
     await new Promise<void>((done, fail) => {
       const receive = (data: unknown) => {
         const message: unknown = JSON.parse(String(data));
-        const { event, data: text } = parseAnswer(messageSchema, 'the question', message);
+        const { event, data: text } = parseAnswer(messageSchema, 'the extended request', message);
         if (event === 'answer') terminal.out(`${text}\n`);
         else if (event === 'done') done();
         else fail(new Error(text));
@@ -37,9 +41,9 @@ export async function broadcastOverWebSocket(
       });
       socket.addEventListener('close', () => {
         const reason = deadline.aborted
-          ? `not done within ${timeoutMs} ms; give it longer with --timeout`
-          : 'closed by the member before it was done';
-        fail(new Error(`The connection was ${reason}`));
+          ? `The request timed out after ${timeoutMs} ms. Increase the timeout with --timeout`
+          : 'The member closed the connection before it had sent all responses';
+        fail(new Error(reason));
       });
       socket.send(JSON.stringify({ event: 'ask', data: '' }));
     });

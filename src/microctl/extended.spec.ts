@@ -35,22 +35,25 @@ async function run(args: readonly string[], options: CommandCall['options'] = {}
 }
 
 describe('extended', () => {
-  it.each([[[]], [['simple']]])('prints the answers of the others, given %j', async (args) => {
-    const { requests, printed } = await run(args);
-    expect(requests).toEqual([['POST', '/1.0/extended', { query: {} }]]);
-    expect(printed).toBe(`${responses}\n`);
-  });
+  it.each([[[]], [['simple']]])(
+    'prints the responses of the other members, given %j',
+    async (args) => {
+      const { requests, printed } = await run(args);
+      expect(requests).toEqual([['POST', '/1.0/extended', { query: {} }]]);
+      expect(printed).toBe(`${responses}\n`);
+    },
+  );
 
-  it('names the member that is to ask', async () => {
+  it('passes --target to the daemon', async () => {
     const { requests } = await run(['simple'], { target: 'c2' });
     expect(requests).toEqual([['POST', '/1.0/extended', { query: { target: 'c2' } }]]);
   });
 
   it.each([
-    [['simpel', '127.0.0.1:1'], 'There is no way "simpel": say simple or websocket'],
+    [['simpel', '127.0.0.1:1'], 'Unknown transport "simpel". Use simple or websocket'],
     [['simple', 'c2'], 'Received invalid address "c2"'],
     [['websocket', 'c2'], 'Received invalid address "c2"'],
-  ])('refuses %j', async (args, message) => {
+  ])('rejects %j', async (args, message) => {
     await expect(run(args)).rejects.toThrow(message);
   });
 });

@@ -1,4 +1,4 @@
-/** `microctl extended`: has a member ask all others, through the endpoints that the example application adds. */
+/** `microctl extended`: makes a member broadcast a message through the example application's endpoints. */
 import {
   assertAddress,
   parseAnswer,
@@ -9,22 +9,22 @@ import { broadcastOverWebSocket } from './broadcast-over-web-socket.js';
 
 const PATH = '/1.0/extended';
 
-/** How the member is asked. */
+/** How the command connects to the member. */
 const TRANSPORTS = ['simple', 'websocket'] as const;
 
 export const extended: ApplicationCommand = {
-  usage: 'extended [way] [address]',
-  description: 'Have a member ask all others, and print their answers',
+  usage: 'extended [transport] [address]',
+  description: 'Send a message to all other members, and print their responses',
   help:
-    'The way is "simple", which is the default, or "websocket", which prints each answer as soon as it comes.\n' +
-    'With an address, the member there asks; otherwise the local one.',
-  options: { '--target <name>': 'the member that asks; the request is passed on to it' },
+    'The transport is "simple" (the default) or "websocket", which prints each response as it arrives.\nThe ' +
+    'member at the address sends the message. Without an address, the local member does.',
+  options: { '--target <name>': 'forward the request to this member, which sends the message' },
   async run(call) {
     const [first, ...others] = call.args;
     const given = TRANSPORTS.find((transport) => transport === first);
     const [address, excess] = given === undefined ? call.args : others;
     if (excess !== undefined)
-      throw new Error(`There is no way "${first}": say simple or websocket`);
+      throw new Error(`Unknown transport "${first}". Use simple or websocket`);
     const { target } = call.options;
     const query = typeof target === 'string' ? { target } : {};
     if (given === 'websocket') {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command line of the example application: that of every daemon, with a command of its own. */
+/** The example application's CLI: the standard commands, plus one custom command. */
 import { runCommandLine } from '@microcluster/cli';
 import { packageVersion } from '../version.js';
 import { extended } from './extended.js';

@@ -1,13 +1,13 @@
-/** The durations that an operator may set, each by a flag or an environment variable. */
+/** The durations that an operator can set with a flag or an environment variable. */
 
 interface Setting {
-  /** Without the dashes. */
+  /** The flag's name, without the dashes. */
   readonly flag: string;
   readonly variable: string;
   readonly description: string;
   readonly shortestMs: number;
   readonly longestMs: number;
-  /** In the words of an error. */
+  /** The valid range, as an error message states it. */
   readonly range: string;
 }
 
@@ -26,7 +26,8 @@ export const DURATIONS = [
     flag: 'network-latency',
     variable: 'MICROCLUSTER_NETWORK_LATENCY',
     description:
-      'expected between members; a silent leader is replaced after 15 to 30 times it (default: 200ms)',
+      'expected latency between members; a silent leader is replaced after 8 to 30 times this value (default: ' +
+      '200ms)',
     shortestMs: 1,
     longestMs: 60_000,
     range: 'between 1ms and 1m',
@@ -34,7 +35,8 @@ export const DURATIONS = [
   {
     flag: 'ready-timeout',
     variable: 'MICROCLUSTER_READY_TIMEOUT',
-    description: 'limit for the database at start, bootstrap and join (default: 2m)',
+    description:
+      'timeout for the database to become ready after a start, bootstrap or join (default: 2m)',
     shortestMs: 1_000,
     longestMs: HOUR_MS,
     range: 'between 1s and 1h',
@@ -42,7 +44,7 @@ export const DURATIONS = [
   {
     flag: 'request-timeout',
     variable: 'MICROCLUSTER_REQUEST_TIMEOUT',
-    description: 'limit for a request to another member (default: 30s)',
+    description: 'timeout for a request to another member (default: 30s)',
     shortestMs: 100,
     longestMs: HOUR_MS,
     range: 'between 100ms and 1h',
@@ -50,7 +52,7 @@ export const DURATIONS = [
   {
     flag: 'probe-timeout',
     variable: 'MICROCLUSTER_PROBE_TIMEOUT',
-    description: 'limit for asking a member whether it is alive (default: 2s)',
+    description: 'timeout for checking whether a member is alive (default: 2s)',
     shortestMs: 50,
     longestMs: HOUR_MS,
     range: 'between 50ms and 1h',
@@ -58,7 +60,8 @@ export const DURATIONS = [
   {
     flag: 'handover-timeout',
     variable: 'MICROCLUSTER_HANDOVER_TIMEOUT',
-    description: 'limit for handing over leadership and vote when stopping (default: 10s)',
+    description:
+      'timeout for transferring leadership and the voter role at shutdown (default: 10s)',
     shortestMs: 0,
     longestMs: HOUR_MS,
     range: 'between 0s and 1h',
@@ -67,7 +70,7 @@ export const DURATIONS = [
     flag: 'stall-timeout',
     variable: 'MICROCLUSTER_STALL_TIMEOUT',
     description:
-      'how long the database process may not respond before it is restarted (default: 1m)',
+      'how long the database process may be unresponsive before it is restarted (default: 1m)',
     shortestMs: 1_000,
     longestMs: HOUR_MS,
     range: 'between 1s and 1h',
@@ -75,7 +78,7 @@ export const DURATIONS = [
   {
     flag: 'drain-timeout',
     variable: 'MICROCLUSTER_DRAIN_TIMEOUT',
-    description: 'how long requests may finish when stopping (default: 0s)',
+    description: 'how long in-flight requests have to finish at shutdown (default: 0s)',
     shortestMs: 0,
     longestMs: HOUR_MS,
     range: 'between 0s and 1h',

@@ -16,7 +16,7 @@ function read(argv: string[], environment: Record<string, string> = {}) {
 }
 
 describe('the flags of microd', () => {
-  it('are read into settings', () => {
+  it('are parsed into options', () => {
     const { flags } = read([
       '--state-dir',
       '/x',
@@ -40,7 +40,7 @@ describe('the flags of microd', () => {
     });
   });
 
-  it('set every limit, from the command line or the environment, and the former first', () => {
+  it('set every timeout, and take precedence over the environment', () => {
     const { flags } = read(
       '--state-dir /x --network-latency 20ms --ready-timeout 5m --request-timeout 1m --probe-timeout 500ms --handover-timeout 0s --drain-timeout 10s'.split(
         ' ',
@@ -58,11 +58,11 @@ describe('the flags of microd', () => {
   it.each([
     [['--try-updates'], true],
     [['--try-updates', 'monday.mcb'], 'monday.mcb'],
-  ])('%j asks for a trial of the schema updates', (argv, tryUpdates) => {
+  ])('%j requests a dry run of the migrations', (argv, tryUpdates) => {
     expect(read(['--state-dir', '/x', ...argv]).flags).toMatchObject({ tryUpdates });
   });
 
-  it('name the variable that cannot be used', () => {
+  it('name an invalid environment variable', () => {
     const { flags, err } = read(['--state-dir', '/x'], { MICROCLUSTER_READY_TIMEOUT: '1ms' });
     expect(flags).toEqual({ exitCode: 1 });
     expect(err).toContain(
@@ -70,23 +70,23 @@ describe('the flags of microd', () => {
     );
   });
 
-  it('take the state directory from the environment, and the flag first', () => {
+  it('take the state directory from the flag, or else from the environment', () => {
     expect(read([], { STATE_DIR: '/env' }).flags).toMatchObject({ stateDir: '/env' });
     expect(read(['--state-dir', '/x'], { STATE_DIR: '/env' }).flags).toMatchObject({
       stateDir: '/x',
     });
   });
 
-  it('are refused without a state directory', () => {
+  it('are rejected without a state directory', () => {
     const { flags, err } = read([]);
     expect(flags).toEqual({ exitCode: 1 });
     expect(err).toBe('Error: Missing state directory: pass --state-dir or set STATE_DIR\n');
   });
 
-  it('ignore words that belong to no option, and say so', () => {
+  it('ignore positional arguments with a warning', () => {
     const { flags, err } = read(['--state-dir', '/x', '2s']);
     expect(flags).toMatchObject({ stateDir: '/x' });
-    expect(err).toBe('Warning: "2s" belongs to no option, and is ignored\n');
+    expect(err).toBe('Warning: Ignoring the unexpected argument "2s"\n');
   });
 
   it.each([
@@ -99,7 +99,7 @@ describe('the flags of microd', () => {
     ['--frobnicate', 'x'],
     ['--log-format', 'xml'],
     ['--metrics', 'http://127.0.0.1:9464'],
-  ])('are refused: %s %s', (...wrong) => {
+  ])('are rejected: %s %s', (...wrong) => {
     const { flags, err } = read(['--state-dir', '/x', ...wrong]);
     expect(flags).toEqual({ exitCode: 1 });
     expect(err).toMatch(/^Error: /);

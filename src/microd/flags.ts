@@ -1,36 +1,35 @@
-/** The command line of `microd`, read into the settings of the application. */
+/** Parses the command line of `microd` into the application's options. */
 import { Command, CommanderError, Option } from 'commander';
 import { assertAddress, parseDuration } from '@microcluster/cli';
 import { visible } from '@microcluster/nest/operator-input';
 import { DURATIONS, type DurationSetting } from './durations.js';
 
-/** What the operator asked for. */
+/** The parsed flags. */
 export interface DaemonFlags {
   readonly stateDir: string;
   readonly socketGroup?: string;
   readonly heartbeatIntervalMs?: number;
   readonly networkLatencyMs?: number;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly drainConnectionsTimeout?: number;
   readonly timeouts?: Readonly<
     Partial<Record<'request' | 'ready' | 'probe' | 'handover' | 'stall', number>>
   >;
-  /** `debug` shows everything, `verbose` what the daemon does, `info` what an operator acts on. */
+  /** `info` logs what an operator acts on, `verbose` adds what the daemon does, and `debug` logs everything. */
   readonly logLevel: 'info' | 'verbose' | 'debug';
   readonly logFormat: 'text' | 'json';
-  /** Where metrics are served by plain HTTP. */
+  /** The address for metrics over plain HTTP. */
   readonly metricsAddress?: string;
-  /** Only try the schema updates: on the data of this member, or on that of a backup. */
+  /** Requests a dry run of the migrations, on this member's data (`true`) or on a backup (its path). */
   readonly tryUpdates?: boolean | string;
 }
 
 /**
- * Reads the arguments.
+ * Parses the command line.
  *
  * @param argv the arguments after the program's name
- * @param environment `STATE_DIR` stands in for a missing `--state-dir`
- * @returns the flags, or the exit code when help or the version was asked for, or the arguments are wrong
- *   (the text has then been written)
+ * @param environment provides `STATE_DIR` if `--state-dir` is missing, and the variables of the durations
+ * @returns the flags, or an exit code once the help, the version or an error has been printed
  */
 export function parseFlags(
   argv: readonly string[],
@@ -39,20 +38,26 @@ export function parseFlags(
   write: { out(text: string): void; err(text: string): void },
 ): DaemonFlags | { readonly exitCode: number } {
   const program = new Command('microd')
-    .description('Example daemon: a cluster member that keeps items')
+    .description('Example daemon: a cluster member that stores items')
     .version(version, '--version', 'print the version')
     .helpOption('-h, --help', 'print this help')
-    .option('--state-dir <dir>', 'directory of everything this member keeps [env: STATE_DIR]')
+    .option('--state-dir <dir>', "directory for this member's state [env: STATE_DIR]")
     .option('--socket-group <group>', 'group that owns the control socket [env: SOCKET_GROUP]')
-    .option('--metrics <address>', 'serve metrics by plain HTTP at ip:port; :port is on loopback')
+    .option(
+      '--metrics <address>',
+      'serve metrics over plain HTTP at ip:port; :port listens on loopback',
+    )
     .addOption(
-      new Option('--log-format <format>', 'lines for people, or a JSON object in each line')
+      new Option(
+        '--log-format <format>',
+        'log as human-readable text, or as one JSON object per line',
+      )
         .choices(['text', 'json'])
         .default('text'),
     )
     .option(
       '--try-updates [backup]',
-      "only try the schema updates, on a copy of this member's data or of a backup",
+      "dry-run the pending migrations on a copy of this member's data or of a backup, then exit",
     )
     .option('-v, --verbose', 'log what the daemon does')
     .option('-d, --debug', 'log everything')
@@ -73,7 +78,7 @@ export function parseFlags(
     throw error;
   }
   for (const word of program.args) {
-    write.err(`Warning: "${word}" belongs to no option, and is ignored\n`);
+    write.err(`Warning: Ignoring the unexpected argument "${word}"\n`);
   }
   const options = program.opts<{
     stateDir?: string;
@@ -104,7 +109,7 @@ function asError(text: string, write: (text: string) => void): void {
   write(visible(text.replace(/^error: /, 'Error: ')));
 }
 
-/** Where metrics are to be served; a port alone is one of loopback. */
+/** Validates `--metrics`. A port without an IP address means loopback. */
 function checkMetrics(program: Command): void {
   const address: unknown = program.getOptionValue('metrics');
   if (typeof address !== 'string') return;
@@ -118,7 +123,7 @@ function checkMetrics(program: Command): void {
 
 type Durations = ReadonlyMap<DurationSetting['flag'], number>;
 
-/** Milliseconds of those that were given, on the command line or else in the environment. */
+/** The durations that are set, in milliseconds. A flag takes precedence over its environment variable. */
 function readDurations(
   program: Command,
   environment: Readonly<Record<string, string | undefined>>,

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The daemon of the example application: reads its flags, then runs until it is told to stop. */
+/** The example application's daemon. It parses its flags, then runs until it is stopped. */
 import { packageVersion } from '../version.js';
 import { parseFlags } from './flags.js';
 
@@ -12,8 +12,8 @@ const flags = parseFlags(process.argv.slice(2), process.env, version, {
 if ('exitCode' in flags) {
   process.exitCode = flags.exitCode;
 } else {
-  // Imported only now, so that `--help` does not wait for Nest.
-  // One after the other: Node 20 may fail to link modules that two imports load at the same time.
+  // These imports are deferred, so that `--help` does not wait for Nest. They are sequential, because Node 20 may fail
+  // to link modules that two imports load at the same time.
   const { runDaemon } = await import('@microcluster/nest');
   const { appModule, configure } = await import('../app.module.js');
   const { logLevel: level, logFormat: format, tryUpdates, ...options } = flags;

@@ -89,9 +89,7 @@ it('is detected by a dry run before any member restarts', async () => {
     code: 1,
     err: expect.stringMatching(REASON),
   });
-  expect((await tryUpdates(first, OLD)).out).toBe(
-    'The data has all schema updates of this release\n',
-  );
+  expect((await tryUpdates(first, OLD)).out).toBe('No migrations are pending for this release\n');
 });
 
 it(

@@ -43,7 +43,7 @@ it("a member takes over a Go member's state directory while the others run", asy
   expect(trial).toEqual({
     code: 0,
     err: '',
-    out: 'The data has all schema updates of this release\n',
+    out: 'No migrations are pending for this release\n',
   });
   await second.control('backup', join(cluster.directory, 'before.mcb'));
   await second.start();

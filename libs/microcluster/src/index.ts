@@ -1,4 +1,4 @@
-/** Turns a NestJS application into a member of a highly available cluster. */
+/** `@microcluster/nest`: turns a NestJS application into a member of a highly available cluster. */
 export { AccessHandler, type AccessCheck } from './http/access/access-handler.js';
 export {
   AllowedBeforeInit,

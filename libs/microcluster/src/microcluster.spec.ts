@@ -28,8 +28,8 @@ afterEach(async () => {
 const sentRequests = () =>
   server.requests.map(({ method, url, body }) => `${method} ${url} ${body}`.trim());
 
-describe('the calls on a state directory', () => {
-  it('ask its daemon what the protocol says', async () => {
+describe('Microcluster', () => {
+  it("sends the protocol's requests to the daemon of its state directory", async () => {
     server.respond = ({ url }) => {
       if (url === '/core/1.0') return { text: success('{"name":"c1","extensions":[]}') };
       if (url === '/core/control/tokens') {
@@ -69,7 +69,7 @@ describe('the calls on a state directory', () => {
     ]);
   });
 
-  it('wait for a daemon until it is ready', async () => {
+  it('waits until the daemon is ready', async () => {
     let attempts = 0;
     server.respond = () => {
       attempts += 1;
@@ -79,7 +79,7 @@ describe('the calls on a state directory', () => {
     expect(attempts).toBe(3);
   });
 
-  it('give up waiting at the limit and with the signal', async () => {
+  it('stops waiting at the timeout or when the signal aborts', async () => {
     server.respond = () => ({ status: 503, text: failure(503, 'Daemon is not ready yet') });
     await expect(app.ready({ timeoutMs: 2_000 })).rejects.toMatchObject({
       code: 'TIMEOUT',
@@ -93,7 +93,7 @@ describe('the calls on a state directory', () => {
     await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('call other members with the key pair of the directory', async () => {
+  it('calls other members with the key pair in the state directory', async () => {
     const [cluster, identity] = await Promise.all([
       generateKeyPair({ commonName: 'cluster' }),
       generateKeyPair({ commonName: 'c1' }),
@@ -120,7 +120,7 @@ describe('the calls on a state directory', () => {
     }
   });
 
-  it('need a state directory', () => {
+  it('requires a state directory', () => {
     expect(() => new Microcluster('')).toThrow('Missing state directory');
   });
 });

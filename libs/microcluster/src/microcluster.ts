@@ -1,4 +1,4 @@
-/** One daemon, seen from its state directory: the calls behind a command line. */
+/** A client for the daemon of one state directory. `microctl` is built on it. */
 import path from 'node:path';
 import type { Type } from '@nestjs/common';
 import type { RequestOptions } from './client/exchange.js';
@@ -30,42 +30,42 @@ import type {
   WireKeyPair,
 } from './protocol/schemas.js';
 
-/** What can be said about any call. */
+/** Options that every call accepts. */
 export type CallOptions = Pick<RequestOptions, 'signal' | 'timeoutMs'>;
 
-/** What a new or joining member is told besides its name and address. */
+/** Options for bootstrapping or joining a cluster. */
 export interface InitialiseOptions extends CallOptions {
-  /** Settings for the hooks. */
+  /** Settings that are passed to the hooks. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** What the doctor found. */
+/** The result of {@link Microcluster.diagnose}. */
 export interface Diagnosis {
-  /** The most severe first; none when all is well. */
+  /** The problems found, most severe first. It is empty if the cluster is healthy. */
   readonly findings: readonly Finding[];
-  /** How many machines were looked at. */
+  /** How many members were checked. */
   readonly members: number;
   /** The database engine of each member that responded. */
   readonly engines?: readonly MemberEngine[];
 }
 
-/** Bootstrap and join wait for disks and elections: this long by default, milliseconds. */
+/** Default timeout of a bootstrap or join, which waits for disks and elections. */
 const INITIALIZE_TIMEOUT_MS = 300_000;
-/** A removal runs hooks and changes roles: this long by default, milliseconds. */
+/** Default timeout of a removal, which runs hooks and changes roles. */
 const REMOVE_TIMEOUT_MS = 300_000;
-/** Replacing a certificate asks every member: this long by default, milliseconds. */
+/** Default timeout of a certificate rotation, which contacts every member. */
 const CERTIFICATE_TIMEOUT_MS = 300_000;
-/** A shutdown hands over and drains: this long by default, milliseconds. */
+/** Default timeout of a shutdown, which transfers leadership and drains requests. */
 const SHUTDOWN_TIMEOUT_MS = 120_000;
-/** What a token lives for unless told otherwise, milliseconds. */
+/** Default lifetime of a join token. */
 const TOKEN_LIFETIME_MS = 3 * 60 * 60 * 1_000;
 
 /**
- * The daemon of one state directory. Holds nothing open: every call opens a connection to the control socket
- * and ends it. Importing it loads neither Nest nor an HTTP client.
+ * Controls the daemon of one state directory. An instance holds no resources: each call opens and closes its own
+ * connection to the control socket. Importing it loads neither Nest nor an HTTP client.
  *
- * Every call takes `timeoutMs` (milliseconds, 0 for none) and a `signal`, and rejects with a
- * `MicroclusterClientError`: the daemon's own status and text, or why it could not be asked.
+ * Every call accepts `timeoutMs` (0 disables the timeout) and `signal`. A failed call rejects with a
+ * `MicroclusterClientError` that has the daemon's status and message, or the reason why the daemon was unreachable.
  *
  * @example
  * const app = new Microcluster('/var/lib/itemsd');
@@ -76,7 +76,10 @@ export class Microcluster {
   /** Absolute path of the state directory. */
   readonly stateDir: string;
 
-  /** @throws TypeError when `stateDir` is empty, InvalidValueError when it cannot be meant */
+  /**
+   * @throws TypeError if `stateDir` is empty
+   * @throws InvalidValueError if the path is evidently a mistake, for example because it ends with whitespace
+   */
   constructor(stateDir: string) {
     if (stateDir === '') throw new TypeError('Missing state directory');
     this.stateDir = stateDirectoryPath(stateDir);
@@ -88,10 +91,10 @@ export class Microcluster {
   }
 
   /**
-   * Runs the daemon in this process until a signal or {@link shutdown} ends it, and then ends the process.
-   * Loads Nest.
+   * Loads Nest and runs the daemon in this process. The process exits when a signal or {@link shutdown} stops the
+   * daemon.
    *
-   * @param application makes the module whose `MicroclusterModule` has this `stateDir`
+   * @param application returns the root module, whose `MicroclusterModule` must use this `stateDir`
    */
   async start(
     application: (stateDir: string) => Type | Promise<Type>,
@@ -101,27 +104,32 @@ export class Microcluster {
     await runDaemon(await application(this.stateDir), options);
   }
 
-  /** Name, address, version and extensions of the daemon; `ready` tells whether its database is open. */
+  /** Returns the daemon's name, address, version and extensions. `ready` is true if its database is open. */
   status(options?: CallOptions): Promise<Server> {
     return this.#withClient((client) => client.serverInfo(options));
   }
 
   /**
-   * Waits until the daemon has started completely, which an uninitialised one has too; also for a daemon that
-   * has yet to be started.
+   * Waits until the daemon has finished starting, even if its process does not exist yet. An uninitialized daemon
+   * counts as ready.
    *
-   * @param options.timeoutMs limit of the whole wait, milliseconds; 0, the default, waits for ever
+   * @param options.timeoutMs the timeout of the whole wait. The default, 0, waits forever.
    */
   ready(options: WaitOptions = {}): Promise<void> {
     return untilReady((timeoutMs, signal) => this.#isReady(timeoutMs, signal), options);
   }
 
-  /** Makes the daemon the first member, `name` at `address` (`ip:port`), of a new cluster. Default limit 5 minutes. */
+  /**
+   * Bootstraps a cluster with this daemon as its first member, `name` at `address` (`ip:port`). Default timeout: 5
+   * minutes.
+   */
   newCluster(name: string, address: string, options: InitialiseOptions = {}): Promise<void> {
     return this.#initialize({ name, address, bootstrap: true, join_token: '' }, options);
   }
 
-  /** Makes the daemon a member, `name` at `address` (`ip:port`), of the cluster of `token`. Default limit 5 minutes. */
+  /**
+   * Joins the cluster that issued `token`, as the member `name` at `address` (`ip:port`). Default timeout: 5 minutes.
+   */
   joinCluster(
     name: string,
     address: string,
@@ -132,11 +140,11 @@ export class Microcluster {
   }
 
   /**
-   * A token with which the machine `name` can join once.
+   * Issues a single-use token with which the member `name` can join.
    *
-   * @param options.anyName the joiner may choose its name; the token's is then only a label. Default `false`.
-   *   Needs a leader that is not a member in Go.
-   * @param options.expireAfterMs how long it is valid, milliseconds; 0 is for ever. Default 3 hours.
+   * @param options.anyName lets the joining member choose its name, so that `name` is only a label. This does not work
+   * while a Go member is the leader. Default `false`.
+   * @param options.expireAfterMs the token's lifetime. With 0, it never expires. Default: 3 hours.
    */
   newJoinToken(
     name: string,
@@ -148,27 +156,31 @@ export class Microcluster {
     return this.#withClient((client) => client.issueToken(request, call));
   }
 
-  /** The tokens that can still be used. */
+  /** Lists the join tokens that are still valid. */
   listJoinTokens(options?: CallOptions): Promise<TokenRecord[]> {
     return this.#withClient((client) => client.listTokens(options));
   }
 
-  /** Makes the token of `name` useless. @throws MicroclusterClientError 404 when there is none */
+  /**
+   * Revokes the join token for `name`.
+   *
+   * @throws MicroclusterClientError 404 if there is no such token
+   */
   revokeJoinToken(name: string, options?: CallOptions): Promise<void> {
     return this.#withClient((client) => client.revokeToken(name, options));
   }
 
-  /** All members with role and status. */
+  /** Lists all members with their role and status. */
   getClusterMembers(options?: CallOptions): Promise<ClusterMember[]> {
     return this.#withClient((client) => client.clusterMembers(options));
   }
 
   /**
-   * Removes a member. Default limit 5 minutes.
+   * Removes a member. Default timeout: 5 minutes.
    *
-   * @param options.address `ip:port` of a member that only the database knows
-   * @param options.force go on where a step fails, as when the member cannot be reached
-   * @returns the steps that were skipped, and why; usually none without `force`
+   * @param options.address the `ip:port` of a member that exists only in the Raft configuration
+   * @param options.force continues if a step fails, for example because the member is unreachable
+   * @returns the skipped steps with their reasons; usually empty without `force`
    */
   removeClusterMember(
     name: string,
@@ -180,9 +192,9 @@ export class Microcluster {
   }
 
   /**
-   * Runs statements on the cluster's database.
+   * Runs SQL statements on the cluster's database.
    *
-   * @param options.transaction run all in one transaction. Default `false`: each is its own.
+   * @param options.transaction runs all statements in one transaction. By default, each one commits separately.
    */
   sql(
     query: string,
@@ -192,10 +204,9 @@ export class Microcluster {
   }
 
   /**
-   * Replaces the member's own certificate, by which the others know it, without a failed request. Default
-   * limit 5 minutes.
+   * Rotates this member's certificate without failing any request. Default timeout: 5 minutes.
    *
-   * @param pair the new one, PEM; without it the daemon makes one that is valid for ten years
+   * @param pair the new key pair in PEM format. If it is omitted, the daemon generates one that is valid for ten years.
    */
   replaceOwnCertificate(pair?: WireKeyPair, options?: CallOptions): Promise<void> {
     return this.#withClient((client) =>
@@ -203,7 +214,9 @@ export class Microcluster {
     );
   }
 
-  /** Stops the daemon; resolves when it has handed over and closed its database. Default limit 2 minutes. */
+  /**
+   * Stops the daemon. Resolves once it has transferred its roles and closed its database. Default timeout: 2 minutes.
+   */
   shutdown(options?: CallOptions): Promise<void> {
     return this.#withClient((client) =>
       client.shutdown({ timeoutMs: SHUTDOWN_TIMEOUT_MS, ...options }),
@@ -211,10 +224,10 @@ export class Microcluster {
   }
 
   /**
-   * Compares what all members know, and says what is not as it should be; see `microctl doctor`. Asks every
-   * member at once, and works as far as possible also while the daemon or the database is down.
+   * Compares the state of all members and reports problems, as `microctl doctor` does. It queries the members
+   * concurrently, and checks what it can even if the daemon or the database is down.
    *
-   * @param options.questionMs limit of one question, milliseconds. Default 5,000.
+   * @param options.questionMs the timeout of each request, in milliseconds. Default 5,000.
    */
   async diagnose(options?: CollectOptions): Promise<Diagnosis> {
     const { collectFacts } = await import('./operations/doctor/collect.js');
@@ -224,16 +237,20 @@ export class Microcluster {
     return { findings: diagnose(facts), members: facts.members.length, engines: enginesOf(facts) };
   }
 
-  /** Carries out the repair of a finding. @throws Error saying why it was not possible */
+  /**
+   * Applies the fix of a finding.
+   *
+   * @throws Error with the reason if the fix cannot be applied
+   */
   async repair(fix: Fix, options?: CallOptions): Promise<void> {
     const { applyFix } = await import('./operations/doctor/apply-fix.js');
     await applyFix(this, fix, options);
   }
 
   /**
-   * What {@link removeClusterMember} would do to quorum and roles. Changes nothing.
+   * Predicts the effect of {@link removeClusterMember} on the quorum and the roles. It changes nothing.
    *
-   * @throws Error when nobody can read the member table, or nobody is called `name`
+   * @throws Error if no member can read the member table, or if there is no member `name`
    */
   async planRemoval(name: string, options?: CollectOptions): Promise<RemovalPlan> {
     const { collectFacts } = await import('./operations/doctor/collect.js');
@@ -242,9 +259,9 @@ export class Microcluster {
   }
 
   /**
-   * The members as the files of this state directory tell them; works without a daemon.
+   * Reads the list of members from the files in the state directory. It works without a daemon.
    *
-   * @throws MicroclusterError when the directory holds no member, or a file that cannot be read, which it names
+   * @throws MicroclusterError if the directory holds no member or a file is unreadable. The error names the file.
    */
   async getDqliteClusterMembers(): Promise<DqliteMember[]> {
     const { readOfflineMembers } = await import('./operations/recovery/offline-members.js');
@@ -263,12 +280,12 @@ export class Microcluster {
   }
 
   /**
-   * Lets the cluster go on with the data of this member after a majority is lost: gives it `members`, the
-   * list of {@link getDqliteClusterMembers} with other addresses or roles. No daemon of the cluster may run.
-   * A call that was interrupted is completed by the next one, or by the next start of the daemon.
+   * Recovers the cluster from this member's data after a quorum loss. All daemons of the cluster must be stopped. If
+   * the call is interrupted, the next call or the next start of the daemon completes it.
    *
-   * @returns where the archive is that the other members need before they are started, and where the backup
-   * @throws MicroclusterError saying why not; nothing has changed then
+   * @param members the list from {@link getDqliteClusterMembers}, with changed addresses or roles
+   * @returns the paths of the backup and of the archive. Copy the archive to the other members before you start them.
+   * @throws MicroclusterError with the reason if recovery is not possible; nothing has changed then
    */
   async recoverFromQuorumLoss(
     members: readonly DqliteMember[],
@@ -290,10 +307,10 @@ export class Microcluster {
   }
 
   /**
-   * Writes a backup of the database to `file`, mode 0600, as a whole or not at all: through the daemon, which
-   * goes on writing, or from the files when no daemon runs. No limit by default.
+   * Atomically writes a backup of the database to `file`, with mode 0600. If the daemon is running, it takes the backup
+   * while writes continue. Otherwise, the backup is read from the state directory. No timeout by default.
    *
-   * @returns what the backup says of itself
+   * @returns the backup's header
    */
   backUp(file: string, options: CallOptions = {}): Promise<BackupHeader> {
     const target = path.resolve(file);
@@ -304,9 +321,9 @@ export class Microcluster {
   }
 
   /**
-   * Reads a backup from its first byte to its last.
+   * Verifies a backup by reading all of it.
    *
-   * @throws MicroclusterError when it is none, or damaged
+   * @throws MicroclusterError if the file is not a backup or is corrupt
    */
   async checkBackup(
     file: string,
@@ -317,8 +334,8 @@ export class Microcluster {
   }
 
   /**
-   * Replaces the application's tables by those of a backup, for the whole cluster, in one transaction. Members
-   * and tokens stay the cluster's own. No limit by default.
+   * Replaces the application's tables with the tables of a backup, for the whole cluster and in one transaction. The
+   * cluster keeps its members and join tokens. No timeout by default.
    *
    * @throws MicroclusterClientError with the daemon's reason; nothing has changed then
    */
@@ -330,7 +347,7 @@ export class Microcluster {
   }
 
   /**
-   * Copies the tables of a SQLite database file into the cluster, in one transaction. No limit by default.
+   * Copies the tables of a SQLite database file into the cluster, in one transaction. No timeout by default.
    *
    * @throws MicroclusterClientError with the daemon's reason; 404 if the daemon does not support imports
    */
@@ -342,9 +359,9 @@ export class Microcluster {
   }
 
   /**
-   * Runs a SQL script of any size, and discards its results. No limit by default.
+   * Runs a SQL script of any size, and discards its results. No timeout by default.
    *
-   * @throws MicroclusterClientError as {@link importDatabase}; after a 404, `script` has not been read
+   * @throws MicroclusterClientError as {@link importDatabase} does; after a 404, `script` has not been read
    */
   importSql(
     script: AsyncIterable<Uint8Array>,
@@ -356,17 +373,17 @@ export class Microcluster {
     });
   }
 
-  /** A client of the daemon's control socket; close it after use. */
+  /** Creates a client for the daemon's control socket. Close it after use. */
   localClient(options: { readonly timeoutMs?: number } = {}): MicroclusterClient {
     return new MicroclusterClient({ ...options, socketPath: this.socketPath });
   }
 
   /**
-   * A client of the member at `address` (`ip:port`), with this member's identity; close it after use. Needs
-   * permission to read the member's private key.
+   * Creates a client for the member at `address` (`ip:port`), with this member's identity. Close it after use. The
+   * process needs permission to read this member's private key.
    *
-   * @param options.trusted certificate, PEM, that the member must show. Default: the cluster's.
-   * @throws MicroclusterClientError when the key pair or the cluster certificate cannot be read
+   * @param options.trusted the PEM certificate that the other member must present. Default: the cluster certificate.
+   * @throws MicroclusterClientError if the key pair or the cluster certificate cannot be read
    */
   async remoteClient(
     address: string,

@@ -1,4 +1,4 @@
-/** The types of the public interface, as its users lean on them: checked by `npm run typecheck`. */
+/** The types of the public API, as applications rely on them. `npm run typecheck` checks these tests. */
 import type { INestApplication, Type } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { describe, expectTypeOf, it } from 'vitest';
@@ -39,7 +39,7 @@ import { runDaemon, type RunDaemonOptions } from './module/process/run-daemon.js
 import type { ClusterMember, TokenRequest } from './protocol/schemas.js';
 
 describe('decorators', () => {
-  it('of placement are for classes, those of access for classes and methods', () => {
+  it('for placement apply to classes, and for access to classes and methods', () => {
     for (const decorator of [CoreApi, PreInit, ServeUnix]) {
       expectTypeOf(decorator).toEqualTypeOf<() => ClassDecorator>();
     }
@@ -55,12 +55,12 @@ describe('decorators', () => {
     }
   });
 
-  it('of hooks fit methods that take what the hook is told, or less', () => {
+  it("for hooks accept methods that take the hook's arguments, or fewer", () => {
     class Hooks {
       @OnPostBootstrap() bootstrapped(_context: HookContext, _config: InitConfig): void {}
       @OnNewMember() async joined(_context: HookContext): Promise<void> {}
       @OnHeartbeat() beat(_context: HookContext, _roles: ReadonlyMap<string, RoleChange>): void {}
-      // @ts-expect-error the hook is told an object
+      // @ts-expect-error the hook receives an object
       @OnPreRemove() removing(_context: HookContext, _force: boolean): void {}
     }
     expectTypeOf<Hooks>().toHaveProperty('bootstrapped');
@@ -68,7 +68,7 @@ describe('decorators', () => {
 });
 
 describe('the module', () => {
-  it('takes settings, or a factory of a part of them', () => {
+  it('accepts options, or a factory for the dynamic options', () => {
     expectTypeOf(MicroclusterModule.forRoot).parameter(0).toEqualTypeOf<DaemonArgs>();
     expectTypeOf(MicroclusterModule.forRootAsync).parameter(0).toEqualTypeOf<DaemonArgsAsync>();
     expectTypeOf<MicroclusterModuleOptions>().toEqualTypeOf<DaemonArgs>();
@@ -80,15 +80,15 @@ describe('the module', () => {
     expectTypeOf<{ useFactory: () => { version: number } }>().not.toExtend<DaemonArgsAsync>();
   });
 
-  it('is run by a function that takes the class and never gives anything back', () => {
+  it('is run by a function that takes the module class and returns nothing', () => {
     expectTypeOf(runDaemon).parameter(0).toEqualTypeOf<Type>();
     expectTypeOf<RunDaemonOptions | undefined>().toEqualTypeOf<Parameters<typeof runDaemon>[1]>();
     expectTypeOf(runDaemon).returns.toEqualTypeOf<Promise<void>>();
   });
 });
 
-describe('what is known of a request, a hook and an error', () => {
-  it('has types of its own', () => {
+describe('request contexts, hook contexts and errors', () => {
+  it('have dedicated types', () => {
     expectTypeOf(requestContext).parameter(0).toExtend<object>();
     expectTypeOf<FastifyRequest>().toExtend<Parameters<typeof requestContext>[0]>();
     expectTypeOf<ReturnType<typeof requestContext>['peer']>().toEqualTypeOf<
@@ -107,7 +107,7 @@ describe('what is known of a request, a hook and an error', () => {
 });
 
 describe('the client', () => {
-  it('answers with values that were parsed', () => {
+  it('returns parsed values', () => {
     expectTypeOf<MicroclusterClient['clusterMembers']>().returns.resolves.toEqualTypeOf<
       ClusterMember[]
     >();
@@ -117,7 +117,7 @@ describe('the client', () => {
 });
 
 describe('OpenAPI', () => {
-  it('makes plain documents, and has to be told where to serve them', () => {
+  it('generates plain documents, and requires the listeners to serve them on', () => {
     expectTypeOf<typeof openApiDocument>().parameter(0).toEqualTypeOf<INestApplication>();
     expectTypeOf<typeof openApiDocument>().returns.toEqualTypeOf<OpenApiDocument>();
     expectTypeOf<object>().not.toExtend<ServeOpenApiOptions>();

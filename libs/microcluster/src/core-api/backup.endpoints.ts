@@ -1,4 +1,4 @@
-/** Backup and restore of the database, on the control socket alone. Ours; the original has no such endpoints. */
+/** Backup and restore, on the control socket only. Go's Microcluster has no such endpoints. */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
@@ -17,7 +17,7 @@ import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { withScratchDirectory } from '../state/wipe.js';
 
-/** What was restored: the header of the backup, and how much. */
+/** The result of a restore: the backup's header, and the number of tables and rows. */
 const RESTORED = z.looseObject({ tables: z.number(), rows: z.number() });
 
 @Injectable()
@@ -45,7 +45,10 @@ export class BackupEndpoints {
 
   @CoreRoute('POST', '/core/control/restore', {
     streamsBody: true,
-    doc: { summary: 'Replace the data of the cluster by the backup in the body', reply: RESTORED },
+    doc: {
+      summary: "Replace the cluster's data with the backup in the request body",
+      reply: RESTORED,
+    },
   })
   async restore({ bodyStream, signal }: CoreRequest): Promise<unknown> {
     if (this.isRestoring) {

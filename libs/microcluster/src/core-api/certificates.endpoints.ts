@@ -1,4 +1,6 @@
-/** Replacing certificates: `PUT /core/1.0/cluster/certificates/{name}` (protocol.md, "Certificates"), and its first phase. */
+/**
+ * Certificate rotation: `PUT /core/1.0/cluster/certificates/{name}` (protocol.md, "Certificates") and its first phase.
+ */
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
@@ -10,7 +12,7 @@ import { parseValue } from '../protocol/parse-body.js';
 import { keyPairSchema } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 
-/** The reasons of members that lack the new certificate, by name. */
+/** For each member that did not get the new certificate, the reason, by member name. */
 const replacementSchema = z.object({ members: z.record(z.string(), z.string()).optional() });
 
 @Injectable()
@@ -21,22 +23,23 @@ export class CertificatesEndpoints {
     private readonly local: LocalCertificates,
   ) {}
 
-  /** The metadata is empty, or says of each member that lacks the new certificate why that is so. */
+  /** The metadata is empty, or gives the reason for each member that did not get the new certificate. */
   @CoreRoute('PUT', '/core/1.0/cluster/certificates/{name}', {
     allowedBeforeInit: true,
     doc: {
-      summary: 'Replace a certificate on all members; says which member lacks it and why',
+      summary: 'Rotate a certificate on all members, and report the members that did not get it',
       query: {
-        generate: '`1` has this member make the next certificate of the cluster.',
+        generate: '`1` makes this member generate the new cluster certificate.',
         replaces:
-          'In a notification: the fingerprint of the certificate to replace; another one stays.',
+          'In a notification: the fingerprint of the certificate to replace. A member with a different ' +
+          'certificate keeps it.',
       },
       body: keyPairSchema,
       reply: replacementSchema,
     },
   })
   async replace({ params, query, body, context }: CoreRequest): Promise<unknown> {
-    // Everybody is trusted on the pre-init listener, which is too much trust for this.
+    // The pre-init listener trusts every client, which is too permissive for this endpoint.
     if (context.listener === PRE_INIT_LISTENER && !this.args.allowPreInitCertificateChanges) {
       throw new MicroclusterError('NOT_AUTHORIZED', {});
     }
@@ -52,11 +55,14 @@ export class CertificatesEndpoints {
     return Object.keys(failures).length === 0 ? undefined : { members: failures };
   }
 
-  /** Another member is about to replace a certificate: it is checked, and accepted beside the present one. */
+  /**
+   * Another member is about to rotate a certificate. This member validates it, and accepts it alongside the current
+   * one.
+   */
   @CoreRoute('PUT', '/core/internal/certificates/{name}', {
     allowedBeforeInit: true,
     doc: {
-      summary: 'Check a certificate, and accept it beside the present one',
+      summary: 'Validate a certificate, and accept it alongside the current one',
       body: keyPairSchema,
     },
   })
@@ -65,10 +71,10 @@ export class CertificatesEndpoints {
     await this.local.announce(params['name'] ?? '', pair);
   }
 
-  /** It is not going to be replaced after all. */
+  /** The announced rotation was canceled. */
   @CoreRoute('DELETE', '/core/internal/certificates/{name}', {
     allowedBeforeInit: true,
-    doc: { summary: 'Forget a certificate that was to be accepted' },
+    doc: { summary: 'Stop accepting an announced certificate' },
   })
   async withdraw({ params }: CoreRequest): Promise<void> {
     await this.local.withdraw(params['name'] ?? '');

@@ -1,4 +1,4 @@
-/** The members of the cluster: the list for clients, and the door for joiners (protocol.md, "Endpoints"). */
+/** Lists, admits and removes members (protocol.md, "Endpoints"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Inject, Injectable } from '@nestjs/common';
 import { Membership } from '../cluster/join/membership.js';
@@ -19,11 +19,11 @@ import {
 } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 
-/** How long a removal may take, hooks and changes of roles included, milliseconds. */
+/** The timeout of a removal, including hooks and role changes. */
 const REMOVAL_TIMEOUT_MS = 5 * 60_000;
-/** When a joiner that found the queue full should ask again, seconds. */
+/** When a joining member should retry if the leader's queue is full. */
 const RETRY_AFTER_SECONDS = 5;
-/** Strangers may send it, and all of it is parsed: a joiner's certificate and extensions have a few kilobytes. */
+/** Unauthenticated clients can send this body, and all of it is parsed. A real join request has a few kilobytes. */
 const MAX_JOIN_BYTES = 256 * 1024;
 
 @Injectable()
@@ -52,7 +52,7 @@ export class ClusterEndpoints {
     allowUntrusted: true,
     maxBodyBytes: MAX_JOIN_BYTES,
     doc: {
-      summary: 'Admit a joiner that shows a join token',
+      summary: 'Admit a joining member that presents a join token',
       body: clusterMemberSchema,
       reply: tokenResponseSchema,
     },
@@ -76,16 +76,18 @@ export class ClusterEndpoints {
     }
   }
 
-  /** The metadata is empty, or names what was left out, as without the member a forced removal must. */
+  /**
+   * The metadata is empty, or lists the skipped steps. A forced removal skips those that need the unreachable member.
+   */
   @CoreRoute('DELETE', '/core/1.0/cluster/{name}', {
     allowedWhileWaiting: true,
     doc: {
-      summary: 'Remove a member from the cluster; says which steps were skipped and why',
+      summary: 'Remove a member from the cluster, and report any skipped steps',
       query: {
-        force: '`1` removes it although it cannot be reached.',
+        force: '`1` removes the member even if it is unreachable.',
         address: 'The address that the member must have.',
         withdrawn:
-          '`1` says that the member itself takes back its join, so that its token can be used again.',
+          '`1` means that the member is rolling back its own join, so its token can be reused.',
       },
       reply: removalReplySchema,
     },
@@ -105,17 +107,17 @@ export class ClusterEndpoints {
     return encodeValue(removalReplySchema, { skipped: [...skipped] });
   }
 
-  /** The name in the path is ignored: whoever is asked forgets itself (protocol.md, "Reset"). */
+  /** The name in the path is ignored: the member that receives the request resets itself (protocol.md, "Reset"). */
   @CoreRoute('PUT', '/core/internal/cluster/{name}', {
     allowedWhileWaiting: true,
-    doc: { summary: 'Reset this member, which has been removed' },
+    doc: { summary: 'Reset this member after its removal' },
   })
   resetMember({ afterReply }: CoreRequest): void {
     afterReply(() => this.reset.run());
   }
 }
 
-/** Nobody leads the database, so that the answer is what this member knew before; `Age` says since when (RFC 9111 5.1). */
+/** Without a leader, the response is the last list that this member read. `Age` gives its age (RFC 9111 5.1). */
 function staleReply(metadata: unknown, ageMs: number): RawReply {
   return new RawReply(200, successEnvelope(metadata), {
     'Content-Type': ENVELOPE_CONTENT_TYPE,
@@ -123,7 +125,7 @@ function staleReply(metadata: unknown, ageMs: number): RawReply {
   });
 }
 
-/** The queue of joiners at the leader is full. */
+/** The leader's queue of joining members is full. */
 function retryLaterReply({ status, message }: MicroclusterError): RawReply {
   return new RawReply(status, errorEnvelope(status, message), {
     'Content-Type': ENVELOPE_CONTENT_TYPE,

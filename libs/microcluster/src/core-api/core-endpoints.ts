@@ -1,4 +1,4 @@
-/** The endpoints of the Core API. */
+/** Lists the endpoint classes of the Core API. */
 import type { Type } from '@nestjs/common';
 import { BackupEndpoints } from './backup.endpoints.js';
 import { CertificatesEndpoints } from './certificates.endpoints.js';
@@ -17,7 +17,7 @@ import { SqlEndpoints } from './sql.endpoints.js';
 import { TokensEndpoints } from './tokens.endpoints.js';
 import { TruststoreEndpoints } from './truststore.endpoints.js';
 
-/** All of them, as injectable classes. */
+/** The injectable classes that declare the Core API's routes. */
 export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ServerEndpoints,
   ControlEndpoints,

@@ -16,13 +16,13 @@ import {
 const RESTART = {
   restart:
     '`true` applies the failure domain before the response is sent. If the domain has changed, this restarts ' +
-      "the member's database.",
+    "the member's database.",
 };
 
 const IN_FORCE = {
   'in-force':
     '`true` shows the failure domain that the database is running with. The stored one may not apply until a ' +
-      'restart. It also lists the servers that listen on the address that the application declares.',
+    'restart. It also lists the servers that listen on the address that the application declares.',
 };
 
 @Injectable()
@@ -37,7 +37,10 @@ export class DaemonEndpoints {
   }
 
   @CoreRoute('PUT', '/core/1.0/daemon/servers', {
-    doc: { summary: 'Change the addresses of the additional servers', body: serverListenConfigsSchema },
+    doc: {
+      summary: 'Change the addresses of the additional servers',
+      body: serverListenConfigsSchema,
+    },
   })
   async replaceServers({ body }: CoreRequest): Promise<void> {
     const servers = parseValue(serversBodySchema, body, 'ServerConfig');

@@ -1,4 +1,7 @@
-/** The notice that a member has upgraded its schema; the tunnel on the same path belongs to the listeners (protocol.md, "Database tunnel"). */
+/**
+ * Receives the notification that a member has upgraded its schema. The listeners handle the tunnel on the same path
+ * (protocol.md, "Database tunnel").
+ */
 import { Injectable } from '@nestjs/common';
 import { UpgradeNotices } from '../cluster/upgrade/upgrade-notices.js';
 import {
@@ -16,7 +19,7 @@ export class DatabaseEndpoints {
   @CoreRoute('PATCH', '/core/internal/database', {
     allowedBeforeInit: true,
     trustBeforeHandler: true,
-    doc: { summary: 'Tell this member that another has upgraded its schema', rawType: '' },
+    doc: { summary: 'Notify this member that another member has upgraded its schema', rawType: '' },
   })
   notify({ headers }: CoreRequest): RawReply {
     checkDqliteVersion(headers);

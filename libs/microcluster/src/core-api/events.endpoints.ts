@@ -1,4 +1,4 @@
-/** `GET /core/1.0/events`: what happens to the cluster, as server-sent events or over a WebSocket. */
+/** `GET /core/1.0/events`: cluster events, as server-sent events or over a WebSocket. */
 import { Injectable } from '@nestjs/common';
 import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
@@ -7,10 +7,10 @@ import { EventStreams } from '../operations/events/event-streams.js';
 import { EventWebSockets } from '../operations/events/event-web-sockets.js';
 import { EVENT_STREAM_HEADERS, serverSentEvents } from '../operations/events/server-sent-events.js';
 
-/** Both ways to follow share the path and its access rule; an upgrade makes the difference. */
+/** Both transports share this path and its access rule. An `Upgrade` header selects the WebSocket. */
 export const EVENTS_PATH = '/core/1.0/events';
 
-/** Stands in for the header where a client cannot send one, as a WebSocket of a browser. */
+/** Replaces the `Last-Event-ID` header for clients that cannot send one, such as a browser's WebSocket. */
 const LAST_ID_PARAMETER = 'last_event_id';
 
 @Injectable()
@@ -23,9 +23,10 @@ export class EventsEndpoints {
     listeners: [UNIX_LISTENER, CORE_LISTENER],
     allowedBeforeInit: true,
     doc: {
-      summary: 'Follow what happens to the cluster',
+      summary: 'Stream cluster events',
       query: {
-        [LAST_ID_PARAMETER]: 'The id of the last event that was seen, to go on from there.',
+        [LAST_ID_PARAMETER]:
+          'The ID of the last event that the client received. The stream resumes after it.',
       },
       rawType: 'text/event-stream',
     },

@@ -1,4 +1,4 @@
-/** `GET /core/1.0/events` on real listeners, as the client, a raw connection and a WebSocket see it. */
+/** `GET /core/1.0/events` on real listeners, through the client, a raw connection and a WebSocket. */
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
@@ -48,7 +48,7 @@ const emit = (member: string) =>
 
 const local = () => new MicroclusterClient({ socketPath: daemon.socketPath });
 
-/** Follows in the background; what came is in `received`. */
+/** Follows events in the background, and collects them in `received`. */
 function listen(client: MicroclusterClient, options: { lastEventId?: string } = {}) {
   const ended = new AbortController();
   const received: string[] = [];
@@ -62,7 +62,7 @@ function listen(client: MicroclusterClient, options: { lastEventId?: string } = 
   return { received, ended, done };
 }
 
-/** Whether a further client is served. */
+/** Whether one more client can connect. */
 async function isServed(): Promise<boolean> {
   const socket = await dialPlain({ path: daemon.socketPath });
   const text = await exchange(socket, requestText('GET', EVENTS_PATH), /connected|error/);
@@ -74,7 +74,7 @@ const open = (options: { headers?: Record<string, string> } = {}) =>
   new WebSocket(`ws+unix://${daemon.socketPath}:${EVENTS_PATH}`, options);
 
 describe('server-sent events', () => {
-  it('reach the client as they happen, with all that they say', async () => {
+  it('reach the client as they happen, with all their fields', async () => {
     await start();
     const events = local().events({ onOpen: () => void emit('m2') });
     const { value } = await events.next();
@@ -88,7 +88,7 @@ describe('server-sent events', () => {
     await events.return();
   });
 
-  it('go on after the last one that the client has, or say that some are missing', async () => {
+  it("resume after the client's last event, or report a gap", async () => {
     await start({}, 3);
     const [first, second] = ['m1', 'm2', 'm3', 'm4'].map(emit);
     const { received } = listen(local(), { lastEventId: second?.id ?? '' });
@@ -114,7 +114,7 @@ describe('server-sent events', () => {
     expect(text).toContain(': connected\n\n');
   });
 
-  it('end cleanly when the listener drains, instead of being cut at its limit', async () => {
+  it('end gracefully when the listener drains, without waiting for the drain timeout', async () => {
     await start();
     const { done, received } = listen(local(), { lastEventId: 'unknown' });
     await expect.poll(() => received).toEqual(['gap']);
@@ -126,7 +126,7 @@ describe('server-sent events', () => {
     expect(aborted).toBe(0);
   });
 
-  it('end cleanly when the daemon begins to stop, whatever its listeners do then', async () => {
+  it('end gracefully when the daemon starts to shut down, even if its listeners stay open', async () => {
     const stopping = new AbortController();
     await start({}, undefined, stopping.signal);
     const { done, received } = listen(local(), { lastEventId: 'unknown' });
@@ -135,7 +135,7 @@ describe('server-sent events', () => {
     await expect(done).resolves.toBeUndefined();
   });
 
-  it('are given up with ABORTED when the signal aborts or the client closes', async () => {
+  it('fail with ABORTED when the signal aborts or the client closes', async () => {
     await start();
     const client = local();
     const [one, other] = [
@@ -149,7 +149,7 @@ describe('server-sent events', () => {
     await expect(other.done).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  it('break off with DISCONNECTED when the daemon is gone', async () => {
+  it('fail with DISCONNECTED when the daemon drops the connection', async () => {
     await start();
     const { done, received } = listen(local(), { lastEventId: 'unknown' });
     await expect.poll(() => received).toEqual(['gap']);
@@ -157,21 +157,21 @@ describe('server-sent events', () => {
     await expect(done).rejects.toMatchObject({ code: 'DISCONNECTED' });
   });
 
-  it('cut a client that takes nothing, and hold no more for it than its connection does', async () => {
+  it('disconnect a client that does not read, and buffer no more than its connection does', async () => {
     await start({ stallTimeoutMs: 50, maxStreams: 1 });
     const socket = await dialPlain({ path: daemon.socketPath });
     await exchange(socket, requestText('GET', EVENTS_PATH), /connected/);
     socket.pause();
     const name = 'm'.repeat(64 * 1024);
     for (let sent = 0; sent < 200; sent += 1) emit(name);
-    // Only the place of this one client is free again once it was cut.
+    // The only slot becomes free once this client is disconnected.
     await expect.poll(() => isServed()).toBe(true);
     socket.resume();
     await once(socket, 'close');
     expect(socket.bytesRead).toBeLessThan(100 * name.length);
   });
 
-  it('are refused beyond the limit, and served again when one has gone', async () => {
+  it('are rejected above the limit, and accepted again after a client leaves', async () => {
     await start({ maxStreams: 1 });
     const socket = await dialPlain({ path: daemon.socketPath });
     await exchange(socket, requestText('GET', EVENTS_PATH), /connected/);
@@ -182,7 +182,7 @@ describe('server-sent events', () => {
 });
 
 describe('access', () => {
-  it('is for members on the Core API, not for strangers, and not on the pre-init listener', async () => {
+  it('is granted to members on the Core API, but not to untrusted clients or on the pre-init listener', async () => {
     await start();
     const port = await daemon.openTls('core');
     const fingerprint = fingerprintOf(daemon.memberPair.certificate);
@@ -218,7 +218,7 @@ describe('access', () => {
     expect(await exchange(socket, requestText('GET', EVENTS_PATH))).toMatch(/^HTTP\/1\.1 404/);
   });
 
-  it('is open while the database is closed, and closed while the daemon stops', async () => {
+  it('is granted while the database is closed, and denied during shutdown', async () => {
     await start();
     daemon.database = { open: false, text: 'closed' };
     const socket = await dialPlain({ path: daemon.socketPath });
@@ -260,7 +260,7 @@ describe('a WebSocket', () => {
     expect((await closed)[0]).toBe(1001);
   });
 
-  it('is pinged, and cut when it does not answer', async () => {
+  it('is pinged, and closed if it does not respond', async () => {
     await start({ keepAliveMs: 1_000 });
     const responsive = open();
     const silent = new WebSocket(`ws+unix://${daemon.socketPath}:${EVENTS_PATH}`, {
@@ -273,7 +273,7 @@ describe('a WebSocket', () => {
     expect(responsive.readyState).toBe(WebSocket.OPEN);
   });
 
-  it('that is none is told so', async () => {
+  it('is rejected if its handshake is invalid', async () => {
     await start();
     const socket = await dialPlain({ path: daemon.socketPath });
     const headers = { Connection: 'Upgrade', Upgrade: 'websocket' };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { forwardedHeaders } from './forwarded-headers.js';
 
-describe('the headers of a request that is passed on', () => {
-  it('are those of the request, without those of its connection and those about the answer', () => {
+describe('the headers of a forwarded request', () => {
+  it('exclude hop-by-hop headers and headers that modify the response', () => {
     const headers = {
       host: '10.0.0.1:8443',
       connection: 'keep-alive, X-Mine',

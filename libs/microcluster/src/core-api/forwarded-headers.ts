@@ -1,7 +1,7 @@
-/** Which headers of a request go along when it is passed on to another member (protocol.md, "Forwarding"; RFC 9110 7.6.1). */
+/** Selects the headers of a request that is forwarded to another member (protocol.md, "Forwarding"; RFC 9110 7.6.1). */
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** They belong to one connection, or are made anew for the next. */
+/** These headers apply to one connection, or are generated again for the next. */
 const HOP_BY_HOP = new Set([
   'connection',
   'content-length',
@@ -19,8 +19,8 @@ const HOP_BY_HOP = new Set([
 ]);
 
 /**
- * They ask for an answer that only a client that stores or decodes it can use; this member reads the whole answer, as
- * the envelope that it is.
+ * These headers request a compressed, partial or conditional response. This member needs the complete envelope, because
+ * it parses the response.
  */
 const RESPONSE_MODIFIERS = new Set([
   'accept-encoding',
@@ -32,7 +32,7 @@ const RESPONSE_MODIFIERS = new Set([
   'range',
 ]);
 
-/** The headers to send along; those named by `Connection` stay behind too. */
+/** Returns the headers to forward. Headers that `Connection` names are dropped too. */
 export function forwardedHeaders(headers: IncomingHttpHeaders): Record<string, string> {
   const named = (headers.connection ?? '').split(',').map((name) => name.trim().toLowerCase());
   const dropped = new Set([...HOP_BY_HOP, ...RESPONSE_MODIFIERS, ...named]);

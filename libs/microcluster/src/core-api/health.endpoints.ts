@@ -1,4 +1,6 @@
-/** `GET /core/1.0/livez` and `/core/1.0/readyz`: our own additions to the Core API, for probes and load balancers. */
+/**
+ * `GET /core/1.0/livez` and `/core/1.0/readyz`, for probes and load balancers. Go's Microcluster has no such endpoints.
+ */
 import { Injectable } from '@nestjs/common';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import {
@@ -9,7 +11,7 @@ import {
 import { Health } from '../operations/health/health.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../protocol/envelope.js';
 
-/** Also while the daemon stops: it is alive then, and not ready. */
+/** Probes also respond during shutdown, when the daemon is live but not ready. */
 const PROBE = { allowedBeforeInit: true, allowedDuringShutdown: true, allowUntrusted: true };
 
 @Injectable()
@@ -18,7 +20,7 @@ export class HealthEndpoints {
 
   @CoreRoute('GET', '/core/1.0/livez', {
     ...PROBE,
-    doc: { summary: 'Tell whether the daemon works', reply: healthReportSchema },
+    doc: { summary: 'Report whether the daemon is live', reply: healthReportSchema },
   })
   live({ context }: CoreRequest): unknown {
     return probeReply('The daemon is not live', this.health.live(), context.trusted);
@@ -26,14 +28,17 @@ export class HealthEndpoints {
 
   @CoreRoute('GET', '/core/1.0/readyz', {
     ...PROBE,
-    doc: { summary: 'Tell whether the daemon can serve', reply: healthReportSchema },
+    doc: {
+      summary: 'Report whether the daemon is ready to serve requests',
+      reply: healthReportSchema,
+    },
   })
   async ready({ context }: CoreRequest): Promise<unknown> {
     return probeReply('The daemon is not ready', await this.health.ready(), context.trusted);
   }
 }
 
-/** 200 or 503 with the checks as metadata; strangers get the status alone. */
+/** Responds with 200 or 503 and the checks as metadata. Untrusted clients get only the status. */
 function probeReply(text: string, report: HealthReport, trusted: boolean): unknown {
   const status = report.status === 'ok' ? 200 : 503;
   if (!trusted) return new RawReply(status);

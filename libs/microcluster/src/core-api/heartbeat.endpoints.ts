@@ -1,4 +1,7 @@
-/** Heartbeats: begun on the leader's own socket, received from the leader (protocol.md, "Heartbeats"). */
+/**
+ * Starts a heartbeat round on the leader's control socket, or receives the leader's heartbeat (protocol.md,
+ * "Heartbeats").
+ */
 import { Injectable } from '@nestjs/common';
 import type { HeartbeatSender } from '../cluster/heartbeat/decide-receive.js';
 import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
@@ -17,7 +20,7 @@ export class HeartbeatEndpoints {
   ) {}
 
   @CoreRoute('POST', '/core/internal/heartbeat', {
-    doc: { summary: 'Take the heartbeat of the leader', body: heartbeatInfoSchema },
+    doc: { summary: "Receive the leader's heartbeat", body: heartbeatInfoSchema },
   })
   async receive({ body, context }: CoreRequest): Promise<void> {
     const info = parseValue(heartbeatInfoSchema, body, 'HeartbeatInfo');

@@ -1,4 +1,4 @@
-/** Hooks that other members ask this one to run: `/core/internal/hooks/{hookType}` (protocol.md, "Hooks"). */
+/** Runs hooks at the request of other members: `/core/internal/hooks/{hookType}` (protocol.md, "Hooks"). */
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { HookRunner } from '../cluster/hooks/hook-runner.js';
@@ -21,7 +21,7 @@ const newMemberNameSchema = goObject({
   new_member: goObject({ name: textSchema }).default({ name: '' }),
 });
 
-/** What the body is depends on the hook. */
+/** The body depends on the hook type. */
 const hookSchema = z.union([removeMemberHookSchema, newMemberHookSchema, daemonConfigSchema]);
 
 @Injectable()
@@ -35,7 +35,7 @@ export class HooksEndpoints {
 
   @CoreRoute('POST', '/core/internal/hooks/{hookType}', {
     proxyTarget: true,
-    doc: { summary: 'Run a hook of this member', body: hookSchema },
+    doc: { summary: 'Run a hook on this member', body: hookSchema },
   })
   async run({ params, body }: CoreRequest): Promise<void> {
     switch (params['hookType']) {
@@ -68,7 +68,8 @@ export class HooksEndpoints {
   }
 
   private async runNewMemberHook(body: unknown): Promise<void> {
-    // A missing member reads as one without a name, which has a text of its own (protocol.md, "Hooks").
+    // A missing member is parsed as a member without a name, for which the protocol has a message (protocol.md,
+    // "Hooks").
     const { new_member: named } = parseValue(newMemberNameSchema, body, 'HookNewMemberOptions');
     if (named.name === '') {
       throw new MicroclusterError('FAILED', {
@@ -76,7 +77,7 @@ export class HooksEndpoints {
       });
     }
     const { new_member: member } = parseValue(newMemberHookSchema, body, 'HookNewMemberOptions');
-    // Now at the latest do all trust it, so that it can vote.
+    // By now all members trust the new member, so it can become a voter.
     this.runtime.opened.refreshRoles();
     await this.hooks
       .run('newMember', { signal: this.daemon.signal }, member)

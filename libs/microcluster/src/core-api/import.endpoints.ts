@@ -1,4 +1,4 @@
-/** Imports of SQL scripts and SQLite databases, on the control socket alone (protocol.md, "Imports"). */
+/** Imports SQL scripts and SQLite databases, on the control socket only (protocol.md, "Imports"). */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
@@ -54,7 +54,7 @@ export class ImportEndpoints {
     streamsBody: true,
     doc: {
       summary: 'Run the SQL script in the body',
-      query: { id: ID, transaction: '`1` runs it in one transaction.' },
+      query: { id: ID, transaction: '`1` runs the script in one transaction.' },
       reply: importedSqlSchema,
     },
   })
@@ -72,11 +72,11 @@ export class ImportEndpoints {
       query: {
         id: ID,
         database:
-          'The size of the database file, with which the body starts. Default: the whole body.',
-        wal: 'The size of the write-ahead log, which follows the database file.',
-        journal: 'The size of the rollback journal, which comes last.',
-        replace: '`1` deletes the rows that the imported tables have.',
-        exclude: 'A JSON array of the tables and views to leave out.',
+          'The size in bytes of the database file at the start of the body. Default: the whole body.',
+        wal: 'The size in bytes of the write-ahead log, which follows the database file.',
+        journal: 'The size in bytes of the rollback journal, which comes last.',
+        replace: '`1` deletes the existing rows of the imported tables.',
+        exclude: 'A JSON array of the tables and views to skip.',
       },
       reply: importedDatabaseSchema,
     },
@@ -97,7 +97,7 @@ export class ImportEndpoints {
     return imported;
   }
 
-  /** Stores the body in a temporary directory, and lends `work` the path of its first part. */
+  /** Stores the body in a temporary directory, and calls `work` with the path of its first part. */
   private withUpload<T>(
     request: CoreRequest,
     parts: readonly { readonly suffix: string; readonly bytes: number }[],
@@ -119,7 +119,7 @@ export class ImportEndpoints {
         });
       } catch (cause) {
         if (!signal.aborted) throw cause;
-        // The client has gone away, which is not a defect of the daemon.
+        // The client has disconnected, which is not a bug in the daemon.
         this.args.logger.log({ event: 'import-aborted', reason: errorMessage(cause) });
         throw new InvalidValueError('The client aborted the import', { cause });
       } finally {
@@ -129,7 +129,7 @@ export class ImportEndpoints {
   }
 }
 
-/** A query parameter whose value is JSON. */
+/** Parses a query parameter whose value is JSON. */
 function parameter<T>(query: URLSearchParams, name: string, schema: z.ZodType<T>): T | undefined {
   const text = query.get(name);
   if (text === null) return undefined;

@@ -1,4 +1,6 @@
-/** `GET /core/1.0/metrics`: our own addition to the Core API, in Prometheus' text format instead of the envelope. */
+/**
+ * `GET /core/1.0/metrics`, in the Prometheus text format without an envelope. Go's Microcluster has no such endpoint.
+ */
 import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
 import {
   defineCoreRoute,
@@ -11,8 +13,8 @@ import type { Metrics } from '../operations/metrics/metrics.js';
 export const METRICS_PATH = '/core/1.0/metrics';
 
 /**
- * Always on the control socket; on the Core API listener, for trusted clients, where `DaemonArgs.metrics` says
- * so. It answers before initialisation and while the daemon stops.
+ * The route is always served on the control socket, and to trusted clients on the Core API listener if
+ * `metrics.coreApi` is set. It also responds before initialization and during shutdown.
  */
 export function metricsRoute(
   metrics: Metrics,

@@ -1,4 +1,4 @@
-/** `docs/reference/protocol.md` lists the endpoints that a daemon has, and says right where and to whom they answer. */
+/** Checks that `docs/reference/protocol.md` lists every endpoint with its listeners and access rules. */
 import { readFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
@@ -9,7 +9,7 @@ import { TestApplication } from '../module/application.fixture.js';
 const PAGE = new URL('../../../../docs/reference/protocol.md', import.meta.url);
 const ROW = /^\| `([A-Z]+ \/core\S*)` *\| `([^`]+)` *\|(?: `([^`]+)`)? *\|/gm;
 
-/** A row of the page: when the endpoint answers beside the normal case. */
+/** The exceptions to the default access rule, as the page lists them. */
 function exceptionsOf({ rule }: CoreRouteDefinition): string {
   return [
     rule.allowedBeforeInit && 'closed',
@@ -21,14 +21,15 @@ function exceptionsOf({ rule }: CoreRouteDefinition): string {
     .join(' ');
 }
 
-it('the page has every endpoint, its listeners, and when and to whom it answers', async () => {
+it('protocol.md lists every endpoint with its listeners and access rules', async () => {
   const rows = [...(await readFile(PAGE, 'utf8')).matchAll(ROW)].map(
     ([, request = '', listeners = '', also = '']) => `${request}: ${listeners}; ${also}`,
   );
 
   await using started = await TestApplication.start();
   const adapter: unknown = started.app.getHttpAdapter();
-  if (!(adapter instanceof MicroclusterAdapter)) throw new TypeError('it has another adapter');
+  if (!(adapter instanceof MicroclusterAdapter))
+    throw new TypeError('the application has a different adapter');
   const served = [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER].flatMap(
     (listener) => adapter.servedOn(listener).core,
   );

@@ -1,4 +1,4 @@
-/** `GET /core/internal/report`: our own addition to the Core API, for the doctor. */
+/** `GET /core/internal/report`, for `microctl doctor`. Go's Microcluster has no such endpoint. */
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
@@ -13,7 +13,7 @@ import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { TrustStore } from '../state/trust/trust-store.js';
 
-/** Answers also while the database is closed, which is when a doctor is called. */
+/** Also responds while the database is closed, which is when an operator runs the doctor. */
 @Injectable()
 export class ReportEndpoints {
   private readonly writer: ReportBuilder;
@@ -33,7 +33,10 @@ export class ReportEndpoints {
 
   @CoreRoute('GET', REPORT_PATH, {
     allowedBeforeInit: true,
-    doc: { summary: 'Report what this member knows, for the doctor', reply: memberReportSchema },
+    doc: {
+      summary: 'Report the state of this member for microctl doctor',
+      reply: memberReportSchema,
+    },
   })
   async report({ signal }: CoreRequest): Promise<unknown> {
     return encodeValue(memberReportSchema, await this.writer.build(signal));

@@ -1,4 +1,4 @@
-/** What a daemon says of itself: `GET /core/1.0` and `/core/1.0/ready` (protocol.md, "Endpoints"). */
+/** The daemon's status: `GET /core/1.0` and `/core/1.0/ready` (protocol.md, "Endpoints"). */
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
@@ -22,7 +22,7 @@ export class ServerEndpoints {
     allowedBeforeInit: true,
     allowUntrusted: true,
     doc: {
-      summary: 'Show name, address, version and extensions of this member',
+      summary: 'Show the name, address, version and extensions of this member',
       reply: serverSchema,
     },
   })
@@ -38,7 +38,7 @@ export class ServerEndpoints {
 
   @CoreRoute('GET', '/core/1.0/ready', {
     allowedBeforeInit: true,
-    doc: { summary: 'Answer 200 once this member has started completely' },
+    doc: { summary: 'Respond with 200 once this member has finished starting' },
   })
   ready(): void {
     if (!this.daemon.isReady) {

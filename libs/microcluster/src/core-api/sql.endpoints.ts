@@ -1,4 +1,4 @@
-/** SQL for the operator, on the control socket alone (protocol.md, "SQL"). */
+/** Runs an operator's SQL, on the control socket only (protocol.md, "SQL"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
@@ -15,13 +15,13 @@ import {
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../protocol/schemas.js';
 
-/** How long one request may take, milliseconds. */
+/** The timeout of one request. */
 const SQL_TIMEOUT_MS = 30_000;
 const DUMP: CoreRouteOptions = {
   listeners: [UNIX_LISTENER],
   doc: {
     summary: 'Dump the database as SQL',
-    query: { schema: '`1` leaves the rows out.' },
+    query: { schema: '`1` dumps only the schema.' },
     reply: sqlDumpSchema,
   },
 };
@@ -29,7 +29,7 @@ const BATCH: CoreRouteOptions = {
   listeners: [UNIX_LISTENER],
   doc: {
     summary: 'Run SQL statements',
-    query: { transaction: '`1` runs them in one transaction.' },
+    query: { transaction: '`1` runs the statements in one transaction.' },
     body: sqlQuerySchema,
     reply: sqlBatchSchema,
   },

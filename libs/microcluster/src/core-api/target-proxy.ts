@@ -1,4 +1,4 @@
-/** Passes requests with `?target=` on to the member they are for (protocol.md, "Forwarding"). */
+/** Forwards requests with `?target=` to the named member (protocol.md, "Forwarding"). */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Peers } from '../cluster/peers/peers.js';
@@ -13,16 +13,16 @@ import { forwardedHeaders } from './forwarded-headers.js';
 
 const METHODS: readonly EndpointMethod[] = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH'];
 
-/** A request as it came in. */
+/** An incoming request to forward. */
 export interface TargetedRequest {
   readonly method: string;
-  /** Percent-encoded path, without query. */
+  /** The percent-encoded path, without the query. */
   readonly path: string;
-  /** The whole query, `target` included, without the `?`. */
+  /** The whole query string, including `target`, without the `?`. */
   readonly query: string;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
-  /** Aborts when the client goes away. */
+  /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -32,15 +32,15 @@ export interface TargetProxyDeps {
   readonly peers: Pick<Peers, 'with' | 'connect'>;
 }
 
-/** Sends requests to other members under this member's identity; so only trusted callers may use it. */
+/** Forwards requests with this member's identity, so only trusted callers may use it. */
 export class TargetProxy {
   constructor(private readonly deps: TargetProxyDeps) {}
 
   /**
-   * Sends `request` to the member called `target`.
+   * Forwards `request` to the member named `target`.
    *
-   * @returns the metadata of the answer; `undefined` when the request is for this member
-   * @throws MicroclusterError 400 for an unknown name, else with the status and text of the peer's answer
+   * @returns the metadata of the response, or `undefined` if this member is the target
+   * @throws MicroclusterError 400 for an unknown name, or with the status and message of the target's error response
    */
   async forward(
     target: string,
@@ -66,10 +66,10 @@ export class TargetProxy {
   }
 
   /**
-   * Asks the member called `target` for a WebSocket.
+   * Forwards a WebSocket handshake to the member named `target`.
    *
-   * @returns the connection, on which its answer comes next; `undefined` when the request is for this member
-   * @throws MicroclusterError 400 for an unknown name, 500 when the member cannot be reached
+   * @returns the connection, with the target's response still unread, or `undefined` if this member is the target
+   * @throws MicroclusterError 400 for an unknown name, or 500 if the member is unreachable
    */
   async forwardWebSocket(
     target: string,

@@ -1,4 +1,6 @@
-/** Join tokens: issued and listed on the control socket, revoked from any trusted place (protocol.md, "Join token"). */
+/**
+ * Issues and lists join tokens on the control socket. Any trusted client can revoke one (protocol.md, "Join token").
+ */
 import { currentDate } from '@microcluster/dqlite/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
@@ -83,7 +85,9 @@ export class TokensEndpoints {
     await this.records.write(({ tokens }) => tokens.revoke(params['name'] ?? ''));
   }
 
-  /** A token is made from its secret each time, so that it names today's certificate and members. */
+  /**
+   * The token is built from its secret each time, so that it has the current cluster certificate and member addresses.
+   */
   private tokenFor(secret: string): string {
     const addresses = this.trust.list().map((member) => member.address);
     return encodeJoinToken({
@@ -94,7 +98,7 @@ export class TokensEndpoints {
   }
 }
 
-/** `after` is in nanoseconds; 0 never expires, a negative one has expired already. */
+/** `after` is in nanoseconds. With 0 the token never expires, and with a negative value it has already expired. */
 function expiry(now: Date, after: bigint): Date | undefined {
   return after === 0n ? undefined : new Date(now.getTime() + millisecondsOf(after));
 }

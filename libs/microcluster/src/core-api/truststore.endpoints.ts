@@ -1,4 +1,4 @@
-/** Changes of the trust store that go round the cluster: `/core/internal/truststore` (protocol.md, "Endpoints"). */
+/** Propagates trust store changes across the cluster: `/core/internal/truststore` (protocol.md, "Endpoints"). */
 import { Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../cluster/certificates/identity-rotation.js';
 import { TrustPropagation } from '../cluster/peers/trust-propagation.js';
@@ -23,11 +23,11 @@ export class TruststoreEndpoints {
     await this.propagation.add(member, { fanOut: !context.isNotification });
   }
 
-  /** A member is about to replace its own certificate, which nobody else may say of it. */
+  /** A member is about to rotate its certificate. Only that member may announce it. */
   @CoreRoute('PUT', '/core/internal/truststore/{name}', {
     allowedBeforeInit: true,
     doc: {
-      summary: 'Believe a member by a further certificate',
+      summary: 'Temporarily trust an additional certificate for a member',
       body: announcedCertificateSchema,
     },
   })
@@ -40,7 +40,7 @@ export class TruststoreEndpoints {
 
   @CoreRoute('DELETE', '/core/internal/truststore/{name}', {
     allowedBeforeInit: true,
-    doc: { summary: 'Trust a member no longer' },
+    doc: { summary: 'Stop trusting a member' },
   })
   async remove({ params, context }: CoreRequest): Promise<void> {
     await this.propagation.remove(params['name'] ?? '', { fanOut: !context.isNotification });

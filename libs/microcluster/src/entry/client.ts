@@ -1,4 +1,4 @@
-/** `@microcluster/nest/client`: typed calls to a daemon. Importing it loads neither Nest nor a database. */
+/** `@microcluster/nest/client`: a typed client for a daemon. Importing it loads neither Nest nor a database. */
 export {
   Microcluster,
   type CallOptions,

@@ -1,4 +1,4 @@
-/** `@microcluster/nest/openapi`: documents of what a daemon serves. Apart, as it needs `@nestjs/swagger`. */
+/** `@microcluster/nest/openapi`: OpenAPI documents for a daemon. Only this entry point needs `@nestjs/swagger`. */
 export {
   openApiDocument,
   type OpenApiDocumentOptions,

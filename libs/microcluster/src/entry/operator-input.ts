@@ -1,4 +1,4 @@
-/** `@microcluster/nest/operator-input`: what operators type and save, read as it is meant or refused with the cause. */
+/** `@microcluster/nest/operator-input`: parses what operators type or save in files, and explains invalid input. */
 export { explainCommandError } from '../errors/hints.js';
 export { decodeText, decodeWithoutLoss } from '../protocol/operator-input/decode-text.js';
 export { decodeKeyFile } from '../protocol/operator-input/key-file-text.js';

@@ -1,4 +1,4 @@
-/** `@microcluster/nest/recovery`: recovery of a cluster that has lost its majority, without a running daemon. */
+/** `@microcluster/nest/recovery`: recovers a cluster that has lost its quorum. It works without a running daemon. */
 export { recoverAtStart, type RecoveryLog } from '../operations/recovery/at-start.js';
 export type { LoadOptions } from '../operations/recovery/load.js';
 export { loadRecoveryArchive, type LoadOutcome } from '../operations/recovery/load-archive.js';

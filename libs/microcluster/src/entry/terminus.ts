@@ -1,2 +1,2 @@
-/** `@microcluster/nest/terminus`: apart, so that only who imports it needs `@nestjs/terminus`. */
+/** `@microcluster/nest/terminus`: a health indicator. Only this entry point needs `@nestjs/terminus`. */
 export { MicroclusterHealthIndicator } from '../operations/health/microcluster.health-indicator.js';

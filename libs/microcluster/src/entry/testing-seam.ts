@@ -1,4 +1,4 @@
-/** What `@microcluster/testing` needs of a daemon and applications do not; no part of the public interface. */
+/** Internal entry point for `@microcluster/testing`. It is not public API, and applications must not import it. */
 export { fastifyOptionsOf } from '../compat/fastify/instance-options.js';
 export { requireApi } from '../compat/require-api.js';
 export { DAEMON_ARGS_ADJUSTMENT, type DaemonArgsAdjustment } from '../module/adjust-daemon-args.js';

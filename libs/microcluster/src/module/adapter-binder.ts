@@ -1,4 +1,7 @@
-/** Puts the daemon behind the HTTP adapter: access decisions, Core API, tunnel, and the user's servers. */
+/**
+ * Connects the daemon to the HTTP adapter: access rules, the Core API, the database tunnel and the application's
+ * servers.
+ */
 import { Inject, Injectable } from '@nestjs/common';
 import { ApplicationConfig, DiscoveryService, HttpAdapterHost, ModuleRef } from '@nestjs/core';
 import { applicationView } from '../cluster/hooks/application-view.js';
@@ -18,7 +21,7 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-arg
 import { adapterOf } from './application-adapter.js';
 import { forwardTargets } from './target-forwarding.js';
 
-/** Done once, when the application is initialised and before its routes are registered. */
+/** Runs once while the application is initialized, before Nest registers its routes. */
 @Injectable()
 export class AdapterBinder {
   constructor(
@@ -35,7 +38,10 @@ export class AdapterBinder {
     private readonly application: ApplicationConfig,
   ) {}
 
-  /** @throws TypeError when the application has another adapter; MicroclusterError for contradicting settings */
+  /**
+   * @throws ConfigurationError if the application has a different adapter
+   * @throws MicroclusterError if servers, controllers or gateways are configured inconsistently
+   */
   bind(): void {
     const adapter = adapterOf(this.host);
     adapter.attach(this.daemon, applicationView(this.daemon, this.hookGate));

@@ -1,24 +1,29 @@
-/** The HTTP adapter of the application, as the daemon needs it. */
+/** Gives the daemon access to the application's HTTP adapter. */
 import type { HttpAdapterHost } from '@nestjs/core';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { RequestTaker } from '../http/listeners/http-front.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 
 /**
- * The adapter of the application.
- * @throws TypeError when the application was made with another one
+ * Returns the application's adapter.
+ *
+ * @throws ConfigurationError if it is not a `MicroclusterAdapter`
  */
 export function adapterOf(host: HttpAdapterHost): MicroclusterAdapter {
   const adapter: unknown = host.httpAdapter;
   if (!(adapter instanceof MicroclusterAdapter)) {
     throw new ConfigurationError(
-      'MicroclusterModule needs its own HTTP adapter; create the application with NestFactory.create(AppModule, new MicroclusterAdapter())',
+      'MicroclusterModule requires MicroclusterAdapter. Create the application with ' +
+        'NestFactory.create(AppModule, new MicroclusterAdapter())',
     );
   }
   return adapter;
 }
 
-/** What the listeners hand requests to: the adapter, which a testing module makes later than its providers. */
+/**
+ * Dispatches the listeners' requests to the adapter. It is resolved lazily, because a testing module creates its
+ * providers before its adapter.
+ */
 export function lazyDispatcher(host: HttpAdapterHost): RequestTaker {
   let known: MicroclusterAdapter | undefined;
   const adapter = (): MicroclusterAdapter => (known ??= adapterOf(host));

@@ -1,11 +1,11 @@
-/** Finds classes of the application that the daemon has to know before it starts. */
+/** Finds the application's controllers and entities, which the daemon needs before it starts. */
 import type { Type } from '@nestjs/common';
 import type { DiscoveryService, ModulesContainer } from '@nestjs/core';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { getMetadataArgsStorage } from 'typeorm';
 import { isProvided } from '../compat/nest/container.js';
 
-/** Every controller. */
+/** All controller classes of the application. */
 export function controllersIn(discovery: DiscoveryService): readonly Type[] {
   return discovery
     .getControllers()
@@ -13,7 +13,7 @@ export function controllersIn(discovery: DiscoveryService): readonly Type[] {
     .filter((found) => isClass(found));
 }
 
-/** The entities that modules ask for by `TypeOrmModule.forFeature(...)`: those whose repository some module provides. */
+/** The entities that are registered with `TypeOrmModule.forFeature()`, recognized by their repository providers. */
 export function featureEntities(modules: ModulesContainer): readonly Type[] {
   return getMetadataArgsStorage()
     .tables.map(({ target }) => target)

@@ -1,4 +1,4 @@
-/** A whole application on the embedded engine, for tests of what spans its parts. */
+/** A complete application on the embedded engine, for tests that span several providers. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
@@ -16,7 +16,7 @@ import { silentLogger } from '../settings/settings.fixture.js';
 import type { DaemonArgs } from './daemon-args.js';
 import { MicroclusterModule } from './microcluster.module.js';
 
-/** An application of its own, not a member yet, in a temporary directory unless `stateDir` names one that stays. */
+/** An uninitialized application. Its state directory is temporary, unless the test passes `stateDir`. */
 export class TestApplication implements AsyncDisposable {
   private constructor(
     readonly app: NestFastifyApplication,
@@ -24,7 +24,7 @@ export class TestApplication implements AsyncDisposable {
     private readonly isTemporary: boolean,
   ) {}
 
-  /** Makes one and starts it. */
+  /** Creates and starts an application. */
   static async start(
     args: Partial<DaemonArgs> = {},
     metadata: ModuleMetadata = {},
@@ -42,7 +42,7 @@ export class TestApplication implements AsyncDisposable {
     }
   }
 
-  /** Makes one that is yet to be started by `app.init()`. */
+  /** Creates an application. Start it with `app.init()`. */
   static async create(
     args: Partial<DaemonArgs> = {},
     metadata: ModuleMetadata = {},
@@ -82,7 +82,11 @@ export class TestApplication implements AsyncDisposable {
     return path.join(this.directory, 'control.socket');
   }
 
-  /** Makes it the first member, `c1`, of a cluster. @returns its address */
+  /**
+   * Bootstraps a cluster with this application as the member `c1`.
+   *
+   * @returns its address
+   */
   async bootstrap(): Promise<string> {
     const address = await freeAddress();
     const payload = { bootstrap: true, name: 'c1', address };
@@ -91,11 +95,11 @@ export class TestApplication implements AsyncDisposable {
     return address;
   }
 
-  /** GET over the control socket. */
+  /** Sends a GET request over the control socket. */
   async get(url: string): Promise<{ readonly status: number | undefined; readonly body: string }> {
     const sent = request({ socketPath: this.socketPath, path: url }).end();
     const [response]: IncomingMessage[] = await once(sent, 'response');
-    if (response === undefined) throw new Error('no answer');
+    if (response === undefined) throw new Error('no response');
     let body = '';
     for await (const chunk of response.setEncoding('utf8')) body += String(chunk);
     return { status: response.statusCode, body };

@@ -1,14 +1,14 @@
-/** What a user passes to `MicroclusterModule.forRoot`: the settings of one daemon, and its hooks. */
+/** The options of `MicroclusterModule`: the daemon's settings and its hooks. */
 import type { LifecycleHooks } from '../cluster/hooks/lifecycle-hooks.js';
 import type { DynamicSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 
-/** The settings that a factory of `forRootAsync` may produce. */
+/** The options that a `forRootAsync` factory can return. */
 export interface DynamicDaemonArgs extends DynamicSettings {
-  /** Functions called at the points of cluster life; decorated providers are the other way to say it. Default: none. */
+  /** [Cluster hooks](hooks.md) as functions, by name. You can also use decorated provider methods. Default: none. */
   readonly hooks?: LifecycleHooks;
 }
 
-/** All settings of a daemon. */
+/** All options of `MicroclusterModule.forRoot()`. */
 export interface DaemonArgs extends StaticDaemonArgs, Omit<DynamicDaemonArgs, 'servers'> {}
 
 /** The options of `MicroclusterModule.forRoot()`. Another name for {@link DaemonArgs}. */

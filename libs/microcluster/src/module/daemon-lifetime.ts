@@ -1,4 +1,4 @@
-/** Ties the daemon's life to that of the Nest application. */
+/** Starts and stops the daemon with the Nest application. */
 import {
   Injectable,
   type BeforeApplicationShutdown,

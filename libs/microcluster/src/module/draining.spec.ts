@@ -1,4 +1,4 @@
-/** A stop while requests are in flight on the control socket: what may finish, what ends, and in which order. */
+/** Shutdown with requests in flight on the control socket: which finish, which are aborted, and in what order. */
 import { readdir } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { Controller, Get } from '@nestjs/common';
@@ -16,10 +16,10 @@ import {
 } from '../http/listeners/raw-client.fixture.js';
 import { TestApplication } from './application.fixture.js';
 
-/** Longer than any test: whoever waits this long has failed. */
+/** Longer than any test, so a test that waits for this timeout fails. */
 const FOREVER_MS = 3_600_000;
 
-/** Between its two queries, a request waits here. */
+/** Pauses a request between its two queries. */
 class Pause {
   begun = false;
   resume: () => void = () => undefined;
@@ -67,14 +67,14 @@ async function start(drainConnectionsTimeout: number): Promise<void> {
 const dial = (): Promise<Socket> => dialPlain({ path: application.socketPath });
 const send = async (request: string) => parseAnswer(await exchange(await dial(), request));
 
-/** A handler of the application that has asked the database once, and will again. */
+/** Starts a request whose handler has run its first query and is paused before its second. */
 async function queryInFlight() {
   const response = send(requestText('GET', '/1.0/queries'));
   await expect.poll(() => pause.begun).toBe(true);
   return { response, resume: pause.resume };
 }
 
-/** A restore of which all but the last byte has come. */
+/** Starts a restore and sends all of the backup except its last byte. */
 async function restoreInFlight() {
   const taken = await application.app.inject({ method: 'GET', url: '/core/control/backup' });
   const bytes = taken.rawPayload;
@@ -94,7 +94,7 @@ async function restoreInFlight() {
   };
 }
 
-/** The network is closed and its requests are over, so that nothing is left but the control socket. */
+/** Waits until the network listener has closed, so that only the control socket is left. */
 async function networkIsClosed(): Promise<void> {
   const listeners = application.app.get(ListenerSet);
   await expect.poll(() => listeners.has('core')).toBe(false);
@@ -107,11 +107,11 @@ describe('a daemon that drains', () => {
   it.each([
     ['a handler of the application', queryInFlight],
     ['a restore', restoreInFlight],
-  ])('keeps the database for %s on the control socket', async (_what, inFlight) => {
+  ])('keeps the database open for %s on the control socket', async (_what, inFlight) => {
     const { response, resume } = await inFlight();
     const stopped = daemon.stop();
     await networkIsClosed();
-    // Each of these takes a way through the daemon, in which it could have closed the database.
+    // Each round trip gives the daemon a chance to close the database too early.
     for (let count = 0; count < 5; count += 1) await application.get('/core/1.0/livez');
     resume();
     expect((await response).status).toBe(200);
@@ -119,7 +119,7 @@ describe('a daemon that drains', () => {
     expect(daemon.databaseStatus().text).toBe('Database is offline');
   });
 
-  it('answers the request to shut down after the others', async () => {
+  it('responds to the shutdown request after the other requests', async () => {
     const completed: string[] = [];
     const { response, resume } = await queryInFlight();
     const shutdown = send(requestText('POST', '/core/control/shutdown')).then(({ status }) => {
@@ -133,14 +133,14 @@ describe('a daemon that drains', () => {
     expect(completed).toEqual(['query', 'shutdown']);
   });
 
-  it('does not wait for who follows the events, whose streams end in good order', async () => {
+  it('ends event streams gracefully instead of waiting for them', async () => {
     const follower = await dial();
     await exchange(follower, requestText('GET', '/core/1.0/events'), /: connected/);
     await daemon.stop();
     expect(await readUntil(follower)).toMatch(/0\r\n\r\n$/);
   });
 
-  it('refuses what comes meanwhile, and still tells how it is', async () => {
+  it('rejects new requests, but still responds to probes', async () => {
     const { response, resume } = await queryInFlight();
     const stopped = daemon.stop();
     await networkIsClosed();
@@ -152,11 +152,11 @@ describe('a daemon that drains', () => {
   });
 });
 
-describe('a daemon that drains for a moment', () => {
+describe('a daemon with a short drain timeout', () => {
   beforeEach(() => start(100));
   afterEach(() => application[Symbol.asyncDispose]());
 
-  it('cuts what takes longer, and closes the database', async () => {
+  it('aborts slower requests, and closes the database', async () => {
     const { response } = await restoreInFlight();
     await daemon.stop();
     expect((await response).status).toBeNaN();
@@ -170,7 +170,7 @@ describe('a daemon that does not drain', () => {
   it.each([
     ['a handler of the application', queryInFlight],
     ['a restore', restoreInFlight],
-  ])('stops under %s', async (_what, inFlight) => {
+  ])('stops without waiting for %s', async (_what, inFlight) => {
     const { response } = await inFlight();
     await daemon.stop();
     await daemon.release();

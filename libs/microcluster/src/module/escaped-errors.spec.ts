@@ -1,4 +1,4 @@
-/** What a real database throws in a handler, and what is left of it in the answer. */
+/** How errors of a real database in a handler appear in the response. */
 import { Controller, Get, Param } from '@nestjs/common';
 import { InjectDataSource } from '@nestjs/typeorm';
 import type { DataSource } from 'typeorm';

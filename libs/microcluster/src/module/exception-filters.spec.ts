@@ -1,4 +1,4 @@
-/** Exception filters of an application, wherever they are registered, come before that of the framework. */
+/** The application's exception filters run before the framework's, however they are registered. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -54,7 +54,7 @@ class Fails {
   }
 }
 
-/** What the filters of the application have seen. */
+/** The errors that the application's filters have caught. */
 let seen: unknown[] = [];
 
 @Catch()
@@ -66,7 +66,7 @@ class Responding implements ExceptionFilter {
   }
 }
 
-/** A filter as those of error trackers are; a class for each test, since the framework adapts the class. */
+/** A filter like those of error trackers. Each test needs a new class, because the framework patches the prototype. */
 function reportingFilter(): Type<BaseExceptionFilter> {
   @Catch()
   class Reporting extends BaseExceptionFilter {
@@ -98,9 +98,9 @@ afterEach(async () => {
 });
 
 interface Arrangement {
-  /** Of the root module. */
+  /** Providers of the root module. */
   readonly root?: ModuleMetadata['providers'];
-  /** Of modules that are imported before the framework's, and after it. */
+  /** Providers of modules that are imported before and after `MicroclusterModule`. */
   readonly before?: ModuleMetadata['providers'];
   readonly after?: ModuleMetadata['providers'];
   readonly controllers?: ModuleMetadata['controllers'];
@@ -140,21 +140,21 @@ async function start(arrangement: Arrangement): Promise<(url: string) => Promise
   };
 }
 
-describe('a filter of the application', () => {
+describe("an application's filter", () => {
   it.each<[string, Arrangement]>([
     ['the root module', { root: [global(Responding)] }],
     ['a module imported before', { before: [global(Responding)] }],
     ['a module imported after', { after: [global(Responding)] }],
     ['useGlobalFilters', { configure: (created) => created.useGlobalFilters(new Responding()) }],
-    ['a request', { root: [global(Responding, Scope.REQUEST)] }],
-  ])('answers instead of the framework when it is of %s', async (_where, arrangement) => {
+    ['request-scoped', { root: [global(Responding, Scope.REQUEST)] }],
+  ])('responds instead of the framework (%s)', async (_where, arrangement) => {
     const send = await start(arrangement);
     expect(await send('/fails/defect')).toEqual([418, 'error', 'mine: a defect']);
     expect(await send('/fails/missing')).toEqual([418, 'error', 'mine: no such thing']);
     expect(seen).toEqual(['a defect', 'no such thing']);
   });
 
-  it('for one class of exceptions leaves all others to the framework', async () => {
+  it('that catches one exception class leaves the others to the framework', async () => {
     @Catch(Teapot)
     class ForTeapots extends Responding {}
     const send = await start({ root: [global(ForTeapots)] });
@@ -165,19 +165,19 @@ describe('a filter of the application', () => {
   });
 });
 
-describe("a filter that leaves the answer to Nest's own", () => {
+describe('a filter that delegates to BaseExceptionFilter', () => {
   it.each<[string, (filter: Type<BaseExceptionFilter>) => Arrangement]>([
-    ['of a module', (filter) => ({ root: [global(filter)] })],
-    ['made for each request', (filter) => ({ root: [global(filter, Scope.REQUEST)] })],
+    ['in a module', (filter) => ({ root: [global(filter)] })],
+    ['request-scoped', (filter) => ({ root: [global(filter, Scope.REQUEST)] })],
     [
-      'given to useGlobalFilters',
+      'useGlobalFilters',
       (filter) => ({
         configure: (created) =>
           created.useGlobalFilters(new filter(created.get(HttpAdapterHost).httpAdapter)),
       }),
     ],
     [
-      'of a controller',
+      'on a controller',
       (filter) => {
         @CoreApi()
         @ServeUnix()
@@ -188,7 +188,7 @@ describe("a filter that leaves the answer to Nest's own", () => {
         return { controllers: [Filtered] };
       },
     ],
-  ])('sees every error and changes no answer when it is one %s', async (_where, arrange) => {
+  ])('sees every error and changes no response (%s)', async (_where, arrange) => {
     const urls = ['defect', 'missing', 'outage', 'nowhere'].map((name) => `/fails/${name}`);
     const sendPlain = await start({});
     const plain = [];
@@ -212,7 +212,7 @@ describe("a filter that leaves the answer to Nest's own", () => {
   });
 });
 
-it('a class of filters answers as by Nest in another application of the process', async () => {
+it('a patched filter class behaves as in plain Nest in another application of the same process', async () => {
   const filter = reportingFilter();
   await start({ root: [global(filter, Scope.REQUEST)] });
   @Module({ controllers: [Fails], providers: [global(filter)] })
@@ -229,7 +229,7 @@ it('a class of filters answers as by Nest in another application of the process'
   }
 });
 
-describe('where no HTTP request is answered', () => {
+describe('outside an HTTP request', () => {
   @Injectable()
   class Resolver {
     resolve() {
@@ -238,7 +238,7 @@ describe('where no HTTP request is answered', () => {
   }
 
   it.each(['graphql', 'http'])(
-    'an error stays what it is, in a context of type %s',
+    'an error is rethrown unchanged in a context of type %s',
     async (type) => {
       await start({ root: [Resolver] });
       const creator = app?.get(ExternalContextCreator);

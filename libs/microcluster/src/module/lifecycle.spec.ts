@@ -1,4 +1,4 @@
-/** The order of startup and shutdown, and who waits for the database, in whole applications on the embedded engine. */
+/** The order of startup and shutdown, and which callers wait for the database, on the embedded engine. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -41,7 +41,7 @@ function gate() {
 class Counter {
   constructor(readonly source: DataSource) {}
 
-  /** Notes how many items `who` sees, or the code of the error. */
+  /** Records how many items `who` sees, or the error code. */
   async note(who: string): Promise<void> {
     const count = this.source.getRepository(Item).count();
     happened.push(`${who} ${await count.catch(({ code }) => code)}`);
@@ -65,7 +65,7 @@ it('starts a provider with an unresolved optional dependency after a hook that w
 });
 
 describe('before the database is open', () => {
-  /** Starts an application whose start hook leaves `work` running, and resolves when `work` has begun. */
+  /** Starts an application whose lifecycle hook leaves `work` running, and resolves when `work` has begun. */
   async function startWith(work: (counter: Counter) => Promise<void>, args = {}) {
     const late = gate();
     @Injectable()
@@ -84,7 +84,7 @@ describe('before the database is open', () => {
     return started;
   }
 
-  it('background work waits, and runs after the start hooks that Nest called before', async () => {
+  it('background work waits, and runs after the lifecycle hooks that Nest called earlier', async () => {
     await using started = await startWith((counter) => counter.note('worker'));
     expect(happened).toEqual([]);
     await started.bootstrap();
@@ -177,7 +177,7 @@ describe('the database hooks', () => {
     }
   }
 
-  it('run at a bootstrap, a shutdown and a restart, between the hooks of Nest', async () => {
+  it("run at a bootstrap, a shutdown and a restart, between Nest's lifecycle hooks", async () => {
     @Injectable()
     class Flusher extends Counter {
       onModuleDestroy = () => this.note('destroy');
@@ -211,7 +211,7 @@ describe('the database hooks', () => {
     expect(happened).toEqual([]);
   });
 
-  it('keep the member from being ready, and end the process if databaseOpen fails', async () => {
+  it('delay readiness, and terminate the process if databaseOpen fails', async () => {
     const [entered, failing] = [gate(), gate()];
     const databaseOpen = async () => {
       entered.open();

@@ -1,4 +1,4 @@
-/** Owns the daemon of an application; global, so that its parts can be injected everywhere. */
+/** Owns the application's daemon. The module is global, so that its providers can be injected everywhere. */
 import {
   Global,
   Module,
@@ -45,7 +45,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
     startFirstAndStopLast(modules, MicroclusterCoreModule);
   }
 
-  /** @param settings providers of `DAEMON_ARGS`, and what they need */
+  /** @param settings the providers of `DAEMON_ARGS`, and the modules that they need */
   static with(settings: {
     readonly imports: NonNullable<DynamicModule['imports']>;
     readonly providers: readonly Provider[];
@@ -66,7 +66,10 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
     };
   }
 
-  /** Registers no middleware: of all that Nest calls, this alone comes before the routes are registered. */
+  /**
+   * Registers no middleware. This is the only method that Nest calls after the adapter is set and before it registers
+   * routes.
+   */
   configure(_consumer: MiddlewareConsumer): void {
     this.binder.bind();
     installFallbackFilter(this.config, this.modules, this.filter);

@@ -1,4 +1,4 @@
-/** The module as Nest developers use it: forRoot, forRootAsync in all forms, overrides, inject, repositories. */
+/** The module as Nest developers use it: forRoot, all forms of forRootAsync, overrides, inject and repositories. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -71,7 +71,10 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 
-/** The module in an application that opens another database, too, which is the default one unless it has a name. */
+/**
+ * The module in an application that also opens a second database, which is the default data source unless it has a
+ * name.
+ */
 function withSecondDatabase(name?: string, entities = [Note]): DynamicModule {
   const module = MicroclusterModule.forRoot({ ...settings(), entities });
   const other = TypeOrmModule.forRootAsync({
@@ -87,7 +90,7 @@ function withSecondDatabase(name?: string, entities = [Note]): DynamicModule {
   return { ...module, imports: [...(module.imports ?? []), other] };
 }
 
-/** Starts an application around the module, as a user's test would. */
+/** Starts an application that imports the module, as a user's test would. */
 async function start(
   module: DynamicModule,
   override: (builder: TestingModuleBuilder) => void = () => undefined,
@@ -167,7 +170,7 @@ describe('MicroclusterModule', () => {
           entities: [Note],
         }),
     ],
-  ])('%s makes an uninitialised daemon', async (_form, module) => {
+  ])('%s creates an uninitialized daemon', async (_form, module) => {
     const created = await start(module());
     const response = await created.inject('/core/1.0');
     expect(response.json()).toMatchObject({ metadata: { version: '2.0.0', ready: false } });
@@ -204,7 +207,7 @@ describe('MicroclusterModule', () => {
     ).rejects.toThrow(message);
   });
 
-  it('injects repositories before the database is open; queries are answered 503', async () => {
+  it('injects repositories before the database is open, and responds to queries with 503', async () => {
     const created = await start(MicroclusterModule.forRoot({ ...settings(), entities: [Note] }));
     const response = await created.inject('/1.0/notes');
     expect(response.statusCode).toBe(503);
@@ -214,7 +217,7 @@ describe('MicroclusterModule', () => {
     });
   });
 
-  it('tells a provider that needs the database to be made when it can have it', async () => {
+  it('explains when the database is available if a provider factory queries it', async () => {
     const starting = start(
       MicroclusterModule.forRoot({ ...settings(), entities: [Note] }),
       (builder) =>
@@ -224,28 +227,28 @@ describe('MicroclusterModule', () => {
         }),
     );
     await expect(starting).rejects.toThrow(
-      /use it in onModuleInit, not in a constructor or the factory of a provider\) is not open yet/,
+      /use it in onModuleInit, not in a constructor or a provider factory\) is not open yet/,
     );
   });
 
-  it('gives TypeORM its options, and the entities that modules ask for', async () => {
+  it('passes options and forFeature entities to TypeORM', async () => {
     const typeorm = { autoLoadEntities: true, entityPrefix: 'app_' };
     const created = await start(MicroclusterModule.forRoot({ ...settings(), typeorm }));
     expect(created.get(DataSource).getMetadata(Note).tablePath).toBe('app_notes');
     expect((await created.inject('/1.0/notes')).statusCode).toBe(503);
   });
 
-  it('refuses to share the application with the database that it had before', async () => {
+  it('rejects a second default data source', async () => {
     await expect(start(withSecondDatabase())).rejects.toThrow(
       /^TypeOrmModule.forRoot\(\) opens a second database in addition to the cluster's/,
     );
   });
 
-  it('leaves an application its database that has no entities in the cluster', async () => {
+  it('allows a second default data source if the cluster has no entities', async () => {
     await expect(start(withSecondDatabase(undefined, []))).resolves.toBeDefined();
   });
 
-  it('takes a second database that has a name of its own', async () => {
+  it('allows a second data source that has a name', async () => {
     const created = await start(withSecondDatabase('archive'));
     expect(created.get(getDataSourceToken('archive'))).not.toBe(created.get(DataSource));
   });
@@ -259,7 +262,7 @@ describe('MicroclusterModule', () => {
     expect(response.json()).toMatchObject({ status_code: 200, metadata: 'overridden' });
   });
 
-  it('lets a test override a part of the daemon, for the parts that take it, too', async () => {
+  it('lets a test override a provider of the daemon, also for its dependents', async () => {
     const module = MicroclusterModule.forRoot({ ...settings(), entities: [Note] });
     const created = await start(module, (builder) => {
       builder.overrideProvider(EventLoopMonitor).useValue({ delayMs: 60_000, limitMs: 5_000 });
@@ -267,9 +270,9 @@ describe('MicroclusterModule', () => {
     expect((await created.inject('/core/1.0/livez')).statusCode).toBe(503);
   });
 
-  it('refuses a factory that is none, and settings that are wrong, before anything starts', async () => {
+  it('rejects a missing factory and invalid options before anything starts', async () => {
     expect(() => MicroclusterModule.forRootAsync({ entities: [Note] })).toThrow(
-      'MicroclusterModule.forRootAsync needs one of useFactory, useClass and useExisting',
+      'MicroclusterModule.forRootAsync requires useFactory, useClass or useExisting',
     );
     expect(() => MicroclusterModule.forRoot({ ...settings(), heartbeatIntervalMs: 1 })).toThrow(
       'heartbeatIntervalMs must be at least 100 ms',

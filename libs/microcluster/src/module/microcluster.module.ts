@@ -16,15 +16,18 @@ import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
 import { MicroclusterCoreModule } from './microcluster-core.module.js';
 import { pinTickObjectShape } from '../compat/node/next-tick-workaround.js';
 
-/** A class that produces settings, for `useClass` and `useExisting`. */
+/** A class that creates the options, for `useClass` and `useExisting`. */
 export interface DaemonArgsFactory {
   createDaemonArgs(): DynamicDaemonArgs | Promise<DynamicDaemonArgs>;
 }
 
-/** Settings whose dynamic part comes from a factory; servers, entities and extensions stay static. */
+/**
+ * The options of `forRootAsync`. Servers, entities, migrations and API extensions are static; a factory creates the
+ * rest.
+ */
 export interface DaemonArgsAsync extends StaticDaemonArgs {
   readonly imports?: NonNullable<DynamicModule['imports']>;
-  /** Tokens of what the factory is called with. */
+  /** The injection tokens of the factory's arguments. */
   readonly inject?: readonly (string | symbol | Type)[];
   readonly useFactory?: (...args: never[]) => DynamicDaemonArgs | Promise<DynamicDaemonArgs>;
   readonly useClass?: Type<DaemonArgsFactory>;
@@ -41,11 +44,12 @@ export interface DaemonArgsAsync extends StaticDaemonArgs {
 @Module({})
 export class MicroclusterModule {
   /**
-   * @param args the settings of the daemon
-   * @throws TypeError that names every setting which cannot be used
+   * @param args the options of the daemon
+   * @throws TypeError that lists every invalid option
    */
   static forRoot(args: DaemonArgs): DynamicModule {
-    // The directory and the environment are an operator's: the start reports them in a sentence, without a stack.
+    // The state directory and the environment come from the operator. They are validated at startup, where an error is
+    // reported in one sentence, without a stack trace.
     parseDaemonArgs({ ...args, stateDir: args.stateDir === '' ? '' : '.' }, {});
     return MicroclusterModule.register(
       [],
@@ -60,7 +64,7 @@ export class MicroclusterModule {
     );
   }
 
-  /** As {@link forRoot}, with the settings made by a factory when the application starts. */
+  /** Like {@link forRoot}, but a factory creates the options when the application starts. */
   static forRootAsync(options: DaemonArgsAsync): DynamicModule {
     return MicroclusterModule.register(options.imports ?? [], providersOf(options));
   }
@@ -112,7 +116,7 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
   const factory = useExisting ?? useClass;
   if (factory === undefined) {
     throw new ConfigurationError(
-      'MicroclusterModule.forRootAsync needs one of useFactory, useClass and useExisting',
+      'MicroclusterModule.forRootAsync requires useFactory, useClass or useExisting',
     );
   }
   return [
@@ -128,9 +132,9 @@ function providersOf(options: DaemonArgsAsync): Provider[] {
 }
 
 /**
- * The declared servers with the settings that the factory adds; a setting of the factory wins.
+ * Merges the factory's server settings into the statically declared servers. The factory's settings take precedence.
  *
- * @throws TypeError for settings of a server that is not declared statically
+ * @throws TypeError if the factory configures a server that is not declared statically
  */
 function mergeServers(
   declared: Readonly<Record<string, ServerArgs>>,
@@ -141,7 +145,8 @@ function mergeServers(
     const server = declared[name];
     if (server === undefined) {
       throw new ConfigurationError(
-        `The factory of MicroclusterModule.forRootAsync has settings for the server "${name}", which is not among its static servers; declare its name, flags and resources there`,
+        `The factory of MicroclusterModule.forRootAsync configures the server "${name}", which is not ` +
+          'declared. Declare its name, flags and resources in the static servers option',
       );
     }
     merged[name] = { ...server, ...added };

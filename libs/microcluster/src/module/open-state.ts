@@ -1,4 +1,4 @@
-/** Opens what this machine has on its disk: the state directory, and who this member is by it. */
+/** Opens the state directory and loads this member's identity from it. */
 import { hostname } from 'node:os';
 import type { LoggerService } from '@nestjs/common';
 import { loadPreviousCertificates } from '../cluster/certificates/previous-certificates.js';
@@ -11,10 +11,10 @@ import { loadKeyPair, loadOrGenerateKeyPair } from '../state/certificates/key-pa
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 
-/** Opens the state directory, and carries out the recovery that waits there. */
+/** Opens the state directory, and completes a pending recovery. */
 export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory> {
   const { stateDir, version, socketGroup, logger } = args;
-  // First, so that nobody has to guess where a daemon looks for its member.
+  // Logged first, so that the operator always sees which state directory the daemon uses.
   logger.log({ event: 'starting', stateDir, version });
   const group = socketGroup === undefined ? undefined : await groupId(socketGroup);
   const directory = await StateDirectory.open(stateDir, group);
@@ -30,7 +30,7 @@ export async function openState(args: ParsedDaemonArgs): Promise<StateDirectory>
   return directory;
 }
 
-/** Loads the key pairs; a machine that has none gets those of an uninitialised daemon. */
+/** Loads the key pairs. If the member has no key pair yet, generates one for the host name. */
 export async function loadIdentity(
   state: StateDirectory,
   logger: LoggerService,

@@ -87,7 +87,7 @@ class CatsController {
   }
 }
 
-/** On the cluster's own listeners; where everything is plain there are none, and it is not declared. */
+/** Served on the cluster's listeners. The plain Nest application does not declare it. */
 @CoreApi()
 @ServeUnix()
 @Controller('members')
@@ -201,7 +201,7 @@ function configure(app: INestApplication) {
     );
 }
 
-/** The same application twice: served by Nest on Fastify alone, and by a member with a public server. */
+/** The same application twice: on plain Nest with Fastify, and on a member with a public server. */
 class Pair implements AsyncDisposable {
   private constructor(
     private readonly plain: INestApplication,
@@ -236,7 +236,7 @@ class Pair implements AsyncDisposable {
   }
 }
 
-describe('a public server answers as Nest on Fastify does', () => {
+describe('a public server responds as Nest on Fastify does', () => {
   let application: TestApplication;
   let ports: Pair['ports'];
   let pair: Pair;
@@ -252,14 +252,14 @@ describe('a public server answers as Nest on Fastify does', () => {
     expect(await send(ports.ours, method, path, body, headers)).toEqual(expected);
   });
 
-  it('but for what is tagged, which stays where its tags put it', async () => {
+  it('except for tagged controllers, which stay on their own listeners', async () => {
     expect((await send(ports.ours, 'GET', '/members')).status).toBe(404);
     const result = await application.get('/members');
     expect(JSON.parse(result.body)).toMatchObject({ type: 'sync', metadata: ['m1'] });
   });
 });
 
-it('settings of Node and Fastify hold on a public server, too', async () => {
+it('Node and Fastify options also apply to a public server', async () => {
   await using pair = await Pair.start({
     http: { maxHeaderSize: 1_000 },
     frameworkErrors: (error, _request, reply) => {

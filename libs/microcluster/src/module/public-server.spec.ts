@@ -49,7 +49,7 @@ class MembersGateway {
   }
 }
 
-/** Answers ordinary requests below the path of a gateway, as Socket.IO does for its long polling. */
+/** Handles ordinary requests under the path of a gateway, as Socket.IO does for long polling. */
 class PollingAdapter extends WsAdapter {
   createIOServer(): void {}
 
@@ -75,7 +75,7 @@ const withGateways = (app: INestApplication) => {
   app.useWebSocketAdapter(new WsAdapter(app));
 };
 
-/** What a gateway answers, or the status with which the client is refused. */
+/** The gateway's response, or the status with which the handshake is rejected. */
 async function say(url: string): Promise<unknown> {
   const client = new WebSocket(url, { rejectUnauthorized: false });
   try {
@@ -90,7 +90,7 @@ async function say(url: string): Promise<unknown> {
   }
 }
 
-/** The first line of what an upgrade is answered whose target no URL parser has touched. */
+/** Sends an upgrade request with a raw target that no URL parser has normalized. Returns the status line. */
 async function upgrade(address: string, target: string): Promise<string | undefined> {
   const [host, port] = address.split(':');
   const socket: Socket = connect({ host, port: Number(port) });
@@ -115,7 +115,7 @@ async function status(url: string): Promise<number | undefined> {
 }
 
 describe('a public server', () => {
-  it('opens with the cluster, over TLS, plain HTTP, or a unix socket', async () => {
+  it('opens once the member is initialized, over TLS or plain HTTP', async () => {
     const [secure, plain] = await Promise.all([freeAddress(), freeAddress()]);
     application = await TestApplication.start(
       {
@@ -133,7 +133,7 @@ describe('a public server', () => {
     expect(await status(`https://${secure}/core/1.0`)).toBe(404);
   });
 
-  it('is listed in the configuration in force, at a port or a unix socket', async () => {
+  it('is listed in the active configuration, with a port or a unix socket', async () => {
     const servers = {
       web: { address: await freeAddress() },
       local: { address: path.join(tmpdir(), `public-${randomUUID()}.socket`) },
@@ -153,7 +153,7 @@ describe('a public server', () => {
     expect(JSON.parse(stored.body).metadata.servers).toEqual({});
   });
 
-  it('serves gateways, but not those that are placed elsewhere', async () => {
+  it('serves gateways, except those tagged for other listeners', async () => {
     const address = await freeAddress();
     application = await TestApplication.start(
       { servers: { web: { public: true, tls: false, serverConfig: { address } } } },
@@ -176,7 +176,7 @@ describe('a public server', () => {
     }
   });
 
-  it('leads the long polling of a gateway to where the gateway is, and to trusted callers', async () => {
+  it("routes a gateway's long polling only on its listeners, and only for trusted callers", async () => {
     const address = await freeAddress();
     application = await TestApplication.start(
       { servers: { web: { public: true, tls: false, serverConfig: { address } } } },
@@ -194,13 +194,13 @@ describe('a public server', () => {
   });
 });
 
-describe('what nobody could reach, or too many, stops the start', () => {
-  it('a gateway', async () => {
+describe('the startup fails for', () => {
+  it('a gateway that no listener serves', async () => {
     const start = TestApplication.start({}, { providers: [ChatGateway] }, withGateways);
     await expect(start).rejects.toThrow(/The gateway ChatGateway is served by no listener/);
   });
 
-  it('two gateways that share clients, when only one of them is for everybody', async () => {
+  it('two gateways on one path, of which only one is public', async () => {
     @WebSocketGateway({ path: '/members/' })
     class OpenGateway {}
     const address = await freeAddress();
@@ -214,7 +214,7 @@ describe('what nobody could reach, or too many, stops the start', () => {
     );
   });
 
-  it('a route of a plugin, unless it is placed, at whatever time', async () => {
+  it("a plugin's route, until it is assigned to a listener", async () => {
     const addDocuments = (app: NestFastifyApplication) => {
       app.getHttpAdapter().get('/documents', (_request, reply) => reply.send('here'));
     };
@@ -226,7 +226,7 @@ describe('what nobody could reach, or too many, stops the start', () => {
     expect((await application.get('/documents')).body).toBe('here');
   });
 
-  it('a plugin that cannot be loaded, whose reason no client learns', async () => {
+  it('a plugin that fails to load, without revealing the reason to clients', async () => {
     application = await TestApplication.start({}, { controllers: [ItemsController] }, (app) => {
       void app.register(async () => {
         throw new Error('secret');

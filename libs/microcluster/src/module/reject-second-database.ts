@@ -1,12 +1,12 @@
-/** An application that has moved in may still import what opened its database before. */
+/** Detects a leftover `TypeOrmModule.forRoot()` in an application that was moved to a cluster. */
 import type { ModulesContainer } from '@nestjs/core';
 import { DataSource } from 'typeorm';
 import { isProvidedByTypeOrmRoot } from '../compat/nest/container.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 
 /**
- * Modules would get repositories of one database or the other, depending on the order of imports. Data sources with a
- * name of their own are no problem, nor is any where the application has no entities in the cluster.
+ * With two default data sources, the order of imports would decide which database a repository uses. Named data sources
+ * are allowed. The caller skips this check if the application has no entities in the cluster.
  *
  * @throws MicroclusterError `DATABASE_TWICE`
  */

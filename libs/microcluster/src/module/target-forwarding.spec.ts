@@ -1,4 +1,4 @@
-/** `?target=` on user's routes: who decides, in which order, and what is sent along. */
+/** `?target=` on the application's routes: when a request is forwarded, and what is sent. */
 import {
   Body,
   Controller,
@@ -42,7 +42,7 @@ class Items {
   }
 }
 
-/** A daemon called `c1` whose proxy records what it would send. */
+/** Starts a daemon named `c1` whose proxy records the requests that it would forward. */
 async function start() {
   const sent: { target: string; body: string }[] = [];
   const forward = (target: string, _request: unknown, _reply: unknown, body: Buffer) => {
@@ -50,7 +50,7 @@ async function start() {
     sent.push({ target, body: body.toString('utf8') });
     return Promise.resolve({ metadata: 'there' });
   };
-  const unused = () => Promise.reject(new Error('the Core API is not asked here'));
+  const unused = () => Promise.reject(new Error('the Core API is not used in this test'));
   const proxy = new TargetProxy({
     identity: { name: 'c1' },
     records: { read: unused },
@@ -70,25 +70,25 @@ async function start() {
   return { post, sent };
 }
 
-it('is passed on with the bytes of its body, and answered with what came back', async () => {
+it("forwards the body unchanged, and returns the target's response", async () => {
   const { post, sent } = await start();
   expect(await post('/items?target=c2')).toContain('"metadata":"there"');
   expect(sent).toEqual([{ target: 'c2', body: '{ "id": 18446744073709551615 }' }]);
 });
 
-it.each(['/items', '/items?target=', '/items?target=c1'])('stays here: %s', async (url) => {
+it.each(['/items', '/items?target=', '/items?target=c1'])('handles %s locally', async (url) => {
   const { post, sent } = await start();
   expect(await post(url)).toContain('"here":{"id":');
   expect(sent).toEqual([]);
 });
 
-it('is not passed on by a route without @ProxyTarget()', async () => {
+it('does not forward on a route without @ProxyTarget()', async () => {
   const { post, sent } = await start();
   expect(await post('/items/local?target=c2')).toContain('"metadata":"here"');
   expect(sent).toEqual([]);
 });
 
-it('is not passed on where a guard of the route refuses', async () => {
+it('does not forward if a guard rejects the request', async () => {
   const { post, sent } = await start();
   expect(await post('/items/guarded?target=c2')).toContain('not you');
   expect(sent).toEqual([]);

@@ -1,4 +1,4 @@
-/** Connects `?target=` on the Core API and on user's routes to the proxy that sends requests to other members. */
+/** Connects `?target=` on the Core API and on the application's routes to the proxy that forwards requests. */
 import type { IncomingMessage } from 'node:http';
 import { Readable, pipeline, type Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest, preParsingHookHandler } from 'fastify';
@@ -14,10 +14,10 @@ import { requestContext } from '../http/access/request-context.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { routeAccessIn } from '../http/routing/route-access.js';
 
-/** Bodies of requests that are passed on are kept in memory; larger ones are answered 413. */
+/** The body of a forwarded request is buffered in memory. A larger body is rejected with 413. */
 const MAX_BODY_BYTES = 64 * 1024 * 1024;
 
-/** Passes Core API requests on, and keeps the bodies of user's requests that may have to be passed on. */
+/** Forwards Core API requests, and buffers the bodies of application requests that may be forwarded. */
 export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy): void {
   adapter.setProxy((target, { method, path, query, headers, rawBody, signal }) =>
     proxy.forward(target, {
@@ -40,7 +40,7 @@ export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy)
     });
     if (peer === undefined) return false;
     peer.write(head);
-    // Where one of them breaks off, so does the other.
+    // If either socket fails, `pipeline` destroys the other.
     pipeline(socket, peer, () => undefined);
     pipeline(peer, socket, () => undefined);
     return true;
@@ -52,7 +52,7 @@ export function forwardTargets(adapter: MicroclusterAdapter, proxy: TargetProxy)
   });
 }
 
-/** With a callback, since a promise would cost every request that is for this member. */
+/** Uses a callback, because a promise would slow down every request that is not forwarded. */
 const bufferIfForwarded: preParsingHookHandler = (request, _reply, payload, done) => {
   const isProxied = requestContext(request).trusted && targetOf(request.raw) !== '';
   if (isProxied) void bufferPayload(request, payload, done);
@@ -75,7 +75,7 @@ async function bufferPayload(
   done(null, Object.assign(Readable.from([body]), { receivedEncodedLength: body.length }));
 }
 
-/** The provider of `FORWARD_TO_TARGET`: what the interceptor of `@ProxyTarget()` calls. */
+/** Creates the `FORWARD_TO_TARGET` function, which the interceptor of `@ProxyTarget()` calls. */
 export function forwarderOf(proxy: TargetProxy): ForwardToTarget {
   return async (target, request, reply, body) => {
     const disconnected = abortOnDisconnect(reply);
@@ -99,7 +99,8 @@ function split(request: IncomingMessage): [string, string] {
 
 function abortWhenClosed(socket: Duplex): AbortSignal {
   const controller = new AbortController();
-  const abort = () => controller.abort(new Error('The client went away before it was connected'));
+  const abort = () =>
+    controller.abort(new Error('The client disconnected before the WebSocket was established'));
   if (socket.destroyed) abort();
   else socket.once('close', abort);
   return controller.signal;
@@ -109,7 +110,7 @@ function abortOnDisconnect(reply: FastifyReply): AbortSignal {
   const controller = new AbortController();
   reply.raw.once('close', () => {
     if (!reply.raw.writableFinished) {
-      controller.abort(new Error('The client went away before it was answered'));
+      controller.abort(new Error('The client disconnected before the response was sent'));
     }
   });
   return controller.signal;

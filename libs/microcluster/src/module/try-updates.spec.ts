@@ -1,4 +1,4 @@
-/** A trial of an application as its author has written it, on the data of a backup. */
+/** A dry run of an unmodified application's migrations on the data of a backup. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -36,7 +36,7 @@ class Hooked implements OnModuleInit {
   }
 }
 
-/** A release with these updates. */
+/** A release with these migrations. */
 function application(migrations: readonly SchemaUpdate[]) {
   @Module({
     imports: [
@@ -78,16 +78,16 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true }));
 
-it('says which updates can be applied, and how long they take', async () => {
+it('reports the pending migrations and how long they take', async () => {
   expect(await tryUpdates(application([createNotes, addAuthors]), backup, signal)).toMatch(
-    /^The schema updates that are missing can be applied: 2; on a copy of the data they took \d+\.\d s$/,
+    /^The pending migrations can be applied: 2\. They took \d+\.\d s on a copy of the data$/,
   );
   expect(await tryUpdates(application([createNotes]), backup, signal)).toBe(
-    'The data has all schema updates of this release',
+    'No migrations are pending for this release',
   );
 });
 
-it('fails with the words of the database, and touches neither the state nor runs a hook', async () => {
+it("fails with the database's error, without touching the state directory or running a hook", async () => {
   const release = application([createNotes, addAuthors, uniqueNotes]);
   await expect(tryUpdates(release, backup, signal)).rejects.toThrow(
     /^Failed to apply update 3: .*UNIQUE constraint failed: notes.text/,

@@ -111,6 +111,8 @@ function summarize({ internal, external }: AppliedMigrations, ms: number): strin
     return 'No migrations are pending for this release';
   }
   const numbers = [...internal.map((number) => `${number} of the framework`), ...external];
-  return `The pending migrations can be applied: ${numbers.join(', ')}. They took ${(ms / 1_000).toFixed(1)} s on a ` +
-    'copy of the data';
+  return (
+    `The pending migrations can be applied: ${numbers.join(', ')}. They took ${(ms / 1_000).toFixed(1)} s on a ` +
+    'copy of the data'
+  );
 }

@@ -1,236 +1,261 @@
-/** The settings of one daemon, as a user writes them; `module/daemon-args.ts` adds the hooks. */
+/**
+ * The options of a daemon. `module/daemon-args.ts` adds the hooks. These comments generate
+ * `docs/reference/daemon-args.md`.
+ */
 import type { LoggerService, Type } from '@nestjs/common';
 import type { DqliteDataSourceOptions } from '@microcluster/dqlite';
 import type { EntitySchema, MigrationInterface } from 'typeorm';
 import type { SchemaUpdate } from './schema-update.js';
 
-/** Which database engine holds the cluster's data. */
+/** The database engine that stores the cluster's data. */
 export type EngineName = 'dqlite' | 'sqlite';
 
-/** Where an additional listener is bound. */
+/** The address of an additional listener. */
 export interface ServerListenConfig {
   /**
-   * A literal address, `ip:port`; IPv6 in brackets. A missing port is 8443. A public server may also listen on a unix
-   * socket, whose absolute path is its address; everybody on the machine may then use it.
+   * A literal `ip:port`, with an IPv6 address in brackets. The port defaults to 8443. A public server also accepts the
+   * absolute path of a unix socket, which every user on the machine can then connect to.
    */
   readonly address: string;
 }
 
-/** The part of a server's settings that may be known only when the application starts. */
+/** The settings of a server that a `forRootAsync` factory can provide. */
 export interface ServerSettings {
   /**
-   * Default address of an additional listener; `PUT /core/1.0/daemon/servers` overrides it. Without one the
-   * listener is closed until then. Contradicts `coreApi`.
+   * The default address of the server's listener. `PUT /core/1.0/daemon/servers` overrides it. Without an address, the
+   * listener stays closed until that request sets one. Cannot be combined with `coreApi`.
    */
   readonly serverConfig?: ServerListenConfig;
   /**
-   * Give the additional listener a self-signed certificate of its own, in `certificates/<name>.crt` and
-   * `.key`. Otherwise it shows a pair that was put there, or else the certificate of the Core API.
-   * Contradicts `coreApi`. Default `false`.
+   * Generates a self-signed certificate for the listener, stored in `certificates/<name>.crt` and `.key`. Otherwise,
+   * the listener presents a key pair that you put there, or else the Core API's certificate. Cannot be combined with
+   * `coreApi`. Default `false`.
    */
   readonly dedicatedCertificate?: boolean;
   /**
-   * How long requests in flight may finish when the listener closes, milliseconds, 0 to 3,600,000; 0
-   * cuts them at once. Default: 30,000 for a public server, otherwise 0.
+   * How long in-flight requests have to finish when the listener closes, in milliseconds, 0 to 3,600,000. With 0, they
+   * are aborted immediately. Default: 30,000 for a public server, otherwise 0.
    */
   readonly drainConnectionsTimeout?: number;
 }
 
 /** One entry of {@link DaemonArgs.servers}: a group of controllers and the listeners that serve them. */
 export interface ServerArgs extends ServerSettings {
-  /** Serve the resources on the Core API listener instead of a listener of their own. Default `false`. */
+  /** Serves the resources on the Core API listener instead of a dedicated listener. Default `false`. */
   readonly coreApi?: boolean;
-  /** Also before this member is bootstrapped or joined. Default `false`. */
+  /** Also serves the resources before this member is bootstrapped or joined. Default `false`. */
   readonly preInit?: boolean;
-  /** Also on the local control socket; needs `coreApi`. Default `false`: clients of the network alone. */
+  /** Also serves the resources on the control socket. Requires `coreApi`. Default `false`: network clients only. */
   readonly serveUnix?: boolean;
   /**
-   * Serve the whole application to everybody, as Nest on Fastify would without this framework: all controllers that no
-   * tag and no other server claims, GraphQL, static files, documentation pages, gateways. Callers need no certificate,
-   * and answers have no envelope. Contradicts `coreApi`. Default `false`.
+   * Serves the application to any client, as plain Nest on Fastify does. This includes every controller that no
+   * decorator or other server claims, GraphQL, static files, documentation pages and gateways. Clients need no
+   * certificate, and responses have no envelope. Cannot be combined with `coreApi`. Default `false`.
    */
   readonly public?: boolean;
-  /** `false` serves plain HTTP, for a proxy that ends TLS; only a public server may. Default `true`, but on a unix socket. */
+  /**
+   * Set it to `false` to serve plain HTTP behind a proxy that terminates TLS. Only a public server can do so. Default
+   * `true`, except on a unix socket.
+   */
   readonly tls?: boolean;
   /**
-   * Controllers, declared in the user's own modules, that this server offers. Controllers tagged with
-   * `@Server(name)` need not be repeated here. Default: none; a server without any controller is refused unless it is
-   * public.
+   * The controllers that this server serves. Declare them in your modules as usual. You do not need to list controllers
+   * that are decorated with `@Server(name)`. A server without controllers is rejected unless it is public. Default:
+   * none.
    */
   readonly resources?: readonly Type[];
 }
 
-/** Limits of waiting, milliseconds each. A longer limit tolerates slower machines; a shorter one fails earlier. */
+/** Timeouts, in milliseconds. A longer timeout tolerates slower machines, and a shorter one fails sooner. */
 export interface DaemonTimeouts {
-  /** A request from one member to another, 100 to 3,600,000. Default 30,000. */
+  /** The timeout of a request from one member to another, 100 to 3,600,000. Default 30,000. */
   readonly request?: number;
   /**
-   * A statement of the data source that names no deadline, waiting for its turn and for an election included, 100 to
-   * 3,600,000. Default 20,000: three elections at the default `networkLatencyMs`, and less than `request`, so that
-   * whoever asked through another member learns the reason.
+   * The timeout of a statement that sets no deadline, including time spent queued or waiting for an election, 100 to
+   * 3,600,000. Default 20,000. That allows three elections at the default `networkLatencyMs`. It is shorter than
+   * `request`, so that a client whose request was forwarded receives the actual error.
    */
   readonly statement?: number;
   /**
-   * A database process that is alive but does not respond, before it is restarted, 1,000 to 3,600,000. Default 60,000.
-   * On a library other than the pinned engine, no statement can take longer.
+   * How long the database process may be unresponsive before it is restarted, 1,000 to 3,600,000. Default 60,000. With
+   * a libdqlite other than the pinned engine, this also limits how long a statement can run.
    */
   readonly stall?: number;
-  /** The database becoming ready after a start, a bootstrap or a join, 1,000 to 3,600,000. Default 120,000. */
+  /**
+   * How long the database may take to become ready after a start, bootstrap or join, 1,000 to 3,600,000. Default
+   * 120,000.
+   */
   readonly ready?: number;
-  /** Asking one member whether it is alive, 50 to 3,600,000. Default 2,000. */
+  /** The timeout for checking whether a member is alive, 50 to 3,600,000. Default 2,000. */
   readonly probe?: number;
-  /** Handing leadership and voter role over on shutdown, 0 to 3,600,000. Default 10,000. */
+  /** The timeout for transferring leadership and the voter role at shutdown, 0 to 3,600,000. Default 10,000. */
   readonly handover?: number;
 }
 
-/** Where else than on the control socket the metrics are served (`docs/how-to/monitor.md`). */
+/** Where to serve metrics in addition to the control socket (`docs/how-to/monitor.md`). */
 export interface MetricsArgs {
   /**
-   * Serves them by plain HTTP, without authentication, as `/metrics` at this `ip:port`, to everybody who
-   * reaches it. Without an ip (`:9464`) it is loopback, `127.0.0.1`. Default: none.
+   * Serves `/metrics` at this `ip:port` over plain HTTP, without authentication. If you omit the IP address, as in
+   * `:9464`, it listens on `127.0.0.1`. Default: none.
    */
   readonly address?: string;
-  /** Serves them at `/core/1.0/metrics` of the Core API listener, to trusted clients. Default `false`. */
+  /** Serves `/core/1.0/metrics` to trusted clients on the Core API listener. Default `false`. */
   readonly coreApi?: boolean;
 }
 
-/** Backups that this member takes by itself. */
+/** Scheduled backups of this member. */
 export interface BackupSettings {
-  /** Where they go, on this machine; made when it is missing. Another disk than the state directory's is best. */
+  /**
+   * The local directory for the backups, which is created if needed. Prefer a different disk from the state
+   * directory's.
+   */
   readonly directory: string;
-  /** Time between two backups, milliseconds, 1,000 to 31,536,000,000 (a year). Default 86,400,000: a day. */
+  /** The time between two backups, in milliseconds, 1,000 to 31,536,000,000 (a year). Default 86,400,000 (a day). */
   readonly intervalMs?: number;
-  /** How many are kept, a whole number from 1 to 10,000; older ones are deleted. Default 7. */
+  /** How many backups to keep, a whole number from 1 to 10,000. Older backups are deleted. Default 7. */
   readonly keep?: number;
 }
 
-/** The type of an option in TypeORM. */
+/** The type of a TypeORM option. */
 type TypeormOption<Name extends keyof DqliteDataSourceOptions> = NonNullable<
   DqliteDataSourceOptions[Name]
 >;
 
-/** Options of TypeORM's data source. Those that are missing here would break the cluster, and are refused. */
+/** Options for TypeORM's data source. Options that would break the cluster are not listed here, and are rejected. */
 export interface TypeormArgs {
-  /** Take the decorated entities of every `TypeOrmModule.forFeature(...)` as well, not `entities` alone. Default `false`. */
+  /** Adds the decorated entities of every `TypeOrmModule.forFeature()` to `entities`. Default `false`. */
   readonly autoLoadEntities?: boolean;
   /**
-   * Where results of queries with the option `cache` are kept. `true` is the table `query-result-cache`, which an update
-   * in `extensionsSchema` has to make, and to which every member writes through the leader. Default: none are kept.
+   * Where to store the results of queries that use the `cache` option. `true` selects the table `query-result-cache`,
+   * which you must create in a migration. Every member writes to that table through the leader. Default: no cache.
    */
   readonly cache?: TypeormOption<'cache'>;
-  /** What the names of all tables of entities begin with. Default: nothing. */
+  /** A prefix for the table names of all entities. Default: none. */
   readonly entityPrefix?: string;
-  /** Make entities that are read without calling their constructors. Default `false`. */
+  /** Creates loaded entities without calling their constructors. Default `false`. */
   readonly entitySkipConstructor?: boolean;
-  /** What `null` and `undefined` in a `where` mean: an error, nothing, or `NULL`. Default: an error. */
+  /**
+   * How to treat `null` and `undefined` in a `where`: throw an error, ignore them, or match `NULL`. Default: throw an
+   * error.
+   */
   readonly invalidWhereValuesBehavior?: TypeormOption<'invalidWhereValuesBehavior'>;
-  /** Put each `where` of a query builder between parentheses. Default `false`. */
+  /** Wraps each `where` of a query builder in parentheses. Default `false`. */
   readonly isolateWhereStatements?: boolean;
-  /** What is logged: `true` or `'all'`, or a list of `query`, `error`, `schema`, `warn`, `info`, `log`. Default: nothing. */
+  /**
+   * What to log: `true` or `'all'`, or a list of `query`, `error`, `schema`, `warn`, `info` and `log`. Default:
+   * nothing.
+   */
   readonly logging?: TypeormOption<'logging'>;
-  /** Where TypeORM logs, by name or as an object of yours. Default: the console. */
+  /** The name of a TypeORM logger, or your own logger object. Default: the console. */
   readonly logger?: TypeormOption<'logger'>;
-  /** A statement that takes longer is logged as slow, milliseconds from 0. Default 0: none is. */
+  /** Logs statements that take longer than this as slow, in milliseconds from 0. Default 0, which disables it. */
   readonly maxQueryExecutionTime?: number;
-  /** How tables and columns are named. Default: as the classes and properties. */
+  /**
+   * The naming strategy for tables and columns. Default: TypeORM's, which derives names from classes and properties.
+   */
   readonly namingStrategy?: TypeormOption<'namingStrategy'>;
-  /** Whether relations are loaded with `'join'` or with a `'query'` each. Default `'join'`. */
+  /** Loads relations with a `'join'`, or with a separate `'query'` each. Default `'join'`. */
   readonly relationLoadStrategy?: TypeormOption<'relationLoadStrategy'>;
-  /** Classes with `@EventSubscriber()`. Default: none. */
+  /** Classes decorated with `@EventSubscriber()`. Default: none. */
   readonly subscribers?: TypeormOption<'subscribers'>;
 }
 
-/** The settings that may be known only when the application starts. */
+/** The settings that a `forRootAsync` factory can provide. */
 export interface DynamicSettings {
   /**
-   * Directory of this member's state; it is made if it is not there. Short, as the path of the control socket
-   * in it may have 107 bytes. Default: the environment variable `STATE_DIR`.
+   * The directory that holds this member's state, which is created if needed. Keep the path short, because the path of
+   * the control socket inside it is limited to 107 bytes. Default: the environment variable `STATE_DIR`.
    */
   readonly stateDir?: string;
-  /** The application's version, shown by `GET /core/1.0`; any text but the empty one. No default. */
+  /** The application's version, which `GET /core/1.0` reports. It can be any non-empty string. */
   readonly version: string;
   /**
-   * Name of the group that owns the control socket, and whose users may therefore do everything. Default: the
-   * environment variable `SOCKET_GROUP`, else the group of the process.
+   * The group that owns the control socket. Its users have full control of the daemon. Default: the environment
+   * variable `SOCKET_GROUP`, or else the group of the process.
    */
   readonly socketGroup?: string;
-  /** Opens a listener at this literal `ip:port` until the member is bootstrapped or joined. Default: none. */
+  /** A literal `ip:port` to listen on until the member is bootstrapped or joined. Default: none. */
   readonly preInitListenAddress?: string;
   /**
-   * Let everybody who reaches the pre-init listener replace certificates through
-   * `PUT /core/1.0/cluster/certificates/{name}`, as the original does. Default `false`: it answers 403.
+   * Lets any client of the pre-init listener replace certificates with `PUT /core/1.0/cluster/certificates/{name}`, as
+   * Go's Microcluster does. Default `false`, which responds with 403.
    */
   readonly allowPreInitCertificateChanges?: boolean;
   /**
-   * Time between two rounds of heartbeats and role checks, milliseconds, 100 to 3,600,000. Default 10,000.
-   * Shorter notices failures earlier and costs traffic; longer delays trust and role changes.
+   * The time between two rounds of heartbeats and role checks, in milliseconds, 100 to 3,600,000. Default 10,000. A
+   * shorter interval detects failures sooner but causes more traffic. A longer one delays trust store and role changes.
    */
   readonly heartbeatIntervalMs?: number;
   /**
-   * The database engine. Default: `MICROCLUSTER_ENGINE`, else what the state directory was made with,
-   * else `dqlite`.
+   * The database engine. Default: the environment variable `MICROCLUSTER_ENGINE`, or else the engine that created the
+   * state directory, or else `dqlite`.
    */
   readonly engine?: EngineName;
   /**
-   * Expected one-way network latency between members, milliseconds, 1 to 60,000. Default 200. After 8 times it
-   * without a word of the leader, the others ask each other whether to elect a new one, and after 15 to 30 times it they
-   * do so without asking. Lower: a leader that is cut off is replaced sooner. Higher: longer stalls are survived. One whose
-   * process has ended is replaced at once in either case.
+   * The expected one-way latency between members, in milliseconds, 1 to 60,000. Default 200. If the leader is silent
+   * for 8 times this value, the followers start an election once most of them confirm the silence. After 15 to 30 times
+   * this value, they start one unconditionally. A lower value replaces a partitioned leader sooner, and a higher value
+   * tolerates longer stalls. A leader whose process has exited is always replaced immediately.
    */
   readonly networkLatencyMs?: number;
   /**
-   * Number of the failure domain, a whole number from 0. Members of one domain are assumed to fail together;
-   * roles are spread over domains. Default 0.
+   * This member's failure domain, a whole number from 0. Members in the same domain are assumed to fail together, so
+   * roles are spread across domains. Default 0.
    */
   readonly failureDomain?: number;
   /**
-   * How long requests in flight on the socket and the Core API listener may finish on shutdown, milliseconds,
-   * 0 to 3,600,000. Default 0: cut at once.
+   * How long in-flight requests on the control socket and the Core API listener have to finish at shutdown, in
+   * milliseconds, 0 to 3,600,000. Default 0, which aborts them immediately.
    */
   readonly drainConnectionsTimeout?: number;
   /**
-   * How long the schema updates of a new release may be tried on a copy of the data, milliseconds, 0 to 3,600,000, before
-   * this member makes the others wait for them. Default 600,000. What takes longer is given up, and not tried; 0 tries nothing.
+   * The timeout of the dry run that tests a new release's migrations on a copy of the data, before this member makes
+   * the others wait for the upgrade. In milliseconds, 0 to 3,600,000. If the dry run times out, the upgrade continues
+   * without it. 0 disables the dry run. Default 600,000.
    */
   readonly updateTrialTimeout?: number;
   /**
-   * How many connections of callers that show no member's certificate each network listener keeps open, those in
-   * their handshake included, a whole number from 16 to 1,000,000. One more closes the one that has been without
-   * a new request for longest. Default 1,024, which may take some 50 MB. Lower costs less memory when strangers
-   * flood a listener; higher serves more clients that are no members at once.
+   * How many connections without a member certificate each network listener keeps open, including connections in their
+   * TLS handshake. A whole number from 16 to 1,000,000. At the limit, a new connection closes the one that has gone
+   * longest without a new request. A lower limit uses less memory during a flood, and a higher one serves more
+   * concurrent clients. Default 1,024, which can take about 50 MB.
    */
   readonly maxUntrustedConnections?: number;
-  /** Limits of waiting. Default: those of each. */
+  /** [Timeouts](#timeouts) of the daemon. Each has its own default. */
   readonly timeouts?: DaemonTimeouts;
-  /** Where else than on the control socket the metrics are served. Default: nowhere. */
+  /** Where to serve [metrics](#metrics) in addition to the control socket. Default: only the control socket. */
   readonly metrics?: MetricsArgs;
   /**
-   * Bytes of the state directory's file system that are kept free: with less, writes are refused until there
-   * is more. 0 to 2^40; 0 does not look. Default 67,108,864 (64 MiB), and at most a tenth of the file system.
-   * Lower risks a node that cannot start; higher refuses earlier.
+   * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes are rejected until
+   * space is freed. 0 disables the check. With a low value, a full disk can prevent the member from starting. Default
+   * 67,108,864 (64 MiB). At most a tenth of the file system is reserved.
    */
   readonly minimumFreeBytes?: number;
   /**
-   * How many database connections the application may use at once, a whole number from 1 to 64. Each query, stream and read transaction
-   * holds one; the writer and the daemon have their own. Default 8, and 4 on the embedded engine.
+   * How many database connections the application can use concurrently, a whole number from 1 to 64. Each query, stream
+   * and read transaction holds one. The writer and the daemon have separate connections. Default 8, or 4 on the
+   * embedded engine.
    */
   readonly poolSize?: number;
-  /** Take backups regularly. Each member that has this setting takes its own. Default: none. */
+  /** Takes [scheduled backups](#backups). Each member with this option takes its own. Default: none. */
   readonly backups?: BackupSettings;
   /**
-   * With `forRootAsync`: settings of declared servers that are known only when the application starts; names
-   * must be among the static ones. Default: none.
+   * Only in a `forRootAsync` factory: additional settings for the servers that are declared statically, by name.
+   * Default: none.
    */
   readonly servers?: Readonly<Record<string, ServerSettings>>;
-  /** Options of TypeORM's data source. Default: those of each. */
+  /** [Options for TypeORM's data source](#typeorm). Each has its own default. */
   readonly typeorm?: TypeormArgs;
-  /** Where the daemon logs its events, each an object with the field `event`. Default: the logger of the application. */
+  /**
+   * The logger for the daemon's events. Each event is an object with an `event` field. Default: the application's
+   * logger.
+   */
   readonly logger?: LoggerService;
 }
 
-/** The settings that must be known before the application is assembled. */
+/** The settings that must be known before Nest creates the application. */
 export interface StaticDaemonArgs {
-  /** TypeORM entities of the replicated database. Default: none. */
+  /** The TypeORM entities of the replicated database. Default: none. */
   readonly entities?: readonly (Type | EntitySchema)[];
   /**
    * The application's migrations, in order: TypeORM migration classes or functions. Only append to this list; never
@@ -240,10 +265,10 @@ export interface StaticDaemonArgs {
   /** Another name for `migrations`, taken from Go's Microcluster. Set only one of the two. Default: none. */
   readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
-   * Names of API features, in order: lower-case letters, digits and `_`. All members must agree on them. Append
-   * only. Default: none.
+   * The names of the application's API features, in order. Use lowercase letters, digits and `_`. All members must have
+   * the same list. Only append to it. Default: none.
    */
   readonly apiExtensions?: readonly string[];
-  /** Groups of controllers by unique name, with the listeners that serve them. Default: none. */
+  /** Groups of controllers and the listeners that serve them, by unique name. Default: none. */
   readonly servers?: Readonly<Record<string, ServerArgs>>;
 }

@@ -1,9 +1,9 @@
-/** Where members are dialled when something stands between them, as in a test that cuts or slows the network. */
+/** Lets a test route connections between members through a proxy, to partition or slow down the network. */
 
-/** By the address of a member, the `ip:port` that is dialled instead. */
+/** Maps a member's address to the `ip:port` to dial instead. */
 export type Routes = Readonly<Record<string, string>>;
 
-/** The part of a client's target that says where `address` is dialled. */
+/** Returns the `via` field of a client target, if connections to `address` are rerouted. */
 export function routeTo(
   address: string,
   { routes = {} }: { readonly routes?: Routes },

@@ -1,4 +1,4 @@
-/** The settings of a daemon: one message per wrong field, defaults, the environment, and their types. */
+/** The daemon's options: one message per invalid field, defaults, environment variables and types. */
 import type { Type } from '@nestjs/common';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { DaemonArgs, DynamicDaemonArgs } from '../module/daemon-args.js';
@@ -7,9 +7,9 @@ import { parseDaemonArgs } from './parse-daemon-args.js';
 
 const good: DaemonArgs = { stateDir: '/var/lib/itemsd', version: '1.0.0' };
 
-/** What is said about each wrong field of settings that a program without types could pass. */
+/** The message for each invalid field, for options that an untyped program could pass. */
 function problemsOf(wrong: object, environment: NodeJS.ProcessEnv = {}): string[] {
-  const prefix = 'The options of MicroclusterModule are not usable: ';
+  const prefix = 'Invalid options for MicroclusterModule: ';
   try {
     parseDaemonArgs({ ...good, ...wrong }, environment);
   } catch (error) {
@@ -18,11 +18,11 @@ function problemsOf(wrong: object, environment: NodeJS.ProcessEnv = {}): string[
     }
     throw error;
   }
-  throw new Error('the settings were accepted');
+  throw new Error('the options were accepted');
 }
 
-describe('the settings of a daemon', () => {
-  it('have defaults for all but two', () => {
+describe('the options of a daemon', () => {
+  it('have defaults, except for stateDir and version', () => {
     expect(parseDaemonArgs(good, {})).toMatchObject({
       stateDir: '/var/lib/itemsd',
       version: '1.0.0',
@@ -41,7 +41,7 @@ describe('the settings of a daemon', () => {
     });
   });
 
-  it('are looked up in the environment where they are missing, and only there', () => {
+  it('fall back to the environment only if they are missing', () => {
     const environment = { STATE_DIR: '/a', SOCKET_GROUP: 'lxd', MICROCLUSTER_ENGINE: 'sqlite' };
     expect(parseDaemonArgs({ version: '1' }, environment)).toMatchObject({
       stateDir: '/a',
@@ -114,9 +114,12 @@ describe('the settings of a daemon', () => {
     [{ logger: {} }, /^logger must have the methods log, warn and error$/],
     [{ typeorm: true }, /^typeorm must be an object with options of TypeORM/],
     [{ typeorm: { synchronize: false } }, /^typeorm.synchronize would change the schema under mem/],
-    [{ typeorm: { database: 'x' } }, /^typeorm.database is not for the application: the daemon/],
+    [{ typeorm: { database: 'x' } }, /^typeorm.database cannot be set, because the daemon/],
     [{ typeorm: { migrations: [] } }, /use the migrations option of MicroclusterModule$/],
-    [{ typeorm: { entities: [] } }, /^typeorm.entities is an option of MicroclusterModule itself/],
+    [
+      { typeorm: { entities: [] } },
+      /^typeorm.entities cannot be set here: use the entities option/,
+    ],
     [{ typeorm: { autoLoadEntities: 1 } }, /^typeorm.autoLoadEntities must be true or false$/],
     [{ timeouts: { probe: 1 } }, /^timeouts.probe must be at least 50 ms$/],
     [{ updateTrialTimeout: -1 }, /^updateTrialTimeout must be at least 0 ms$/],
@@ -128,7 +131,7 @@ describe('the settings of a daemon', () => {
     expect(messages[0]).toMatch(message);
   });
 
-  it('list every wrong field at once', () => {
+  it('list every invalid field at once', () => {
     const messages = problemsOf({ version: 1, engine: 'x', timeouts: { request: 0, ready: 0 } });
     expect(messages.map((text) => text.split(' ')[0])).toEqual([
       'version',
@@ -138,27 +141,27 @@ describe('the settings of a daemon', () => {
     ]);
   });
 
-  it('name the variable when the environment is wrong, and show what cannot be seen', () => {
+  it('name an invalid environment variable, and escape invisible characters', () => {
     expect(() => parseDaemonArgs(good, { MICROCLUSTER_ENGINE: '"dqlite"\r' })).toThrow(
       'MICROCLUSTER_ENGINE is ""dqlite"\\r"; set it to dqlite or sqlite',
     );
     expect(parseDaemonArgs(good, { MICROCLUSTER_ENGINE: 'DQLITE' }).engine).toBe('dqlite');
   });
 
-  it('refuse a state directory that cannot be meant', () => {
+  it('reject a state directory that ends with whitespace', () => {
     expect(() => parseDaemonArgs({ version: '1' }, { STATE_DIR: '/var/lib/itemsd\r' })).toThrow(
       'The path of the state directory, "/var/lib/itemsd\\r", begins or ends with white space',
     );
   });
 });
 
-describe('the types of the settings', () => {
-  it('are the product', () => {
+describe('the types of the options', () => {
+  it('combine the static and the dynamic options', () => {
     expectTypeOf<DaemonArgs>().toExtend<StaticDaemonArgs & DynamicDaemonArgs>();
     expectTypeOf<DaemonArgs['engine']>().toEqualTypeOf<EngineName | undefined>();
     expectTypeOf<{ version: string }>().toExtend<DaemonArgs>();
     expectTypeOf<{ stateDir: string }>().not.toExtend<DaemonArgs>();
-    // A factory may set addresses and limits of servers, but neither their flags nor their resources.
+    // A factory can set a server's address and timeout, but not its flags or resources.
     expectTypeOf<
       Extract<
         keyof NonNullable<DynamicDaemonArgs['servers']>[string],

@@ -1,4 +1,4 @@
-/** Checks the settings of a daemon and fills in defaults, with one message per wrong field. */
+/** Validates the daemon's options and applies defaults. Reports one message per invalid field. */
 import path from 'node:path';
 import { Logger, type LoggerService } from '@nestjs/common';
 import { z } from 'zod';
@@ -17,21 +17,21 @@ import type {
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
 
-/** Token by which Nest injects {@link ParsedDaemonArgs}. */
+/** The injection token of {@link ParsedDaemonArgs}. */
 export const DAEMON_ARGS = Symbol.for('@microcluster/nest:daemon-args');
 
-/** Of one listener; takes some 50 MB. */
+/** The default per listener. That many connections take about 50 MB. */
 export const MAX_UNTRUSTED_CONNECTIONS = 1_024;
 
-/** All settings of a daemon, with what only the module and tests add. */
+/** The options before validation, including those that only the module and tests add. */
 export interface UnparsedDaemonArgs extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'> {
-  /** Functions by the name of their hook. Default: none. */
+  /** Hook functions by name. Default: none. */
   readonly hooks?: object;
   /** Only in tests. Default: none. */
   readonly routes?: Routes;
 }
 
-/** Settings with every default applied; all times in milliseconds. */
+/** The options with all defaults applied. All durations are in milliseconds. */
 export interface ParsedDaemonArgs {
   readonly stateDir: string;
   readonly version: string;
@@ -39,7 +39,7 @@ export interface ParsedDaemonArgs {
   readonly preInitListenAddress: string | undefined;
   readonly allowPreInitCertificateChanges: boolean;
   readonly heartbeatIntervalMs: number;
-  /** `undefined` when neither the settings nor the environment name one. */
+  /** `undefined` if neither the options nor the environment select an engine. */
   readonly engine: EngineName | undefined;
   readonly networkLatencyMs: number;
   readonly failureDomain: bigint;
@@ -55,7 +55,7 @@ export interface ParsedDaemonArgs {
     readonly handover: number;
   };
   readonly metrics: {
-    /** Canonical; `undefined`: no listener of their own. */
+    /** The canonical address, or `undefined` if metrics have no dedicated listener. */
     readonly address: string | undefined;
     readonly coreApi: boolean;
   };
@@ -65,7 +65,7 @@ export interface ParsedDaemonArgs {
     | { readonly directory: string; readonly intervalMs: number; readonly keep: number }
     | undefined;
   readonly typeorm: TypeormArgs;
-  /** Functions by the name of their hook. */
+  /** Hook functions by name. */
   readonly hooks: object;
   readonly logger: LoggerService;
   readonly entities: NonNullable<StaticDaemonArgs['entities']>;
@@ -88,7 +88,7 @@ const hour = 3_600_000;
 
 const flag = z.boolean({ error: 'must be true or false' });
 
-/** What they are, TypeORM and the placement of controllers find out. */
+/** The elements are validated later, by TypeORM or when controllers are assigned to listeners. */
 const listOf = (what: string) => z.array(z.unknown(), { error: `must be an array of ${what}` });
 
 const listenAddress = z
@@ -97,13 +97,17 @@ const listenAddress = z
     error: 'must be a literal IP address and port such as 10.0.0.1:8443',
   });
 
-/** Of a unix socket; which servers may have one is checked with all that is said of them. */
+/** The path of a unix socket. `declareServers` checks whether the server may use one. */
 const socketPath = z.string().refine(isSocketPath);
 
 const settings = z.object({
   stateDir: z
-    .string({ error: 'must name a directory; set it, or the environment variable STATE_DIR' })
-    .min(1, { error: 'must name a directory; set it, or the environment variable STATE_DIR' }),
+    .string({
+      error: 'must name a directory: set this option or the environment variable STATE_DIR',
+    })
+    .min(1, {
+      error: 'must name a directory: set this option or the environment variable STATE_DIR',
+    }),
   version: z
     .string({ error: "must be the application's version" })
     .min(1, { error: "must be the application's version" }),
@@ -210,7 +214,7 @@ const settings = z.object({
     .optional(),
 });
 
-/** An object, or an instance of a class. */
+/** Accepts a plain object or a class instance. */
 function areHooks(value: unknown): boolean {
   return (
     typeof value === 'object' &&
@@ -228,12 +232,11 @@ function isLogger(value: unknown): boolean {
 }
 
 /**
- * Parses what the user passed.
+ * Validates the application's options and applies defaults.
  *
- * @param args settings as given
- * @param environment where `STATE_DIR`, `SOCKET_GROUP` and `MICROCLUSTER_ENGINE` are looked up
- * @throws TypeError that lists every wrong field with what is expected of it; InvalidValueError for the path of a state
- *   directory that cannot be meant
+ * @param environment the source of `STATE_DIR`, `SOCKET_GROUP` and `MICROCLUSTER_ENGINE`
+ * @throws TypeError that lists every invalid field with its expected value
+ * @throws InvalidValueError if the path of the state directory is evidently a mistake
  */
 export function parseDaemonArgs(
   args: UnparsedDaemonArgs,
@@ -256,9 +259,7 @@ export function parseDaemonArgs(
   }
   if (!parsed.success || problems.size > 0) {
     const details = [...problems].map(([name, message]) => `${name} ${message}`);
-    throw new ConfigurationError(
-      `The options of MicroclusterModule are not usable: ${details.join('; ')}`,
-    );
+    throw new ConfigurationError(`Invalid options for MicroclusterModule: ${details.join('; ')}`);
   }
   const { extensionsSchema: _alias, ...data } = parsed.data;
   return {
@@ -284,9 +285,9 @@ export function parseDaemonArgs(
 }
 
 /**
- * The engine that an operator names, in letters of any size.
+ * Reads the engine from the environment, ignoring case.
  *
- * @throws InvalidValueError when there is none of that name
+ * @throws InvalidValueError if there is no engine of that name
  */
 function engineIn({ MICROCLUSTER_ENGINE: text = '' }: NodeJS.ProcessEnv): EngineName | undefined {
   const name = text.trim().toLowerCase();
@@ -295,7 +296,7 @@ function engineIn({ MICROCLUSTER_ENGINE: text = '' }: NodeJS.ProcessEnv): Engine
   throw new InvalidValueError(`MICROCLUSTER_ENGINE is ${quoted(text)}; set it to dqlite or sqlite`);
 }
 
-/** The canonical text of an address; a missing port is 8443 (protocol.md, "Listeners"). */
+/** The canonical form of an address. The port defaults to 8443 (protocol.md, "Listeners"). */
 function canonical(address: string | undefined): string | undefined {
   return address === undefined
     ? undefined

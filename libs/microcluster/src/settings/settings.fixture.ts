@@ -1,22 +1,22 @@
-/** Test support: settings that a test does not care about. */
+/** Default settings for tests. */
 import type { LoggerService } from '@nestjs/common';
 import type { ParsedDaemonArgs } from './parse-daemon-args.js';
 
-/** Drops everything. */
+/** Discards all log entries. */
 export const silentLogger: LoggerService = {
   log: () => undefined,
   warn: () => undefined,
   error: () => undefined,
 };
 
-/** Every time limit the same. @param limitMs milliseconds */
-export function timeoutsOf(limitMs: number): ParsedDaemonArgs['timeouts'] {
+/** Sets every timeout except `stall` to `timeoutMs` milliseconds. */
+export function timeoutsOf(timeoutMs: number): ParsedDaemonArgs['timeouts'] {
   return {
-    request: limitMs,
-    statement: limitMs,
+    request: timeoutMs,
+    statement: timeoutMs,
     stall: 60_000,
-    ready: limitMs,
-    probe: limitMs,
-    handover: limitMs,
+    ready: timeoutMs,
+    probe: timeoutMs,
+    handover: timeoutMs,
   };
 }

@@ -1,4 +1,4 @@
-/** Whether this process runs tests, which may do things that would harm a real cluster. */
+/** Detects whether this process runs tests, which may do things that would harm a real cluster. */
 
 /** On `globalThis`, so that two copies of the package agree. */
 const IS_DAEMON = Symbol.for('@microcluster/nest/daemon-process');

@@ -1,11 +1,11 @@
-/** Which options of TypeORM an application may set; the others would break its cluster. */
+/** Rejects the TypeORM options that would break a cluster or have no effect. */
 import { z } from 'zod';
 
-const SET_BY_DAEMON = 'is not for the application: the daemon opens the database';
+const SET_BY_DAEMON = 'cannot be set, because the daemon opens the database';
 const USE_MIGRATIONS =
   'would change the schema under members that run another release: use the migrations option of MicroclusterModule';
 
-/** What is said of an option that cannot be set. */
+/** The error message for each unsupported option. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ...['type', 'database', 'driver', 'engine', 'extra', 'poolSize', 'replication'].map(
     (name) => [name, SET_BY_DAEMON] as const,
@@ -16,10 +16,10 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ['migrationsTableName', 'has no effect: the cluster records its schema version itself'],
   ['migrationsTransactionMode', 'has no effect: all pending migrations run in one transaction'],
   ['isolationLevel', 'has no effect: every transaction is serializable'],
-  ['entities', 'is an option of MicroclusterModule itself; give them there'],
+  ['entities', 'cannot be set here: use the entities option of MicroclusterModule'],
 ]);
 
-/** What the options are, TypeORM finds out. */
+/** TypeORM validates the remaining options. */
 export const typeormOptions = z
   .looseObject(
     { autoLoadEntities: z.boolean({ error: 'must be true or false' }).optional() },

@@ -1,9 +1,9 @@
-/** Keeps requests from an application that has not started yet, as plain Nest does by not listening. */
+/** Keeps requests away from an application that has not started yet. Plain Nest does this by not listening. */
 import { notStarted } from '../../errors/not-started.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
 import type { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
-/** The daemon as the application's own routes see it: its database opens when the application has started. */
+/** The daemon as the application's routes see it: the database counts as open only once the application has started. */
 export function applicationView(
   view: DaemonView & { readonly isApplicationStarting: boolean },
   hooks: Pick<LifecycleHookGate, 'runRequest'>,

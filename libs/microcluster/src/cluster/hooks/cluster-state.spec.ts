@@ -1,4 +1,4 @@
-/** What handlers and hooks see of a member, before and after its bootstrap. */
+/** What `ClusterState` reports to handlers and hooks, before and after the member is bootstrapped. */
 import { X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -27,8 +27,8 @@ beforeAll(async () => {
 });
 afterAll(() => application[Symbol.asyncDispose]());
 
-describe('before initialisation', () => {
-  it('knows the daemon', () => {
+describe('before initialization', () => {
+  it('describes the daemon', () => {
     expect(state).toMatchObject({ name: hostname(), address: '', version: '1.2.3' });
     expect(state.additionalServers).toEqual(['reports']);
     expect([state.hasExtension('items'), state.hasExtension('other')]).toEqual([true, false]);
@@ -42,7 +42,7 @@ describe('before initialisation', () => {
     });
   });
 
-  it('has no cluster: no certificate, no database, nobody to ask', async () => {
+  it('has no cluster certificate, database or leader', async () => {
     expect(state.databaseStatus).toEqual({ open: false, text: 'Database is not yet initialized' });
     expect(() => state.clusterCertificate).toThrow(
       expect.objectContaining({ code: 'NOT_INITIALISED' }),
@@ -62,7 +62,7 @@ describe('in a cluster of one', () => {
     address = await application.bootstrap();
   });
 
-  it('knows the member and its certificates', () => {
+  it('describes the member and its certificates', () => {
     expect(state).toMatchObject({ name: 'c1', address });
     expect(new X509Certificate(state.serverCertificate).subjectAltName).toContain('DNS:c1');
     expect(new X509Certificate(state.clusterCertificate).subjectAltName).toContain('DNS:c1');
@@ -79,7 +79,7 @@ describe('in a cluster of one', () => {
     expect(await state.databaseMembers()).toMatchObject([{ address }]);
   });
 
-  it('leads, has no others to ask, and names a member that nobody knows', async () => {
+  it('is the leader, has no peers to call, and rejects an unknown member name', async () => {
     expect(await state.isLeader()).toBe(true);
     expect(await state.askOthers((client) => client.serverInfo())).toEqual([]);
     await expect(state.askMember('c9', (client) => client.serverInfo())).rejects.toMatchObject({

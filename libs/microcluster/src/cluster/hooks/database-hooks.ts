@@ -1,11 +1,11 @@
-/** Runs the hooks `databaseOpen` and `databaseClose`, once for each time that the application gets a database. */
+/** Runs the `databaseOpen` and `databaseClose` hooks once each time the database opens and closes. */
 import type { LoggerService } from '@nestjs/common';
 import { failedWith } from '../../errors/failed-with.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { runHookWithTimeout } from './hook-timeout.js';
 import type { HookRunner } from './hook-runner.js';
 
-/** What {@link DatabaseHooks} needs. */
+/** The dependencies of {@link DatabaseHooks}. */
 export interface DatabaseHooksDeps {
   readonly hooks: Pick<HookRunner, 'run'>;
   readonly logger: Pick<LoggerService, 'error'>;

@@ -1,13 +1,13 @@
-/** Decorators that make a provider's method a lifecycle hook. */
+/** Decorators that turn a provider's method into a cluster hook. */
 import { SetMetadata } from '@nestjs/common';
 import type { HookArguments, HookName } from './lifecycle-hooks.js';
 
-/** Metadata key of a hook method; its value is the hook's name. */
+/** The metadata key of a hook method. Its value is the hook's name. */
 export const HOOK_METADATA = Symbol.for('@microcluster/nest:hook');
 
 type HookMethod<Name extends HookName> = (...args: HookArguments[Name]) => void | Promise<void>;
 
-/** Accepts only methods whose parameters fit the hook. */
+/** A decorator that accepts only methods whose parameters match the hook's arguments. */
 export type HookDecorator<Name extends HookName> = <Method extends HookMethod<Name>>(
   target: object,
   key: string | symbol,
@@ -22,17 +22,17 @@ function hookDecorator<Name extends HookName>(name: Name): () => HookDecorator<N
 
 /** Runs before this member is bootstrapped or joined. */
 export const OnPreInit = hookDecorator('preInit');
-/** Runs on the first member once its database is open. */
+/** Runs on the first member after the bootstrap has opened its database. */
 export const OnPostBootstrap = hookDecorator('postBootstrap');
-/** Runs on a joiner before its peers are told. */
+/** Runs on a joining member before the other members are notified. */
 export const OnPreJoin = hookDecorator('preJoin');
-/** Runs on a joiner as the last step. */
+/** Runs on a joining member as the last step of the join. */
 export const OnPostJoin = hookDecorator('postJoin');
-/** Runs on the existing members after another has joined. */
+/** Runs on the existing members after a new member has joined. */
 export const OnNewMember = hookDecorator('newMember');
-/** Runs at each start of the process. */
+/** Runs each time the process starts. */
 export const OnStart = hookDecorator('start');
-/** Runs each time the application gets its database: after a bootstrap, a join or a restart. */
+/** Runs each time the database opens: after a bootstrap, a join or a restart. */
 export const OnDatabaseOpen = hookDecorator('databaseOpen');
 /** Runs before the database closes: at shutdown, and after this member was removed. */
 export const OnDatabaseClose = hookDecorator('databaseClose');
@@ -42,5 +42,5 @@ export const OnHeartbeat = hookDecorator('heartbeat');
 export const OnPreRemove = hookDecorator('preRemove');
 /** Runs on the remaining members after a removal. */
 export const OnPostRemove = hookDecorator('postRemove');
-/** Runs on the other members after one has changed its configuration. */
+/** Runs on the other members after a member has changed its configuration. */
 export const OnDaemonConfigUpdate = hookDecorator('daemonConfigUpdate');

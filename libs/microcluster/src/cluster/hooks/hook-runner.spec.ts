@@ -1,4 +1,4 @@
-/** Hooks as functions and as decorated methods of ordinary providers: order, arguments, failures, types. */
+/** Hooks as functions and as decorated provider methods: order, arguments, failures and types. */
 import { Inject, Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
@@ -65,7 +65,7 @@ async function runner(hooks: LifecycleHooks, metadata: ModuleMetadata) {
 }
 
 describe('hooks', () => {
-  it('run the function first and then the decorated methods, each awaited, in order', async () => {
+  it('run the function first, then the decorated methods, one at a time and in order', async () => {
     const order: string[] = [];
     const { calls, hooks } = await runner(
       { start: () => void order.push('function') },
@@ -75,7 +75,7 @@ describe('hooks', () => {
     expect([...order, ...calls]).toEqual(['function', 'first false true', 'second']);
   });
 
-  it('receive the arguments of their name, and run for no other', async () => {
+  it('receive their arguments, and run only for their own event', async () => {
     const { calls, hooks } = await runner({}, { providers: [Steps] });
     await hooks.run('preInit', context, { bootstrap: true, config: { a: 'b' } });
     await hooks.run('postBootstrap', context, {});
@@ -99,7 +99,7 @@ describe('hooks', () => {
     expect(calls).toEqual(['first false true', 'second']);
   });
 
-  it('end at the first that fails, with its error', async () => {
+  it('stop at the first failure, and throw its error', async () => {
     const failure = new Error('not today');
     const { calls, hooks } = await runner(
       { start: () => Promise.reject(failure) },
@@ -109,14 +109,14 @@ describe('hooks', () => {
     expect(calls).toEqual([]);
   });
 
-  it('may be missing', async () => {
+  it('are optional', async () => {
     const { hooks } = await runner({}, {});
     await expect(hooks.run('preRemove', context, { force: false })).resolves.toBeUndefined();
   });
 });
 
 describe('the decorators', () => {
-  it('accept only methods whose parameters fit the hook', () => {
+  it('accept only methods whose parameters match the hook', () => {
     type Fits<Decorator, Method> = Decorator extends (
       target: object,
       key: string,
@@ -132,7 +132,7 @@ describe('the decorators', () => {
       [context: HookContext, member: TrustedMember]
     >();
     class Wrong {
-      // @ts-expect-error a heartbeat gives a map of roles, not a number
+      // @ts-expect-error the heartbeat hook receives a map of roles, not a number
       @OnHeartbeat()
       count(_context: HookContext, roles: number): number {
         return roles;

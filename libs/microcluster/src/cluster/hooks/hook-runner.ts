@@ -1,4 +1,4 @@
-/** Finds the hooks of an application, decorated or given as functions, and runs them in order. */
+/** Finds an application's hooks, both decorated methods and functions, and runs them in order. */
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModuleRef } from '@nestjs/core';
 import { providerInstances } from '../../compat/nest/container.js';
@@ -8,7 +8,7 @@ import { HOOK_METADATA } from './hook-decorators.js';
 import type { HookContext, HookDetails, HookName } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
-/** Runs lifecycle hooks: first the function in `DaemonArgs.hooks`, then decorated methods in the order of their modules. */
+/** Runs cluster hooks: first the function in the `hooks` option, then decorated methods in module order. */
 @Injectable()
 export class HookRunner {
   constructor(
@@ -20,10 +20,10 @@ export class HookRunner {
   ) {}
 
   /**
-   * Runs every hook of this name one after the other; the first failure is thrown and ends the run.
+   * Runs every hook of this name, one at a time. Stops at the first failure and throws its error.
    *
-   * @param context `signal` aborts when the operation that runs the hook is given up
-   * @param details what the hook is told besides its context
+   * @param context its `signal` aborts when the operation that runs the hook is aborted
+   * @param details the hook's arguments after the context
    */
   async run<Name extends HookName>(
     name: Name,

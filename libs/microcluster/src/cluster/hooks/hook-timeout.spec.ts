@@ -1,4 +1,4 @@
-/** Hooks that end in time, too late, or never. */
+/** Hooks that finish in time, too late, or never. */
 import { expect, it } from 'vitest';
 import { runHookWithTimeout } from './hook-timeout.js';
 
@@ -6,14 +6,14 @@ const LONG_MS = 60_000;
 const never = new Promise<void>(() => undefined);
 const { signal } = new AbortController();
 
-it('a hook that ends in time ends as it likes', async () => {
+it('passes on the outcome of a hook that finishes in time', async () => {
   const timeout = { hook: 'heartbeat', timeoutMs: LONG_MS, signal } as const;
   await expect(runHookWithTimeout(timeout, () => Promise.resolve())).resolves.toBeUndefined();
   const failure = new Error('not today');
   await expect(runHookWithTimeout(timeout, () => Promise.reject(failure))).rejects.toBe(failure);
 });
 
-it('a hook that hangs is told at its limit, and named', async () => {
+it('aborts a hanging hook at its timeout, and names it in the error', async () => {
   let hookSignal: AbortSignal | undefined;
   const run = runHookWithTimeout({ hook: 'postRemove', timeoutMs: 20, signal }, (given) => {
     hookSignal = given;
@@ -27,7 +27,7 @@ it('a hook that hangs is told at its limit, and named', async () => {
   expect(hookSignal?.aborted).toBe(true);
 });
 
-it('a hook that ends with its signal has reached its limit as well', async () => {
+it('reports a timeout for a hook that rejects when its signal aborts', async () => {
   const run = runHookWithTimeout(
     { hook: 'heartbeat', timeoutMs: 20, signal },
     (given) =>
@@ -38,7 +38,7 @@ it('a hook that ends with its signal has reached its limit as well', async () =>
   await expect(run).rejects.toMatchObject({ code: 'HOOK_TIMEOUT' });
 });
 
-it('a hook is not waited for by who has given up', async () => {
+it('stops waiting for a hook when the caller aborts', async () => {
   const caller = new AbortController();
   const run = runHookWithTimeout(
     { hook: 'heartbeat', timeoutMs: LONG_MS, signal: caller.signal },

@@ -1,4 +1,4 @@
-/** Waiting for a hook of the application, but not beyond a limit: it may hang, and look at no signal. */
+/** Bounds the wait for an application's hook, which may hang and ignore its signal. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -6,20 +6,21 @@ import type { HookName } from './lifecycle-hooks.js';
 
 /** How long a hook may take. */
 export interface HookTimeout {
-  /** For the error that says which hook hangs. */
+  /** The name of the hook, for the error message. */
   readonly hook: HookName;
-  /** Milliseconds. */
+  /** The timeout, in milliseconds. */
   readonly timeoutMs: number;
-  /** Gives up what the hook belongs to. */
+  /** Aborts the operation that runs the hook. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Runs a hook until it ends, the limit is over, or `signal` aborts. A hook that goes on all the same is only no longer
- * waited for; how it ends then is nobody's concern.
+ * Runs a hook until it finishes, the timeout expires, or `signal` aborts. A hook that keeps running after that is
+ * abandoned, and its outcome is ignored.
  *
- * @param run is given a signal that aborts at the limit, too
- * @throws MicroclusterError `HOOK_TIMEOUT` when the limit came first; the reason of `signal`; whatever the hook throws
+ * @param run receives a signal that also aborts at the timeout
+ * @throws MicroclusterError `HOOK_TIMEOUT` if the timeout expires first
+ * @throws the reason of `signal`, or the hook's error
  */
 export async function runHookWithTimeout(
   { hook, timeoutMs, signal }: HookTimeout,

@@ -1,15 +1,15 @@
-/** One call of a start hook. */
+/** Tracks one call of `onModuleInit` or `onApplicationBootstrap`. */
 import { setImmediate } from '@microcluster/dqlite/timers';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 
 /**
- * How long a hook that waits may go on to ask, milliseconds: what it does in parallel gets there by then. What comes
- * later is asked by timers that it has set, which would pile up.
+ * How long after a hook's first query further queries still count as the hook's own, in milliseconds. Queries that the
+ * hook runs in parallel arrive within this window. Later ones come from its timers, and would pile up.
  */
 const QUERY_WINDOW_MS = 10_000;
 
 export class LifecycleHookCall {
-  /** Whether Nest's start went on without it. */
+  /** Whether Nest's startup has continued without this hook. */
   isDeferred = false;
   /** Whether its promise has settled. */
   hasEnded = false;
@@ -18,11 +18,11 @@ export class LifecycleHookCall {
   /** Resolves when the hook begins to wait for the database. */
   readonly deferred: Promise<void>;
   private resolveDeferred: () => void = () => undefined;
-  /** What is asked from now on was begun by the hook, and is not part of it. */
+  /** Once this is true, new queries come from work that the hook left running, not from the hook itself. */
   private isExpired = false;
   private firstQueryAt: number | undefined;
 
-  /** @param before the hooks that Nest has called earlier and that wait */
+  /** @param predecessors the deferred hooks that Nest called before this one */
   constructor(
     readonly owner: HookOwner,
     private readonly method: string,
@@ -37,12 +37,12 @@ export class LifecycleHookCall {
     return `${this.method} of ${this.owner.name}`;
   }
 
-  /** Takes the promise of the hook, and calls `onExpired` when nothing that is asked is the hook's own any more. */
+  /** Tracks the hook's promise. Calls `onExpired` once new queries no longer count as the hook's own. */
   track(settled: Promise<void>, onExpired: () => void = () => undefined): void {
     this.settled = settled;
     const end = (): void => {
       this.hasEnded = true;
-      // A hook that does not await what it has just begun means it as its own all the same.
+      // A query that the hook has just started without awaiting it still counts as the hook's own.
       setImmediate(() => {
         this.isExpired = true;
         onExpired();
@@ -51,14 +51,14 @@ export class LifecycleHookCall {
     settled.then(end, end);
   }
 
-  /** Whether a question that comes at `now` is the hook's own. */
+  /** Whether a query that arrives at `now` is the hook's own. */
   ownsQuery(now: number): boolean {
     if (this.isExpired) return false;
     this.firstQueryAt ??= now;
     return now - this.firstQueryAt < QUERY_WINDOW_MS;
   }
 
-  /** Once a hook has been let in, what it has begun and did not await goes on, too. */
+  /** Once a hook has queried the database, the work that it did not await has priority too. */
   get hasPriority(): boolean {
     return this.firstQueryAt !== undefined;
   }

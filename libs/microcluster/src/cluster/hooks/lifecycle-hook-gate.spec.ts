@@ -1,4 +1,4 @@
-/** Who may use the database first, who waits for it, and until when. */
+/** Which callers may use the database first, which wait for it, and for how long. */
 import { AsyncResource } from 'node:async_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -18,25 +18,25 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** Runs the start hook of a provider that was injected with nothing. */
+/** Runs the lifecycle hook of a provider without dependencies. */
 function run(name: string, hook: () => unknown): Promise<void> {
   const owner: HookOwner = { name, dependsOn: (other) => other === owner };
   return hooks.run(owner, 'onModuleInit', hook);
 }
 
-/** What was answered, after everything that happens by itself. */
+/** The result or error of `query`, or `'waits'` if it is still pending on the next turn of the event loop. */
 function resultOf(query: Promise<boolean>): Promise<unknown> {
   return Promise.race([query.catch((error: unknown) => error), turn('waits')]);
 }
 
-/** What a timer that is made here will be answered. */
+/** Simulates a timer created in the current context. The returned function runs one tick that queries. */
 function timer(): () => Promise<unknown> {
   const admits = AsyncResource.bind(() => hooks.admits());
   return () => resultOf(admits());
 }
 
-describe('a start hook', () => {
-  it('waits until it is let in, with all that it does at once', async () => {
+describe('a lifecycle hook', () => {
+  it('waits until the gate opens, together with its concurrent queries', async () => {
     let tick = timer();
     await run('Shop', async () => {
       tick = timer();
@@ -50,8 +50,8 @@ describe('a start hook', () => {
     expect(hooks.isHoldingRequests).toBe(false);
   });
 
-  it('may let the hooks in itself', async () => {
-    await run('Founder', async () => {
+  it('can open the gate itself', async () => {
+    await run('Bootstrapper', async () => {
       const query = hooks.admits();
       await hooks.open();
       await query;
@@ -60,7 +60,7 @@ describe('a start hook', () => {
     expect(await resultOf(hooks.admits())).toBe(true);
   });
 
-  it('is named in the log when it takes long', async () => {
+  it('is named in the log if it is slow', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const warn = vi.fn<(event: unknown) => void>();
     hooks = new LifecycleHookGate({ warn });
@@ -81,7 +81,7 @@ describe('a start hook', () => {
     await finished;
   });
 
-  it('gives up with its own signal', async () => {
+  it('stops waiting when its own signal aborts', async () => {
     const timeout = new AbortController();
     let query = Promise.resolve(true);
     await run('Shop', () => (query = hooks.admits(timeout.signal)));
@@ -89,7 +89,7 @@ describe('a start hook', () => {
     expect(await resultOf(query)).toBe('too long');
   });
 
-  it('is not let in when another one has failed before it', async () => {
+  it('does not resume if an earlier hook has failed', async () => {
     const order: string[] = [];
     const begin = (name: string, error?: Error) =>
       run(name, async () => {
@@ -113,8 +113,8 @@ describe('a start hook', () => {
   });
 });
 
-describe('everybody else', () => {
-  it('never waits, and is admitted when the start hooks are over', async () => {
+describe('any other caller', () => {
+  it('never waits, and is admitted once the lifecycle hooks have finished', async () => {
     expect(await resultOf(hooks.admits())).toBe(true);
     await run('Shop', () => hooks.admits());
     expect(await resultOf(hooks.admits())).toBe(false);
@@ -122,7 +122,7 @@ describe('everybody else', () => {
     expect(await resultOf(hooks.admits())).toBe(true);
   });
 
-  it('includes the timers of a start hook that is over', async () => {
+  it('includes the timers of a finished lifecycle hook', async () => {
     let tick = timer();
     await run('Clock', () => {
       tick = timer();
@@ -132,7 +132,7 @@ describe('everybody else', () => {
     expect(await tick()).toBe(false);
   });
 
-  it('includes the timers of a start hook that waits for long: they would pile up', async () => {
+  it('includes the timers of a hook that has waited for a long time, which would pile up', async () => {
     let tick = timer();
     await run('Shop', async () => {
       tick = timer();
@@ -142,7 +142,7 @@ describe('everybody else', () => {
     expect(await tick()).not.toBe('waits');
   });
 
-  it('comes after the hooks of the cluster, but not after what these have begun', async () => {
+  it('comes after a cluster hook, whose leftover work has no priority', async () => {
     await run('Shop', () => hooks.admits());
     let tick = timer();
     await hooks.runWithPriority(async () => {

@@ -1,4 +1,4 @@
-/** Decides in which order the application may use a database that has just been opened. */
+/** Decides the order in which the application's code may use a database that has just opened. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   clearInterval,
@@ -15,7 +15,7 @@ import { failedWith } from '../../errors/failed-with.js';
 import { QueryBacklog } from './query-backlog.js';
 import { LifecycleHookCall } from './lifecycle-hook-call.js';
 
-/** Hooks that use the open database longer than this are named in the log, milliseconds. */
+/** Hooks that are still running this long after the database opened are logged, in milliseconds. */
 const SLOW_HOOK_MS = 10_000;
 
 /** How long a shutdown hook may take while background work waits for a database that will not open, in milliseconds. */
@@ -23,28 +23,30 @@ const BLOCKED_SHUTDOWN_MS = 3_000;
 
 /** A request, a cluster hook or a shutdown hook. Its caller waits for the result, so its queries never wait. */
 interface ForegroundContext {
-  /** Whether it may use an open database before the start hooks have finished. */
+  /** Whether it may use an open database before Nest's startup hooks have finished. */
   readonly hasPriority: boolean;
-  /** Once this is true, whatever it has left running is background work. */
+  /** Once this is true, any work that it left running is background work. */
   readonly hasEnded: boolean;
 }
 
 /**
- * First come the hooks of the cluster's life, then Nest's start hooks, then everybody else, as where the database is
- * there before the application. A start hook that is too early waits; Nest's start goes on without it, so that there is
- * a daemon that can be initialised. Background work that is too early waits in the backlog.
+ * Admits cluster hooks to the database first, then Nest's startup hooks, then all other callers. This gives the
+ * application the order that it would have in plain Nest, where the database exists before the application starts.
+ *
+ * A startup hook that queries too early waits, and is deferred: Nest continues without it, so that the daemon starts
+ * and can be initialized. Background work that queries too early waits in the backlog.
  */
 export class LifecycleHookGate {
   /**
-   * Whether a query that no hook or request has started is background work. This holds in a daemon's own process. In a
-   * test, such a query comes from the test itself, which could not bootstrap the member while it waits.
+   * Whether a query from outside any hook or request is background work. This is true under `runDaemon`. In a test,
+   * such a query comes from the test itself, which could not bootstrap the member while it waits.
    */
   ownsProcess = false;
   private readonly context = new AsyncLocalStorage<
     LifecycleHookCall | ForegroundContext | undefined
   >();
   private readonly backlog: QueryBacklog;
-  /** Those that have used the database, or wait for it, and have not ended well. */
+  /** The startup hooks that have used the database, or wait for it, and have not succeeded yet. */
   private readonly unfinished = new Set<LifecycleHookCall>();
   private readonly failing = new AbortController();
   private readonly stopping = new AbortController();
@@ -57,10 +59,10 @@ export class LifecycleHookGate {
   private wasUsedByHook = false;
   private isDisposed = false;
   private loggedReason: string | undefined;
-  /** How many hooks run now, of both kinds. */
+  /** How many startup hooks and priority callers are running. */
   private running = 0;
 
-  /** @param now milliseconds of a clock that never goes back */
+  /** @param now a monotonic clock, in milliseconds */
   constructor(
     private readonly logger: Pick<LoggerService, 'warn'> &
       Partial<Pick<LoggerService, 'log' | 'verbose'>>,
@@ -69,40 +71,42 @@ export class LifecycleHookGate {
     this.backlog = new QueryBacklog(logger);
   }
 
-  /** Aborts, with the error that names it, when a hook has failed without which Nest's start went on. */
+  /** Aborts when a deferred hook fails. The reason is an error that names the hook. */
   get failed(): AbortSignal {
     return this.failing.signal;
   }
 
-  /** Nest has made all providers, and calls their hooks from now on. */
+  /** Records that Nest has created all providers and is about to call their hooks. */
   begin(): void {
     this.hasBegun = true;
   }
 
-  /** Whether providers are still being made: nothing can wait for the database then, since nobody could initialise it. */
+  /**
+   * Whether Nest is still creating providers. A query cannot wait then, because the daemon cannot be initialized yet.
+   */
   get beforeHooks(): boolean {
     return !this.hasBegun;
   }
 
-  /** Whether start hooks use the open database, or have failed with it: the application has not started yet. */
+  /** Whether the database is open, but startup hooks that use it are still running or have failed. */
   get isHoldingRequests(): boolean {
     return this.isOpen && this.unfinished.size > 0;
   }
 
-  /** Whether a start hook has used the database. Nest calls none a second time. */
+  /** Whether a startup hook has used the database. Nest never calls such a hook again. */
   get hooksUsedDatabase(): boolean {
     return this.wasUsedByHook;
   }
 
   /**
-   * Calls a start hook as Nest does. Resolves when it is over, or when it has to wait for the database.
+   * Calls a startup hook. Resolves when the hook finishes, or when it has to wait for the database.
    *
-   * @throws what the hook throws; where it had used the database, an error that names it
+   * @throws the hook's error, wrapped in an error that names the hook if it had used the database
    */
   async run(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
     const deferredHooks = this.deferredHooks();
     const hook = new LifecycleHookCall(owner, method, deferredHooks);
-    // Nest calls the hooks of a provider's dependencies first, and waits for them.
+    // Nest runs the hooks of a provider's dependencies to completion first.
     const mustFollow = deferredHooks.some((other) => owner.dependsOn(other.owner));
     this.running += 1;
     const result = this.context.run(hook, async () => {
@@ -116,14 +120,14 @@ export class LifecycleHookGate {
     await Promise.race([hook.settled, hook.deferred]);
   }
 
-  /** Runs code of the application that the daemon awaits. It may use an open database, and never waits for a closed one. */
+  /** Runs application code that the daemon awaits. It may use an open database, and never waits for a closed one. */
   async runWithPriority<T>(hook: () => Promise<T>): Promise<T> {
     const caller = { hasPriority: true, hasEnded: false };
     this.running += 1;
     try {
       return await this.context.run(caller, hook);
     } finally {
-      // What it has begun goes on as everything else.
+      // Work that the hook left running loses its priority.
       caller.hasPriority = false;
       caller.hasEnded = true;
       this.running -= 1;
@@ -167,17 +171,17 @@ export class LifecycleHookGate {
     this.context.run(request, handle);
   }
 
-  /** Runs `work` as if no hook had asked for it: it may be what that hook waits for. */
+  /** Runs `work` outside the context of the calling hook, because that hook may be waiting for `work`. */
   runOutsideHook<T>(work: () => T): T {
     return this.context.getStore() === undefined ? work() : this.context.run(undefined, work);
   }
 
   /**
-   * Whether whoever asks may use the database, if it is open. A start hook that is too early waits until it may: until
-   * the hooks are let in, and those that Nest has called before it are over.
+   * Whether the caller may use the database, provided that it is open. A startup hook that queries too early waits
+   * until the gate is open and the hooks that Nest called before it have finished.
    *
-   * @param signal ends the wait
-   * @throws the reason of `signal`, or why the daemon stops; the error of a hook before this one
+   * @param signal aborts the wait
+   * @throws the reason of `signal`, the reason for the shutdown, or the error of an earlier hook
    */
   async admits(signal?: AbortSignal): Promise<boolean> {
     const caller = this.context.getStore();
@@ -196,12 +200,12 @@ export class LifecycleHookGate {
   }
 
   /**
-   * Makes background work wait until the database is open, and until the start hooks that plain Nest would have finished
-   * before it are over.
+   * Makes background work wait until the database is open, and until the startup hooks that plain Nest would have run
+   * before that work have finished.
    *
-   * @param reason why the database is closed; the log has it once
-   * @param signal ends the wait
-   * @returns a function to call when the query has finished, or `undefined` at once if the caller is no background work
+   * @param reason why the database is closed; it is logged once
+   * @param signal aborts the wait
+   * @returns a function to call when the query has finished, or `undefined` if the caller is not background work
    * @throws the reason of `signal`
    */
   async waitInBackground(reason: string, signal?: AbortSignal): Promise<(() => void) | undefined> {
@@ -219,9 +223,9 @@ export class LifecycleHookGate {
   }
 
   /**
-   * Lets the start hooks use the database, and waits for those without which Nest's start went on.
+   * Lets the startup hooks use the database, and waits for the deferred ones.
    *
-   * @throws the error of the first that fails, which names it
+   * @throws an error that names the first hook that fails
    */
   async open(): Promise<void> {
     this.isOpen = true;
@@ -232,7 +236,7 @@ export class LifecycleHookGate {
       const hooks = [...this.unfinished].map(({ name }) => name);
       this.logger.warn({ event: 'start-hooks-slow', hooks });
     }, SLOW_HOOK_MS).unref();
-    // One that has asked for the initialisation waits for the end of this itself.
+    // A hook that has requested the initialization is waiting for this call, so waiting for it would deadlock.
     const caller = this.context.getStore();
     const others = () => this.deferredHooks().filter((hook) => hook !== caller);
     try {
@@ -255,14 +259,14 @@ export class LifecycleHookGate {
     this.stopTrackingIfIdle();
   }
 
-  /** Ends the wait of every start hook. What hooks throw from now on is no failure. */
+  /** Aborts the wait of every startup hook. Errors that hooks throw from now on are not reported as failures. */
   stop(reason: Error): void {
     this.stopping.abort(reason);
   }
 
   /**
-   * Everybody is admitted once the application has started, whoever asks. To go on noting that would cost each request
-   * (see `OnDemandAsyncStorage` of the data source).
+   * Once the application has started, every caller is admitted. Tracking asynchronous contexts would then only slow
+   * down each request.
    */
   private stopTrackingIfIdle(): void {
     if (this.running === 0 && (this.hasStarted || this.isDisposed)) this.context.disable();
@@ -293,12 +297,12 @@ export class LifecycleHookGate {
     const { signal: stopped } = this.stopping;
     const combined = signal === undefined ? stopped : AbortSignal.any([stopped, signal]);
     if (await untilAbort(turn, combined)) return;
-    // Nobody awaits this question any more: its error would end the process in the middle of the stop.
+    // The hook no longer awaits this query. An unhandled rejection would terminate the process during the shutdown.
     if (stopped.aborted && hook.hasEnded) await new Promise(() => undefined);
     combined.throwIfAborted();
   }
 
-  /** Settles with the hook. One that has not used the database fails as in plain Nest, others by their name. */
+  /** Settles with the hook. If the hook has used the database, its error is wrapped in one that names the hook. */
   private async recordOutcome(hook: LifecycleHookCall, result: Promise<void>): Promise<void> {
     try {
       await result.catch((error: unknown) => {

@@ -1,17 +1,17 @@
-/** The points of cluster life at which an application may act, and what it is told there. */
+/** The cluster hooks and their arguments. These comments generate `docs/reference/hooks.md`. */
 import type { DaemonConfig } from '../../protocol/schemas.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import type { ClusterState } from './cluster-state.js';
 
-/** What every hook receives besides its own arguments. */
+/** The first argument of every hook. */
 export interface HookContext {
-  /** Aborts when the operation that runs the hook is given up or waits for it no longer, or the daemon stops. */
+  /** Aborts when the operation that runs the hook is aborted, the hook times out, or the daemon stops. */
   readonly signal: AbortSignal;
-  /** This member and its cluster. */
+  /** The current state of this member and its cluster. */
   readonly state: ClusterState;
 }
 
-/** Free-form `--config key=value` pairs given to `init`. */
+/** The `--config key=value` pairs that were passed to `microctl init`. */
 export type InitConfig = Readonly<Record<string, string>>;
 
 /** A member's role before and after a heartbeat round. */
@@ -22,50 +22,56 @@ export interface RoleChange {
 
 /** The arguments of each hook, by name. */
 export interface HookArguments {
-  /** On a member that is about to be bootstrapped or joined, before certificates and database. */
+  /** On a member that is about to be bootstrapped or joined, before its certificates and database are set up. */
   preInit: [
     context: HookContext,
     init: { readonly bootstrap: boolean; readonly config: InitConfig },
   ];
-  /** On the first member, with the database open. A failure undoes the bootstrap. */
+  /** On the first member, once the database is open. A failure rolls back the bootstrap. */
   postBootstrap: [context: HookContext, config: InitConfig];
-  /** On a joiner with the database open, before its peers are told. A failure undoes the join. */
+  /**
+   * On a joining member, once the database is open and before the other members are notified. A failure rolls back the
+   * join.
+   */
   preJoin: [context: HookContext, config: InitConfig];
-  /** On a joiner, last. A failure undoes the join. */
+  /** On a joining member, as the last step. A failure rolls back the join. */
   postJoin: [context: HookContext, config: InitConfig];
-  /** On every existing member after another has joined. */
+  /** On every existing member after a new member has joined. */
   newMember: [context: HookContext, member: TrustedMember];
-  /** At each start of the process, initialised or not; the signal lives until shutdown. A failure ends the process. */
+  /**
+   * Each time the process starts, even if the member is not initialized. The signal aborts at shutdown. A failure
+   * terminates the process.
+   */
   start: [context: HookContext];
   /**
-   * After a bootstrap, a join or a restart, once the database is open and has this release's schema. The member is not
-   * ready until the hook returns. The signal aborts when the database is about to close. A failure ends the process.
+   * After a bootstrap, a join or a restart, once the database is open and migrated. The member is not ready until the
+   * hook returns. The signal aborts when the database is about to close. A failure terminates the process.
    */
   databaseOpen: [context: HookContext];
   /**
-   * Before a database closes for which `databaseOpen` has run: at shutdown, after requests have drained, and after this
-   * member was removed. The daemon waits for `timeouts.request` at most, and logs a failure.
+   * Before the database closes, if `databaseOpen` has run: at shutdown once requests have drained, and after this
+   * member was removed. The daemon waits up to `timeouts.request` for the hook, and logs a failure.
    */
   databaseClose: [context: HookContext];
   /**
-   * On the leader after each heartbeat round: the roles by member name. The next round waits for it, for two heartbeat
-   * intervals at most.
+   * On the leader after each heartbeat round, with the roles by member name. The next round waits for the hook for up
+   * to two heartbeat intervals.
    */
   heartbeat: [context: HookContext, roles: ReadonlyMap<string, RoleChange>];
-  /** On a member that is about to be removed. A failure stops the removal unless it is forced. */
+  /** On a member that is about to be removed. A failure aborts the removal, unless the removal is forced. */
   preRemove: [context: HookContext, options: { readonly force: boolean }];
   /**
-   * On all remaining members after a removal. The next change of membership waits for it, for `timeouts.request` at
-   * most.
+   * On all remaining members after a removal. The next membership change waits for the hook for up to
+   * `timeouts.request`.
    */
   postRemove: [context: HookContext, options: { readonly force: boolean }];
-  /** On all other members after one has changed its configuration. */
+  /** On all other members after a member has changed its configuration. */
   daemonConfigUpdate: [context: HookContext, config: DaemonConfig];
 }
 
 export type HookName = keyof HookArguments;
 
-/** Hooks as functions; every one is optional and may be asynchronous. */
+/** Hooks as functions. Each is optional and may be asynchronous. */
 export type LifecycleHooks = {
   readonly [Name in HookName]?: (...args: HookArguments[Name]) => void | Promise<void>;
 };

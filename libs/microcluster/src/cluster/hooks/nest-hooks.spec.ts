@@ -1,4 +1,4 @@
-/** Start hooks that use the database, in whole applications on the embedded engine. */
+/** Nest lifecycle hooks that use the database, in complete applications on the embedded engine. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -46,7 +46,7 @@ async function namesIn({ app }: TestApplication): Promise<string[]> {
   return items.map(({ name }) => name);
 }
 
-it('fills in the first data when the member is initialised, and not again when it starts again', async () => {
+it('seeds the database when the member is initialized, and not again after a restart', async () => {
   {
     await using first = await start(Defaults);
     expect(first.app.get(ClusterState).databaseStatus.open).toBe(false);
@@ -57,8 +57,8 @@ it('fills in the first data when the member is initialised, and not again when i
   expect(await namesIn(again)).toEqual(['pen', 'ink']);
 });
 
-describe('hooks that have to wait', () => {
-  it('do so beyond an initialisation that fails', async () => {
+describe('hooks that wait for the database', () => {
+  it('keep waiting when an initialization fails', async () => {
     const postBootstrap = vi.fn<() => void>().mockImplementationOnce(() => {
       throw new Error('not today');
     });
@@ -71,7 +71,7 @@ describe('hooks that have to wait', () => {
     expect(await namesIn(started)).toEqual(['pen', 'ink']);
   });
 
-  it('go on in the order of Nest, with those that need them; all others are called at once', async () => {
+  it("resume in Nest's order, followed by their dependents, while unrelated hooks run at once", async () => {
     const done: string[] = [];
     @Injectable()
     class Settings implements OnModuleInit, OnApplicationBootstrap {
@@ -115,7 +115,7 @@ describe('hooks that have to wait', () => {
     expect(done.slice(2).toSorted()).toEqual(['prices in cent', 'report on 1', 'settings again']);
   });
 
-  it('are waited for by what they have begun and do not await', async () => {
+  it('make the queries that they do not await wait too', async () => {
     const unhandled = vi.fn<(error: unknown) => void>();
     process.on('unhandledRejection', unhandled);
     @Injectable()
@@ -140,7 +140,7 @@ describe('hooks that have to wait', () => {
     expect(unhandled).not.toHaveBeenCalled();
   });
 
-  it('are told when the daemon stops', async () => {
+  it('are rejected when the daemon stops', async () => {
     const onError = vi.fn<(error: unknown) => void>();
     @Injectable()
     class Catching extends Defaults {
@@ -157,7 +157,7 @@ describe('hooks that have to wait', () => {
     ]);
   });
 
-  it('may begin a transaction whose attempts have a deadline together', async () => {
+  it('can start a retryable transaction, whose attempts share one deadline', async () => {
     @Injectable()
     class Retrying implements OnModuleInit {
       constructor(private readonly source: DqliteDataSource) {}
@@ -180,7 +180,7 @@ describe('a hook that fails', () => {
     }
   }
 
-  it('after the initialisation answers that and ends the process, and then every start', async () => {
+  it('fails the initialization, terminates the process, and fails every later start', async () => {
     const error = vi.fn<(message: unknown) => void>();
     const exits: unknown[] = [];
     {
@@ -210,7 +210,7 @@ describe('a hook that fails', () => {
     await expect(start(Broken)).rejects.toThrow('Failed to run onModuleInit of Broken');
   });
 
-  it('while it waits ends the process', async () => {
+  it('terminates the process even while it waits', async () => {
     @Injectable()
     class Import extends Defaults {
       override async onModuleInit(): Promise<void> {
@@ -229,7 +229,7 @@ describe('a hook that fails', () => {
     expect(String(await exit)).toContain('Failed to run onModuleInit of Import: no such file');
   });
 
-  it('without a question to the database fails as in plain Nest', async () => {
+  it('fails as in plain Nest if it has not queried the database', async () => {
     const failure = new Error('no');
     @Injectable()
     class Plain implements OnModuleInit {
@@ -241,7 +241,7 @@ describe('a hook that fails', () => {
   });
 });
 
-it('answers requests when the start hooks are over, but for those that are served before', async () => {
+it('serves only pre-init routes until the lifecycle hooks have finished', async () => {
   let finish: () => void = () => undefined;
   const finished = new Promise<void>((resolve) => {
     finish = resolve;
@@ -294,14 +294,14 @@ it('answers requests when the start hooks are over, but for those that are serve
   expect((await started.app.inject('/1.0/items')).json()).toMatchObject({ metadata: 2 });
 });
 
-it('has a removed member start anew before it is initialised again', async () => {
+it('requires a restart before a removed member is initialized again', async () => {
   await using started = await start(Defaults);
   await started.bootstrap();
   await started.app.get(MemberReset).run();
   await expect(started.bootstrap()).rejects.toThrow('restart the daemon first');
 });
 
-it('finds the hooks of middleware, too', async () => {
+it('also wraps the hooks of middleware', async () => {
   @Injectable()
   class Count extends Defaults implements NestMiddleware {
     use(_request: unknown, _response: unknown, next: () => void): void {
@@ -319,7 +319,7 @@ it('finds the hooks of middleware, too', async () => {
   expect(await namesIn(started)).toEqual(['pen', 'ink']);
 });
 
-it('lets a start hook initialise the member, whose own hooks use the database', async () => {
+it('lets a lifecycle hook initialize the member, and lets cluster hooks use the database meanwhile', async () => {
   @Injectable()
   class Bootstrapper implements OnApplicationBootstrap {
     constructor(
@@ -341,7 +341,7 @@ it('lets a start hook initialise the member, whose own hooks use the database', 
   expect(await namesIn(started)).toEqual(['first', 'third']);
 });
 
-it('leaves the hooks of a provider as they were', async () => {
+it("restores a provider's original hook methods", async () => {
   const watched = new (class {
     onModuleInit(): void {}
     onApplicationBootstrap(): void {}

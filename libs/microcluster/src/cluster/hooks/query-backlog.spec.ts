@@ -44,7 +44,7 @@ it('skips a query that may not run yet', async () => {
   expect([ran, backlog.size]).toEqual([['later'], 1]);
 });
 
-it('forgets a query whose signal aborts', async () => {
+it('removes a query whose signal aborts', async () => {
   const timeout = new AbortController();
   const aborted = query('aborted', timeout.signal);
   timeout.abort('too long');
@@ -53,7 +53,7 @@ it('forgets a query whose signal aborts', async () => {
   expect([ran, backlog.size]).toEqual([[], 0]);
 });
 
-it('drops the excess ticks of a timer with one warning, and still takes the job of a consumer', async () => {
+it("drops a timer's excess ticks with one warning, and still accepts a consumer's job", async () => {
   for (let tick = 0; tick < MAX_TICKS_PER_CALL_SITE + 50; tick += 1) {
     await turn();
     void query('tick');

@@ -8,7 +8,7 @@ import type { LoggerService } from '@nestjs/common';
  */
 export const MAX_TICKS_PER_CALL_SITE = 1_000;
 
-/** Enough stack frames to reach the application's code through those of TypeORM. */
+/** Enough stack frames to get past TypeORM's frames to the application's code. */
 const CALL_SITE_FRAMES = 50;
 
 interface WaitingQuery {
@@ -125,7 +125,7 @@ export class QueryBacklog {
   }
 }
 
-/** The names of the outermost functions, which are those of the application. */
+/** The names of the outermost functions, which belong to the application. */
 function callersIn(stack: string): string[] {
   return [...stack.matchAll(/^ +at (?:async )?(\S+)/gm)].slice(-4).map(([, name = '']) => name);
 }

@@ -1,4 +1,4 @@
-/** A small application that fills in its first data when Nest starts it. */
+/** A small application that seeds its database at startup. */
 import { Injectable, type ModuleMetadata, type OnModuleInit } from '@nestjs/common';
 import { InjectRepository, TypeOrmModule } from '@nestjs/typeorm';
 import { Column, Entity, PrimaryGeneratedColumn, Repository } from 'typeorm';
@@ -20,7 +20,7 @@ const createItems: SchemaUpdate = async ({ execute }) => {
   );
 };
 
-/** What an application does that begins with some rows. */
+/** Seeds the table if it is empty. */
 @Injectable()
 export class Defaults implements OnModuleInit {
   constructor(@InjectRepository(Item) private readonly items: Repository<Item>) {}
@@ -32,7 +32,7 @@ export class Defaults implements OnModuleInit {
 
 export const SHOP: Partial<DaemonArgs> = { entities: [Item], extensionsSchema: [createItems] };
 
-/** An application of these providers, which may use the repository of items. */
+/** An application with these providers, which may inject the repository of items. */
 export function shopOf(...providers: NonNullable<ModuleMetadata['providers']>): ModuleMetadata {
   return { imports: [TypeOrmModule.forFeature([Item])], providers };
 }

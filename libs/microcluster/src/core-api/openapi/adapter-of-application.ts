@@ -1,4 +1,4 @@
-/** The adapter of an application that shall be described. */
+/** Gets the adapter of an application for which an OpenAPI document is generated. */
 import type { INestApplication } from '@nestjs/common';
 import {
   CORE_LISTENER,
@@ -8,7 +8,7 @@ import {
 import { MicroclusterAdapter } from '../../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 
-/** @throws TypeError when it has another adapter, or one of `listeners` is none of its own */
+/** @throws TypeError if the application has a different adapter, or does not have one of `listeners` */
 export function adapterOfApplication(
   app: INestApplication,
   listeners: readonly string[],
@@ -16,7 +16,8 @@ export function adapterOfApplication(
   const adapter: unknown = app.getHttpAdapter();
   if (!(adapter instanceof MicroclusterAdapter)) {
     throw new TypeError(
-      'Only applications with a MicroclusterAdapter have listeners to describe; make yours with NestFactory.create(AppModule, new MicroclusterAdapter())',
+      'OpenAPI documents require a MicroclusterAdapter. Create the application with ' +
+        'NestFactory.create(AppModule, new MicroclusterAdapter())',
     );
   }
   const { additional } = app.get(DeclaredServers, { strict: false });

@@ -1,4 +1,4 @@
-/** The Core API's endpoints on one listener, from their declarations. */
+/** Generates the OpenAPI operations of the Core API from its route declarations. */
 import type { CoreRouteDefinition } from '../../http/core-routes/core-route.js';
 import {
   EMPTY_METADATA,
@@ -12,10 +12,10 @@ import type { OpenApiOperation, OpenApiPaths, OpenApiResponse } from './openapi-
 import { wireSchema, type SchemaNames } from './wire-schema.js';
 
 const TAG = 'Core API';
-/** What an operation id is made of: the words of the path, without `/core`. */
+/** An operation ID consists of the method and the words of the path. */
 const WORD = /[A-Za-z0-9]+/g;
 
-/** The operations of those `routes` that `listener` serves. */
+/** The operations for the `routes` that `listener` serves. */
 export function coreOperations(
   routes: readonly CoreRouteDefinition[],
   listener: string,

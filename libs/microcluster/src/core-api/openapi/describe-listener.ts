@@ -1,4 +1,4 @@
-/** Makes the document of one listener. */
+/** Generates the OpenAPI document of one listener. */
 import type { INestApplication } from '@nestjs/common';
 import type { SwaggerDocumentOptions } from '@nestjs/swagger';
 import { UNIX_LISTENER } from '../../http/access/listener-names.js';
@@ -9,26 +9,26 @@ import type { OpenApiDocument, OpenApiInfo } from './openapi-document.js';
 import { schemaNames } from './schema-names.js';
 import { userOperations } from './user-operations.js';
 
-/** What a document says besides the endpoints. */
+/** Options for an OpenAPI document. */
 export interface OpenApiDocumentOptions {
-  /** Title, version and description of the application. Default: the name of the listener, and version `0`. */
+  /** The application's title, version and description. Default: the listener's name, and version `0`. */
   readonly info?: OpenApiInfo;
-  /** Where the listener can be reached, such as `https://10.0.0.1:8443`. Default: where the document came from. */
+  /** The URLs of the listener, such as `https://10.0.0.1:8443`. Default: the origin of the document. */
   readonly servers?: OpenApiDocument['servers'];
-  /** Describe the Core API, too, where the listener serves it. Default `true`. */
+  /** Whether to include the Core API, if the listener serves it. Default `true`. */
   readonly coreApi?: boolean;
-  /** How `@nestjs/swagger` reads the controllers. */
+  /** Options that `@nestjs/swagger` uses to scan the controllers. */
   readonly swagger?: SwaggerDocumentOptions;
 }
 
 /**
- * Describes what one listener serves: the Core API as far as it is there, and the application's controllers,
- * in the envelope that their answers travel in.
+ * Describes what one listener serves: its Core API endpoints, and the application's controllers with their response
+ * envelopes.
  *
- * @param app initialised: its routes are known
+ * @param app an initialized application, so that its routes are known
  * @param listener `core`, `unix`, `pre-init`, or the name of an additional server
- * @returns an OpenAPI 3.1 document, a plain object
- * @throws TypeError when the application has no such listener or another adapter
+ * @returns an OpenAPI 3.1 document as a plain object
+ * @throws TypeError if the application has no such listener, or has a different adapter
  */
 export function openApiDocument(
   app: INestApplication,
@@ -58,5 +58,5 @@ export function openApiDocument(
 
 const TRUSTED_CERTIFICATE_SCHEME = {
   type: 'mutualTLS',
-  description: 'A client certificate that this member trusts: that of a member of the cluster.',
+  description: 'The client certificate of a cluster member that this member trusts.',
 };

@@ -1,4 +1,4 @@
-/** The envelopes of `envelope/` as schemas, and who gets which of them. */
+/** Schemas of the response envelopes, and the errors and security that follow from an access rule. */
 import { STATUS_CODES } from 'node:http';
 import { ERROR_REASONS } from '../../errors/reasons.js';
 import type { AccessRule } from '../../http/access/access-rule.js';
@@ -7,10 +7,10 @@ import { ERROR_CODE_HEADER, ERROR_REASON_HEADER } from '../../protocol/raw-respo
 import type { OpenApiOperation, OpenApiReference, OpenApiResponse } from './openapi-document.js';
 import type { JsonSchema } from './wire-schema.js';
 
-/** Name of the security scheme: a certificate that the member trusts. */
+/** The name of the security scheme for a trusted client certificate. */
 export const TRUSTED_CERTIFICATE = 'trustedCertificate';
 
-/** What 'returns nothing' travels as. */
+/** The metadata of a handler that returns nothing. */
 export const EMPTY_METADATA: JsonSchema = { type: 'object', additionalProperties: false };
 
 /** The success envelope around `metadata` (protocol.md, "Envelope"). */
@@ -30,7 +30,7 @@ export function successSchema(status: number, metadata: object): JsonSchema {
   };
 }
 
-/** The error envelope, with the code of the catalogue in a header. */
+/** The error envelope. The error code from the catalog is sent in a header. */
 export const ERROR_SCHEMA: JsonSchema = {
   type: 'object',
   properties: {
@@ -42,7 +42,7 @@ export const ERROR_SCHEMA: JsonSchema = {
     error: { type: 'string', description: 'What went wrong, and what to do about it.' },
     metadata: {
       description:
-        "Details for programs: null, or the fields of the application's exception, among them `errorCode`.",
+        "Machine-readable details: null, or the fields of the application's exception, including `errorCode`.",
       type: ['object', 'null'],
       properties: { errorCode: { type: 'string' } },
       additionalProperties: true,
@@ -51,16 +51,17 @@ export const ERROR_SCHEMA: JsonSchema = {
   required: ['type', 'status', 'status_code', 'operation', 'error_code', 'error', 'metadata'],
 };
 
-/** The response that every error is. */
+/** The response for any error. */
 export const ERROR_RESPONSE: OpenApiResponse = {
-  description: 'What failed, in the error envelope.',
+  description: 'An error, in the error envelope.',
   headers: {
     [ERROR_CODE_HEADER]: {
-      description: 'Stable, machine-readable name of the error, where it has one.',
+      description: 'The stable, machine-readable error code, if the error has one.',
       schema: { type: 'string' },
     },
     [ERROR_REASON_HEADER]: {
-      description: 'What a caller can act on, where the name of the error does not say it.',
+      description:
+        'A more specific reason that the caller can act on, if the error code is generic.',
       schema: { type: 'string', enum: Object.keys(ERROR_REASONS) },
     },
   },
@@ -69,9 +70,9 @@ export const ERROR_RESPONSE: OpenApiResponse = {
 
 export const ERROR: OpenApiReference = { $ref: '#/components/responses/Error' };
 
-/** What every error is where there is no envelope. */
+/** The error response of a route without an envelope. */
 export const NEST_ERROR: OpenApiResponse = {
-  description: 'What failed.',
+  description: 'An error.',
   content: {
     'application/json': {
       schema: {
@@ -86,7 +87,7 @@ export const NEST_ERROR: OpenApiResponse = {
   },
 };
 
-/** The error statuses that the access rule alone leads to, by status; each is answered with `error`. */
+/** The error responses that follow from the access rule alone, by status. Each is described by `error`. */
 export function accessErrors(
   rule: AccessRule,
   listener: string,
@@ -100,7 +101,7 @@ export function accessErrors(
   };
 }
 
-/** Everybody who can open the control socket is trusted. */
+/** The control socket needs no security scheme, because every client that can open it is trusted. */
 export function securityOf(
   rule: AccessRule,
   listener: string,
@@ -108,9 +109,9 @@ export function securityOf(
   return isForTrusted(rule, listener) ? { security: [{ [TRUSTED_CERTIFICATE]: [] }] } : undefined;
 }
 
-/** `?target=`, where it is passed on (protocol.md, "Forwarding"). */
+/** The `?target=` parameter, if the route forwards requests (protocol.md, "Forwarding"). */
 export function targetParameter({ proxyTarget }: AccessRule): object[] {
-  const description = 'Name of the member that shall answer instead of this one.';
+  const description = 'The name of the member to forward the request to.';
   return proxyTarget
     ? [{ name: 'target', in: 'query', required: false, description, schema: { type: 'string' } }]
     : [];

@@ -1,7 +1,7 @@
-/** The shape of the documents: the part of OpenAPI 3.1 that is written here. */
+/** Types for the subset of OpenAPI 3.1 that the generated documents use. */
 import type { JsonSchema } from './wire-schema.js';
 
-/** A response by its status. */
+/** The response for one status. */
 export interface OpenApiResponse {
   readonly description: string;
   readonly headers?: Readonly<Record<string, object>>;
@@ -16,7 +16,7 @@ export interface OpenApiOperation {
   readonly parameters?: readonly object[];
   readonly requestBody?: object;
   readonly responses: Readonly<Record<string, OpenApiResponse | OpenApiReference>>;
-  /** Who may call it; missing means everybody who reaches the listener. */
+  /** The required credentials. If it is missing, any client that reaches the listener may call the operation. */
   readonly security?: readonly Readonly<Record<string, readonly string[]>>[];
 }
 
@@ -24,13 +24,13 @@ export interface OpenApiReference {
   readonly $ref: string;
 }
 
-/** The operations of each path, by method in lower case. */
+/** The operations of each path, by lowercase method. */
 export type OpenApiPaths = Readonly<Record<string, Readonly<Record<string, OpenApiOperation>>>>;
 
-/** What is said of the application as a whole. */
+/** Information about the application. */
 export interface OpenApiInfo {
   readonly title: string;
-  /** Of the application, not of OpenAPI. */
+  /** The version of the application, not of OpenAPI. */
   readonly version: string;
   readonly description?: string;
 }

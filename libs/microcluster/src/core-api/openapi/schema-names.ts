@@ -1,4 +1,4 @@
-/** The names of the Core API's objects in a document: those of their schemas. */
+/** Names the Core API's objects in a document after their Zod schemas. */
 import type { z } from 'zod';
 import { memberReportSchema } from '../../operations/doctor/report.js';
 import * as schemas from '../../protocol/schemas.js';
@@ -10,8 +10,8 @@ const NAMES: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /**
- * Names for one document. A schema that travels both ways has two: what may be left out of a request is
- * always there in a reply.
+ * Creates the names for one document. A schema that is used in both directions gets two names, because a field that a
+ * request may omit is always present in a response.
  */
 export function schemaNames(): SchemaNames & { readonly components: Map<string, JsonSchema> } {
   const nameOf = (schema: z.core.$ZodType, direction: WireDirection): string | undefined => {
@@ -22,7 +22,7 @@ export function schemaNames(): SchemaNames & { readonly components: Map<string, 
   return { nameOf, components: new Map() };
 }
 
-/** `clusterMemberSchema` is `ClusterMember`. */
+/** Turns `clusterMemberSchema` into `ClusterMember`. */
 function objectName(constant: string): string {
   const name = constant.replace(/Schema$/, '');
   return name.charAt(0).toUpperCase() + name.slice(1);

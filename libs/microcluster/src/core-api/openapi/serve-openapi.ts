@@ -1,4 +1,4 @@
-/** Serves the documents where the user says so, and nowhere else. */
+/** Serves OpenAPI documents on the listeners that the application selects. */
 import type { INestApplication } from '@nestjs/common';
 import { checkApplicationContainer } from '../../compat/nest/container.js';
 import { adapterOfApplication } from './adapter-of-application.js';
@@ -6,19 +6,20 @@ import { openApiDocument, type OpenApiDocumentOptions } from './describe-listene
 
 /** Where the documents are served, and to whom. */
 export interface ServeOpenApiOptions extends OpenApiDocumentOptions {
-  /** The listeners that serve their own document: `unix`, `core`, `pre-init`, names of additional servers. */
+  /** The listeners that serve their own document: `unix`, `core`, `pre-init`, or names of additional servers. */
   readonly listeners: readonly string[];
   /** Default `/openapi.json`. */
   readonly path?: string;
-  /** Show it to callers without a trusted certificate, too. Default `false`. */
+  /** Whether to also serve the document to clients without a trusted certificate. Default `false`. */
   readonly allowUntrusted?: boolean;
 }
 
 /**
- * Serves the document of each named listener on that listener. It is made when it is first asked for.
+ * Serves the document of each selected listener on that listener. A document is generated on its first request.
  *
- * @param app not initialised yet
- * @throws TypeError for unknown listeners; MicroclusterError `RESERVED_PATH` for a path under `/core`
+ * @param app an application that is not initialized yet
+ * @throws TypeError for an unknown listener
+ * @throws MicroclusterError `RESERVED_PATH` for a path under `/core`
  * @example
  * await runDaemon(AppModule, {
  *   configure: (app) => serveOpenApi(app, { listeners: ['unix', 'core'] }),
@@ -38,7 +39,7 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
     rule: {
       listeners: [...listeners],
       allowUntrusted,
-      // It says nothing of the cluster's data, and a client may be made before there is any.
+      // The document contains no cluster data, and a client may be generated before the cluster exists.
       allowedBeforeInit: true,
       allowedDuringShutdown: false,
       proxyTarget: false,

@@ -1,4 +1,4 @@
-/** The application's own endpoints on one listener: what `@nestjs/swagger` says of them, made true to the envelope. */
+/** Describes the application's endpoints on one listener with `@nestjs/swagger`, and adds the response envelope. */
 import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, SwaggerModule, type SwaggerDocumentOptions } from '@nestjs/swagger';
 import { withControllers } from '../../compat/nest/container.js';
@@ -60,7 +60,7 @@ export function userOperations(
   };
 }
 
-/** `/items/:id` is `/items/{id}`; a wildcard has any name. */
+/** `/items/:id` matches `/items/{id}`. The names of parameters and wildcards are ignored. */
 function matchesRoute(route: RegisteredRoute, method: string, path: string): boolean {
   const shape = (text: string) => text.replaceAll(/\{[^}]+\}|:[^/]+|\*[^/]*/g, '*');
   return route.method.toLowerCase() === method && shape(route.path) === shape(path);
@@ -78,7 +78,7 @@ function enveloped(
   const { rule } = route;
   const responses = Object.entries(operation.responses).map(
     ([status, response]): [string, OpenApiResponse | OpenApiReference] => {
-      // The framework answers a POST 200 unless the handler asks for something else.
+      // The framework responds to a POST with 200, unless the handler sets a status.
       const sent = status === '201' && route.impliesCreated ? '200' : status;
       return [sent, envelopedResponse(Number(sent), response, route)];
     },
@@ -113,7 +113,7 @@ function envelopedResponse(
   }
   const described = { ...response, description: response.description || reasonPhrase(status) };
   if (status === 204 || status === 304) return described;
-  // Swagger says nothing of the content of what it knows no type of: it is some JSON, in the envelope.
+  // Swagger omits the content if it does not know the type. The response is then any JSON value in the envelope.
   const content = Object.entries(response.content ?? { 'application/json': {} });
   return {
     ...described,

@@ -1,4 +1,4 @@
-/** JSON Schemas of the wire format's objects, in both directions. */
+/** JSON Schemas of protocol objects, for requests and responses. */
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { goObject } from '../../protocol/go-object.js';
@@ -16,7 +16,7 @@ const record = goObject({
 });
 
 describe('the schema of an object', () => {
-  it('requires of a request what has no zero value', () => {
+  it('requires only the fields without a zero value in a request', () => {
     expect(wireSchema(record, 'request', unnamed)).toMatchObject({
       type: 'object',
       properties: { name: { type: 'string' }, at: { type: 'string' } },
@@ -24,11 +24,11 @@ describe('the schema of an object', () => {
     });
   });
 
-  it('promises every key of a reply that is always written', () => {
+  it('requires every field that is always written in a response', () => {
     expect(wireSchema(record, 'reply', unnamed)['required']).toEqual(['name', 'after', 'at']);
   });
 
-  it('has integers for durations, of any length', () => {
+  it('describes durations as integers of any size', () => {
     const { properties } = z
       .object({
         properties: z.object({
@@ -39,14 +39,14 @@ describe('the schema of an object', () => {
     expect(properties.after.anyOf.map(({ type }) => type)).toEqual(['integer', 'integer']);
   });
 
-  it('goes down into lists and maps', () => {
+  it('descends into arrays and maps', () => {
     const nested = z.record(z.string(), z.array(record).nullable());
     const text = JSON.stringify(wireSchema(nested, 'reply', unnamed));
     expect(text).toContain('"required":["name","after","at"]');
     expect(text).not.toContain('$schema');
   });
 
-  it('lets a nil map be null', () => {
+  it('allows null for a nil map', () => {
     const text = JSON.stringify(wireSchema(heartbeatInfoSchema, 'request', unnamed));
     expect(text).toMatch(/"dqlite_roles":\{"anyOf":\[\{"type":"object".*?\},\{"type":"null"\}\]\}/);
   });

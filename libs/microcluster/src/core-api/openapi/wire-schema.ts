@@ -1,20 +1,20 @@
-/** JSON Schemas of what travels, made from the Zod schemas that parse it (protocol.md, "Data types"). */
+/** Generates JSON Schemas from the Zod schemas that parse the protocol (protocol.md, "Data types"). */
 import { z } from 'zod';
 
-/** A schema as OpenAPI 3.1 has it: JSON Schema, draft 2020-12. */
+/** An OpenAPI 3.1 schema, which is JSON Schema draft 2020-12. */
 export type JsonSchema = Readonly<Record<string, unknown>>;
 
-/** Whose schema it is: a sender may leave out what has a default, a reply has every key. */
+/** A request may omit fields that have a default. A reply has every field. */
 export type WireDirection = 'request' | 'reply';
 
-/** Where the schemas of one document are collected by name, for references. */
+/** Collects the named schemas of one document, so that operations can refer to them. */
 export interface SchemaNames {
-  /** `undefined` for a schema that is written out where it is used. */
+  /** Returns `undefined` for a schema that is inlined. */
   readonly nameOf: (schema: z.core.$ZodType, direction: WireDirection) => string | undefined;
   readonly components: Map<string, JsonSchema>;
 }
 
-/** The JSON side of `schema`. Named schemas become references, and are added to the components. */
+/** Converts the JSON side of `schema`. A named schema is added to the components and becomes a reference. */
 export function wireSchema(
   schema: z.core.$ZodType,
   direction: WireDirection,
@@ -37,7 +37,7 @@ function convert(
   const unwrapped = unwrapCodec(schema, direction);
   const { $schema: _dialect, ...converted } = z.toJSONSchema(unwrapped ?? schema, {
     io: 'input',
-    // A bigint is an integer in our JSON, which Zod does not know.
+    // Zod cannot represent a bigint, which is an integer in our JSON.
     unrepresentable: 'any',
     override: ({ zodSchema, jsonSchema }) => {
       if (zodSchema instanceof z.ZodBigInt) jsonSchema.type = 'integer';
@@ -51,8 +51,8 @@ function convert(
 }
 
 /**
- * What stands behind a codec that only tidies JSON up before the real schema reads it, as in `goObject`:
- * Zod would describe the codec, which takes anything.
+ * Returns the schema behind a codec that only normalizes its input, as in `goObject`. Zod would describe the codec
+ * instead, which accepts any value.
  */
 function unwrapCodec(
   schema: z.core.$ZodType,

@@ -31,8 +31,8 @@ const failure = {
   error: Object.assign(new Error('no route\nat all'), { code: 'EHOSTUNREACH' }),
 };
 
-describe('lines for people', () => {
-  it('are one for an event and its fields', () => {
+describe('the text format', () => {
+  it('writes an event and its fields on one line', () => {
     const text = written({}, (logger) => {
       logger.warn(failure);
     });
@@ -42,14 +42,14 @@ describe('lines for people', () => {
     );
   });
 
-  it('show how Nest assembles the application only in debug', () => {
+  it("shows Nest's startup details only at the debug level", () => {
     const use = (logger: DaemonLogger) => logger.log('Mapped {/x, GET} route', 'RouterExplorer');
     expect(written({}, use)).toBe('');
     expect(written({ level: 'debug' }, use)).toContain('Mapped {/x, GET} route');
   });
 });
 
-describe('lines for programs', () => {
+describe('the JSON format', () => {
   const record = (level: DaemonLoggerOptions['level'], use: (logger: DaemonLogger) => void) => {
     const text = written({ format: 'json', ...(level && { level }) }, use);
     expect(text).toMatch(/^\{.*\}\n$/);
@@ -57,7 +57,7 @@ describe('lines for programs', () => {
     return parsed;
   };
 
-  it('have the fields of an event', () => {
+  it('has the fields of an event', () => {
     expect(record('info', (logger) => logger.warn(failure))).toEqual({
       time: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
       level: 'warn',
@@ -69,7 +69,7 @@ describe('lines for programs', () => {
     });
   });
 
-  it('have the message and the context of everything else', () => {
+  it('has the message and context of other log entries', () => {
     expect(record('info', (logger) => logger.log('Saved 3 items', 'Items'))).toMatchObject({
       level: 'info',
       context: 'Items',
@@ -77,7 +77,7 @@ describe('lines for programs', () => {
     });
   });
 
-  it('keep the stack of an error for debug, and what was logged with it', () => {
+  it("includes an error's stack at the debug level, and an explicitly logged stack always", () => {
     const stack = 'Error: lost\n    at here';
     const line = record('info', (logger) => logger.error('lost', stack, 'Items'));
     expect(line).toMatchObject({ level: 'error', message: 'lost', context: 'Items', stack });
@@ -86,12 +86,12 @@ describe('lines for programs', () => {
     expect(debugged).toMatchObject({ error: { stack: expect.stringContaining('at ') } });
   });
 
-  it('never let a field replace the level or the time', () => {
+  it('never lets a field replace the level or the time', () => {
     const line = record('info', (logger) => logger.log({ event: 'x', level: 'none', time: 0 }));
     expect(line).toMatchObject({ level: 'info', time: expect.any(String) });
   });
 
-  it("serve Nest's own Logger too", () => {
+  it("also works through Nest's Logger", () => {
     const line = record('info', (logger) => {
       Logger.overrideLogger(logger);
       new Logger('Daemon').log({ event: 'life-cycle', to: 'ready' });

@@ -1,15 +1,18 @@
-/** The log of a daemon: one line for each event, for people or for programs; how Nest assembles the application only when asked for. */
+/** The daemon's logger. It writes one line of text or JSON per event, and hides Nest's startup details by default. */
 import { ConsoleLogger, type LogLevel } from '@nestjs/common';
 import { STARTUP_LOG_CONTEXTS } from '../../compat/nest/log-contexts.js';
 import { fieldsOf, jsonOf, textOf } from '../../logging/log-fields.js';
 
-/** How much is logged: what an operator acts on, what the daemon does, or everything with stacks. */
+/**
+ * `info` logs what an operator acts on, `verbose` adds what the daemon does, and `debug` logs everything with stack
+ * traces.
+ */
 export type DaemonLogLevel = 'info' | 'verbose' | 'debug';
 
 export interface DaemonLoggerOptions {
   /** Default `info`. */
   readonly level?: DaemonLogLevel;
-  /** Lines for people (`text`, the default), or one JSON object in each line (`json`). */
+  /** `text` (the default) writes human-readable lines. `json` writes one JSON object per line. */
   readonly format?: 'text' | 'json';
 }
 
@@ -20,9 +23,8 @@ const LEVELS: Record<DaemonLogLevel, LogLevel[]> = {
 };
 
 /**
- * Nest's console logger for a daemon: `logger.warn({ event: 'disk-low', free: 17 })` becomes the line
- * `disk-low free=17`, or an object with these fields. Errors go to standard error, everything else to
- * standard output.
+ * Extends Nest's console logger with events: `logger.warn({ event: 'disk-low', free: 17 })` writes the line `disk-low
+ * free=17`, or a JSON object with these fields. Errors go to standard error, and everything else to standard output.
  */
 export class DaemonLogger extends ConsoleLogger {
   private readonly showStacks: boolean;

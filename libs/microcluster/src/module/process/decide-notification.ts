@@ -1,21 +1,21 @@
-/** What the service manager is told of each state of the daemon's life. */
+/** Maps each lifecycle state of the daemon to a notification for the service manager. */
 import { databaseStatus, type LifeCycleState } from '../../cluster/member/life-cycle.js';
 import type { Notification } from './service-manager.js';
 
-/** What a message depends on. */
+/** The inputs of {@link decideNotification}. */
 export interface NotificationFacts {
   readonly state: LifeCycleState;
-  /** Name and address of this member. */
+  /** This member's name and address. */
   readonly name: string;
   readonly address: string;
-  /** How long a start may wait for the other members, and a stop for them and for clients, milliseconds. */
+  /** How long the startup and the shutdown may take, in milliseconds. */
   readonly startTimeoutMs: number;
   readonly stopTimeoutMs: number;
 }
 
 /**
- * A member that waits until others are upgraded counts as ready: a manager, or whoever upgrades one machine
- * after the other, would otherwise wait for the very machines whose turn comes later.
+ * A member that waits for other members to be upgraded counts as ready. Otherwise, a rolling upgrade would wait for
+ * this member before it upgrades the members that this member is waiting for.
  */
 export function decideNotification(facts: NotificationFacts): Notification {
   const { state, name, address } = facts;
@@ -24,7 +24,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
       return { status: 'Not a member of a cluster yet; bootstrap it or join one' };
     case 'starting':
       return {
-        status: 'Starting: looking for the other members',
+        status: 'Starting: connecting to the other members',
         extendMs: facts.startTimeoutMs,
       };
     case 'waiting':

@@ -1,4 +1,4 @@
-/** The few lines that a `main.ts` needs: starts the application, follows signals, and owns the exit status. */
+/** Runs an application as a daemon: starts it, handles signals, and sets the exit status. */
 import type { LoggerService, NestApplicationOptions, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -25,52 +25,62 @@ import { superviseDaemon } from './supervision.js';
 /** Signals that stop a daemon (protocol.md, "Shutdown"). */
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGPWR'] as const;
 
-/** Exit statuses of a daemon. A process that is killed has none; shells show 128 and the signal's number. */
+/** The exit statuses of a daemon. If the process is killed, shells report 128 plus the signal number instead. */
 export const EXIT_STATUS = {
-  /** It was stopped, by a signal or `POST /core/control/shutdown`, and the stop was clean. */
+  /** A signal or `POST /core/control/shutdown` stopped the daemon, and it shut down gracefully. */
   stopped: 0,
-  /** The start or the stop failed, or a member could not be reset; the last line of standard error says why. */
+  /** The startup, the shutdown or a member's reset failed. The last line on standard error gives the reason. */
   failed: 1,
 } as const;
 
-/** Options of `NestFactory.create`, but for those that are the daemon's: its listeners, its log, and how a start fails. */
+/**
+ * The options of `NestFactory.create`, except those that the daemon controls: listeners, logging and startup errors.
+ */
 export type CreationOptions = Omit<
   NestApplicationOptions,
   'abortOnError' | 'forceCloseConnections' | 'httpsOptions' | 'logger'
 >;
 
-/** How to run. */
+/** The options of {@link runDaemon}. */
 export interface RunDaemonOptions {
-  /** Where Nest and the daemon log; `false` is silent. Default: a `DaemonLogger` with {@link logs}. */
+  /**
+   * The logger for Nest and the daemon, or `false` for no logs. Default: a `DaemonLogger` configured by {@link logs}.
+   */
   readonly logger?: LoggerService | false;
-  /** How much the default logger writes, and how. */
+  /** The level and format of the default logger. */
   readonly logs?: DaemonLoggerOptions;
-  /** Signals that stop the daemon. Default SIGTERM, SIGINT, SIGQUIT and SIGPWR; SIGHUP is ignored. */
+  /** The signals that stop the daemon. Default: SIGTERM, SIGINT, SIGQUIT and SIGPWR. SIGHUP is ignored. */
   readonly signals?: readonly NodeJS.Signals[];
-  /** What Fastify is told of requests to the application, such as `trustProxy` and `bodyLimit`. Default: its own settings. */
+  /**
+   * Fastify options for the application's requests, such as `trustProxy` and `bodyLimit`. Default: Fastify's defaults.
+   */
   readonly http?: MicroclusterAdapterOptions;
   /**
    * An adapter that the application has created and configured, for example with plugins. Use it instead of {@link http}.
    * Default: a new one.
    */
   readonly adapter?: MicroclusterAdapter;
-  /** What Nest is told when it creates the application, such as `rawBody`, `cors` and `cookies`. Default: its own settings. */
+  /** Options for `NestFactory.create`, such as `rawBody`, `cors` and `cookies`. Default: Nest's defaults. */
   readonly nest?: CreationOptions;
-  /** Called with the application before it is initialised: for its versioning, pipes, or documents. */
+  /** Called before the application is initialized. Use it to set up versioning, pipes or OpenAPI documents. */
   readonly configure?: (app: NestFastifyApplication) => void | Promise<void>;
   /**
-   * Run no daemon, but try the application's schema updates on a copy of the data, print whether they can be applied, and
-   * end with one of {@link EXIT_STATUS}. `true` takes the data of the member in the state directory, whose daemon may run;
-   * a path takes that backup. Default: the environment variable `MICROCLUSTER_TRY_UPDATES`, where `1` is `true`, and `0`
-   * or nothing `false`.
+   * Runs a dry run of the pending migrations on a copy of the data instead of running the daemon. Prints the result and
+   * exits with one of {@link EXIT_STATUS}.
+   *
+   * With `true`, it copies the data of the member in the state directory, whose daemon may be running. With a path, it
+   * uses that backup. Default: the environment variable `MICROCLUSTER_TRY_UPDATES`, in which `1` means `true`, and `0`
+   * or an empty value means `false`.
    */
   readonly tryUpdates?: boolean | string;
 }
 
 /**
- * Runs the application until a signal or `POST /core/control/shutdown` stops it, then ends the process with
- * one of {@link EXIT_STATUS}. A service manager that has set `NOTIFY_SOCKET` is told when the daemon is
- * ready, what it does and when it stops, and gets signs of life where it wants them.
+ * Runs the application until a signal or `POST /core/control/shutdown` stops it, then exits with one of
+ * {@link EXIT_STATUS}.
+ *
+ * If `NOTIFY_SOCKET` is set, it notifies the service manager of readiness, status and shutdown, and sends watchdog
+ * keep-alives if the service manager expects them.
  */
 export async function runDaemon(module: Type, options: RunDaemonOptions = {}): Promise<void> {
   markDaemonProcess();
@@ -123,7 +133,7 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
     });
     manager?.notify({ ready: true });
   } catch (error) {
-    // A stop interrupts the start, which is no failure.
+    // A shutdown that interrupts the startup is not a failure.
     if (stopping !== undefined) return;
     const failure = withFileHint(error);
     report(failure);
@@ -131,7 +141,7 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
   }
 }
 
-/** Why the process ends. */
+/** Why the process exits. */
 interface StopReason {
   /** Nest passes it to the shutdown hooks. */
   readonly signal?: NodeJS.Signals;
@@ -171,7 +181,11 @@ function fromEnvironment(text = ''): boolean | string {
   return parseEnvFlag(text) ?? text;
 }
 
-/** Says whether the schema updates can be applied. @returns the exit status */
+/**
+ * Prints whether the pending migrations can be applied.
+ *
+ * @returns the exit status
+ */
 async function printDryRun(
   module: Type,
   backup: string | undefined,
@@ -193,7 +207,7 @@ async function printDryRun(
 
 const SILENT = { warn: () => undefined };
 
-/** Closes what is open and ends the process; a second failure does not hide the first. */
+/** Closes the application and exits. A failure during the shutdown is reported in addition to the original failure. */
 async function closeAndExit(
   app: NestFastifyApplication | undefined,
   manager: ServiceManager | undefined,
@@ -204,7 +218,7 @@ async function closeAndExit(
     stopping: true,
     ...(failure !== undefined && { status: `Failed: ${failure.message}` }),
   });
-  // Closing the database cancels the statements of timers that still run. Their rejections must not interrupt the stop.
+  // Closing the database cancels the statements of running timers. Their rejections must not interrupt the shutdown.
   process.on('unhandledRejection', (error) => {
     app
       ?.get<ParsedDaemonArgs>(DAEMON_ARGS)
@@ -234,8 +248,8 @@ function report(error: unknown): void {
 }
 
 /**
- * Nest logs an error of the start with its stack before it throws it. `runDaemon` reports that error itself, so
- * that an operator does not have to find it among stacks; `debug` still has the stack.
+ * Nest logs a startup error with its stack trace before it throws the error. `runDaemon` reports the error in one line
+ * instead, so this moves Nest's entry to the `debug` level.
  */
 function withoutStartFailures(logger: LoggerService): LoggerService {
   return new Proxy(logger, {

@@ -1,4 +1,4 @@
-/** What a service manager is told, and what is taken from it. */
+/** The notifications sent to a service manager, and the environment variables read from it. */
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
 describe('the environment', () => {
-  it('names the manager, and then no longer', () => {
+  it('configures the service manager, and is then cleared', () => {
     const environment = {
       NOTIFY_SOCKET: '@x',
       WATCHDOG_USEC: '1000',
@@ -33,7 +33,7 @@ describe('the environment', () => {
   });
 
   it.each([{}, { NOTIFY_SOCKET: '' }, { NOTIFY_SOCKET: 'vsock:2:1' }, { NOTIFY_SOCKET: '@' }])(
-    'names none: %j',
+    'configures no service manager: %j',
     (environment) => {
       expect(ServiceManager.fromEnvironment(logger, { ...environment })).toBeUndefined();
     },
@@ -44,7 +44,7 @@ describe('a service manager', () => {
   it.each([
     ['a path', () => path.join(directory, 'notify')],
     ['an abstract name', () => `@microcluster-${randomUUID()}`],
-  ])('is told in order, at %s', async (_kind, address) => {
+  ])('receives notifications in order at %s', async (_kind, address) => {
     using receiver = new DatagramReceiver(address());
     const manager = new ServiceManager(receiver.address, undefined, logger);
     manager.notify({ status: 'Starting\nup', extendMs: 1_500 });
@@ -59,7 +59,7 @@ describe('a service manager', () => {
     ]);
   });
 
-  it('that is gone is logged once, and harms nobody', async () => {
+  it('that is unreachable is logged once, and causes no error', async () => {
     const manager = new ServiceManager(path.join(directory, 'gone'), undefined, logger);
     manager.notify({ ready: true });
     manager.notify({ status: 'x' });
@@ -67,7 +67,7 @@ describe('a service manager', () => {
     expect(warnings).toEqual([expect.objectContaining({ event: 'service-manager-unreachable' })]);
   });
 
-  it('gets signs of life while there is life, and only when it wants them', async () => {
+  it('receives keep-alives only while the daemon is live, and only if it expects them', async () => {
     using receiver = new DatagramReceiver(path.join(directory, 'notify'));
     let isAlive = true;
     const manager = ServiceManager.fromEnvironment(logger, {
@@ -107,7 +107,7 @@ describe('a service manager', () => {
   });
 });
 
-describe('each state of a daemon', () => {
+describe('the state of a daemon', () => {
   const facts = {
     name: 'c1',
     address: '10.0.0.1:8443',
@@ -121,7 +121,7 @@ describe('each state of a daemon', () => {
     ],
     [
       { name: 'starting' },
-      { status: 'Starting: looking for the other members', extendMs: 150_000 },
+      { status: 'Starting: connecting to the other members', extendMs: 150_000 },
     ],
     [
       { name: 'waiting', blockedBy: ['c2', 'c3'] },
@@ -137,11 +137,11 @@ describe('each state of a daemon', () => {
     [{ name: 'offline' }, { status: 'Stopped' }],
   ];
 
-  it.each(states)('%j is told as %j', (state, expected) => {
+  it.each(states)('%j is reported as %j', (state, expected) => {
     expect(decideNotification({ ...facts, state })).toEqual(expected);
   });
 
-  it('is told as it comes', async () => {
+  it('is reported at each transition', async () => {
     using receiver = new DatagramReceiver(path.join(directory, 'notify'));
     const manager = new ServiceManager(receiver.address, undefined, logger);
     const timeouts = {
@@ -167,18 +167,18 @@ describe('each state of a daemon', () => {
     await manager.flush();
     expect(receiver.take()).toEqual([
       'STATUS=Not a member of a cluster yet; bootstrap it or join one',
-      'EXTEND_TIMEOUT_USEC=210000000\nSTATUS=Starting: looking for the other members',
+      'EXTEND_TIMEOUT_USEC=210000000\nSTATUS=Starting: connecting to the other members',
     ]);
   });
 
   it.each([
-    ['the hand-over', 0, [], 10],
+    ['the leadership transfer', 0, [], 10],
     ['the drain of the Core API, then the control socket', 20_000, [], 10 + 20 + 20],
     ['a longer drain of a server, then the control socket', 20_000, [0, 60_000], 10 + 60 + 20],
     ['a shorter drain of a server', 20_000, [5_000], 10 + 20 + 20],
     ['the drain of a server alone', 0, [3_600_000], 10 + 3_600],
   ])(
-    'announces a stop that covers %s, and a margin',
+    'extends the stop timeout to cover %s, plus a margin',
     async (_what, drainConnectionsTimeout, drainTimeouts, seconds) => {
       using receiver = new DatagramReceiver(path.join(directory, 'notify'));
       const manager = new ServiceManager(receiver.address, undefined, logger);

@@ -1,22 +1,22 @@
-/** Tells the service manager how this process is, by the protocol of sd_notify(3). */
+/** Notifies the service manager of the state of this process, using the sd_notify(3) protocol. */
 import type { LoggerService } from '@nestjs/common';
 import { sendUnixDatagram } from '@microcluster/dqlite/internal';
 import { setInterval, sleep as wait } from '@microcluster/dqlite/timers';
 import { eventLogger } from '../../logging/event-logger.js';
 
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];
-/** A manager that does not read is asked again, so often and after so many milliseconds. */
+/** How often to try to send a notification while the service manager's socket is full. */
 const ATTEMPTS = 50;
 const RETRY_DELAY_MS = 20;
 
-/** What a message may say. */
+/** The fields of a notification. */
 export interface Notification {
-  /** The start is over. */
+  /** The startup has finished. */
   readonly ready?: boolean;
   readonly stopping?: boolean;
-  /** One line for people: what the process is doing. */
+  /** A human-readable line that describes what the process is doing. */
   readonly status?: string;
-  /** The start or the stop may take this long from now on, milliseconds. */
+  /** Extends the timeout of the startup or shutdown to this many milliseconds from now. */
   readonly extendMs?: number;
 }
 
@@ -26,8 +26,8 @@ export class ServiceManager {
   private hasFailed = false;
 
   /**
-   * @param socket where it listens: a path, or `@name`
-   * @param watchdogMs it expects a sign of life at least this often; `undefined`: none
+   * @param socket the notification socket: a path, or `@name` for an abstract socket
+   * @param watchdogMs the longest time allowed between two keep-alives, or `undefined` if there is no watchdog
    */
   constructor(
     private readonly socket: string,
@@ -36,10 +36,10 @@ export class ServiceManager {
   ) {}
 
   /**
-   * The manager that the environment names, which then names it no longer, so that programs that this one
-   * starts do not speak for it.
+   * Creates the service manager from the environment. It also deletes the variables, so that child processes cannot
+   * send notifications on behalf of this one.
    *
-   * @returns undefined when there is none
+   * @returns `undefined` if the environment names no service manager
    */
   static fromEnvironment(
     logger: Pick<LoggerService, 'warn'>,
@@ -58,13 +58,13 @@ export class ServiceManager {
     );
   }
 
-  /** Sends a message after those before it. Never fails: a manager that cannot be told is logged once. */
+  /** Queues a notification. It never throws: an unreachable service manager is logged once. */
   notify(notification: Notification): void {
     const text = textOf(notification);
     if (text !== '') this.queue(text);
   }
 
-  /** From now on sends a sign of life, twice as often as one is expected, while `isAlive` says so. */
+  /** Sends watchdog keep-alives at twice the required rate, whenever `isAlive` returns true. */
   watch(isAlive: () => boolean): void {
     if (this.watchdogMs === undefined || this.watchdog !== undefined) return;
     const ping = () => {
@@ -74,7 +74,7 @@ export class ServiceManager {
     this.watchdog = setInterval(ping, this.watchdogMs / 2).unref();
   }
 
-  /** Resolves when everything was sent, or given up: at most a second for each message. */
+  /** Resolves when every queued message has been sent or dropped. Each message takes at most a second. */
   async flush(): Promise<void> {
     await this.last;
   }
@@ -89,7 +89,7 @@ export class ServiceManager {
         if (sendUnixDatagram(this.socket, text)) return;
         await wait(RETRY_DELAY_MS);
       }
-      throw new Error('it does not read its messages');
+      throw new Error('The service manager is not reading its socket');
     } catch (error) {
       if (this.hasFailed) return;
       this.hasFailed = true;
@@ -98,7 +98,7 @@ export class ServiceManager {
   }
 }
 
-/** The text of a message; one assignment in each line. */
+/** Encodes a notification as one assignment per line. */
 function textOf({ ready, stopping, status, extendMs }: Notification): string {
   return [
     ready === true ? 'READY=1' : '',

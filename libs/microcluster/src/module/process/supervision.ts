@@ -1,4 +1,4 @@
-/** Keeps a service manager informed of a daemon, from its start to its end. */
+/** Reports a daemon's state to the service manager, from startup to shutdown. */
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { DeclaredServer } from '../../http/servers/declared-servers.js';
 import type { Health } from '../../operations/health/health.js';
@@ -7,10 +7,10 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import { decideNotification } from './decide-notification.js';
 import type { ServiceManager } from './service-manager.js';
 
-/** What a start or a stop may take beyond its own limits, milliseconds. */
+/** How much longer than its own timeouts a startup or shutdown may take, in milliseconds. */
 const MARGIN_MS = 30_000;
 
-/** What is told about. */
+/** The providers whose state is reported. */
 export interface Supervised {
   readonly daemon: Pick<Daemon, 'onTransition'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
@@ -22,7 +22,7 @@ export interface Supervised {
   readonly servers: { readonly additional: readonly Pick<DeclaredServer, 'drainTimeoutMs'>[] };
 }
 
-/** Tells `manager` of every state, and gives signs of life for as long as the daemon is live. */
+/** Notifies `manager` of every state transition, and sends watchdog keep-alives while the daemon is live. */
 export function superviseDaemon(manager: ServiceManager, supervised: Supervised): void {
   const { daemon, identity, health, args } = supervised;
   manager.watch(() => health.live().status === 'ok');
@@ -40,8 +40,12 @@ export function superviseDaemon(manager: ServiceManager, supervised: Supervised)
 }
 
 /**
- * How long a stop may take, milliseconds: the hand-over; all listeners, which drain at the same time, each within its
- * own limit; the `databaseClose` hook; then what is left on the control socket, which closes after the database.
+ * The longest time that a shutdown can take, in milliseconds. It is the sum of:
+ *
+ * - the leadership transfer;
+ * - the longest drain timeout of all listeners, which drain concurrently;
+ * - the `databaseClose` hook;
+ * - the drain timeout of the control socket, which closes after the database.
  */
 function stopTimeout({ args, servers }: Pick<Supervised, 'args' | 'servers'>): number {
   const { timeouts, drainConnectionsTimeout } = args;
