@@ -61,7 +61,7 @@ describe('the doctor and the dry run of a removal', () => {
     });
     const refused = await daemon.tryControl('doctor', '--fix');
     expect({ code: refused.code, out: refused.out }).toEqual({ code: 1, out: '' });
-    expect(refused.err).toContain('pass --yes');
+    expect(refused.err).toContain('Pass --yes');
     expect((await stat(key)).mode & 0o777).toBe(0o644);
 
     const { code, findings: left, err } = await doctor(daemon, '--fix', '--yes');

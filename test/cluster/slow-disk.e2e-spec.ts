@@ -37,7 +37,7 @@ it('a bootstrap survives a stall within both timeouts, and is rolled back when e
   await daemon.start();
   const giving = found('--timeout', IMPATIENT);
   const [impatient] = await Promise.all([giving, stall(daemon, giving)]);
-  expect(impatient.err).toContain('give it longer with --timeout');
+  expect(impatient.err).toContain('raise --timeout');
   await isUninitialised(daemon);
 
   const [patient] = await Promise.all([found('--timeout', LONG), stall(daemon)]);

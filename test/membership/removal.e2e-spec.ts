@@ -73,7 +73,7 @@ describe('in a cluster of three', () => {
       expect.stringMatching(/^Warning: the step "reach" was skipped: /),
       'Warning: the step "pre-remove hook" was skipped: the member cannot be reached',
       'Warning: the step "reset" was skipped: the member cannot be reached; it notices at its next start',
-      expect.stringMatching(/^c\d knew the key .* certificates renew --cluster$/),
+      expect.stringMatching(/^c\d had the key .* certificates renew --cluster$/),
       '',
     ]);
     expect((await remove(asked, away.name)).text).toContain('"metadata":{}');

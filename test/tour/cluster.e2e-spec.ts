@@ -119,7 +119,7 @@ describe('a backup', () => {
     const unasked = await first.tryControl('restore', file);
     expect([unasked.code, unasked.err]).toEqual([
       1,
-      'Error: Nobody can be asked here; pass --yes to replace the data of the cluster\n',
+      'Error: Cannot prompt for confirmation without a terminal. Pass --yes to replace the data of the cluster\n',
     ]);
     const damaged = join(cluster.directory, 'damaged.mcb');
     await writeFile(damaged, (await readFile(file)).subarray(0, 500));

@@ -25,7 +25,7 @@ describe('assertAddress', () => {
   });
 
   it.each([
-    ['https://10.0.0.1:9000', 'it is a URL; give only the IP address and the port of it'],
+    ['https://10.0.0.1:9000', 'it is a URL; use only its IP address and port'],
     ['10.0.0.1:9000\r', '"10.0.0.1:9000\\r": it begins or ends with white space'],
     ['"10.0.0.1:9000"', 'it has quotes'],
   ])('explains what is wrong with %j', (address, reason) => {

@@ -11,13 +11,13 @@ export function assertAddress(text: string): void {
   const fault = wordFault(text);
   if (fault !== undefined) throw invalid(text, `it ${fault}`);
   if (/^[a-z]+:\/\//i.test(text)) {
-    throw invalid(text, 'it is a URL; give only the IP address and the port of it');
+    throw invalid(text, 'it is a URL; use only its IP address and port');
   }
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
   if (!match) throw invalid(text, 'it must be an IP address and a port, like 10.0.0.1:9000');
   const [, six, four, port] = match;
   if (four !== undefined && !isIPv4(four)) {
-    throw invalid(text, `"${four}" is not an IP address; names are not accepted`);
+    throw invalid(text, `"${four}" is not an IP address; hostnames are not accepted`);
   }
   if (six !== undefined && !isIPv6(six)) throw invalid(text, `"${six}" is not an IPv6 address`);
   const number = Number(port);

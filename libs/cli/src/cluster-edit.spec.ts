@@ -38,7 +38,7 @@ it('requires --yes with --lost if there is no terminal', async () => {
   const terminal = recordingTerminal({ input: LIST });
   expect(await edit(terminal, '--lost', 'c1')).toBe(1);
   expect(terminal.printed.err).toBe(
-    'Error: cluster edit: Nobody can be asked here; pass --yes to change the cluster\n',
+    'Error: cluster edit: Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster\n',
   );
 });
 

@@ -14,7 +14,7 @@ export function leaf(
   timeout: string,
 ): Command {
   const command = parent.command(usage).description(description);
-  const limit = new Option('-t, --timeout <time>', 'time limit: seconds, or like 1m30s; 0 is none')
+  const limit = new Option('-t, --timeout <time>', 'timeout in seconds, or as 1m30s; 0 disables it')
     .default(parseTimeLimit(timeout), timeout)
     .argParser(parseTimeoutOption);
   return strict(command).addOption(limit);
@@ -54,7 +54,7 @@ function parseTimeoutOption(text: string): number {
   const limit = parseOrUsageError(text);
   if (limit <= MAX_TIMEOUT_MS) return limit;
   throw new InvalidArgumentError(
-    `Invalid duration "${text}": the longest limit is 596h31m; 0 is none`,
+    `Invalid duration "${text}": the maximum timeout is 596h31m; use 0 to disable it`,
   );
 }
 

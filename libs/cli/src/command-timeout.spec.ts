@@ -8,8 +8,8 @@ import { recordingTerminal } from './terminal.fixture.js';
 
 /** A daemon that accepts the request and never responds. */
 const frozen: Reply = { beginning: '' };
-const HINT = 'check that the daemon is alive, or give it longer with --timeout';
-const TOO_LATE = `Error: The command was not done within 200 ms; ${HINT}\n`;
+const HINT = 'check that the daemon is running, or raise --timeout';
+const TOO_LATE = `Error: The command did not finish within 200 ms; ${HINT}\n`;
 
 async function microctl(stateDir: string, argv: readonly string[], terminal = recordingTerminal()) {
   const code = await run(['--state-dir', stateDir, ...argv], {}, terminal);
@@ -30,7 +30,7 @@ describe('an explicit --timeout', () => {
     expect(result).toEqual({
       code: 1,
       out: '',
-      err: `Error: The command was not done within 1000 ms; ${HINT}\n`,
+      err: `Error: The command did not finish within 1000 ms; ${HINT}\n`,
     });
     expect(await readdir(target)).toEqual([]);
   });
@@ -41,7 +41,7 @@ describe('an explicit --timeout', () => {
   ])('aborts a request and names it: %s', async (path, argv) => {
     const { stateDir } = await fakeDaemon(frozen);
     const result = await microctl(stateDir, [...argv, '-t', '200ms']);
-    const what = `the control socket ${stateDir}/control.socket did not answer GET ${path}`;
+    const what = `the control socket ${stateDir}/control.socket did not respond to GET ${path}`;
     expect(result).toEqual({ code: 1, out: '', err: `Error: ${what} within 200 ms; ${HINT}\n` });
   });
 
@@ -52,7 +52,7 @@ describe('an explicit --timeout', () => {
   });
 
   it.each([
-    ['the examination of the doctor', ['doctor']],
+    ['the checks of the doctor', ['doctor']],
     ['the plan of a removal', ['cluster', 'remove', 'c2', '--dry-run']],
   ])('aborts %s', async (_, argv) => {
     const { stateDir } = await fakeDaemon(frozen, frozen);
@@ -71,7 +71,7 @@ describe('an explicit --timeout', () => {
     const { code, err } = await microctl(stateDir, ['cluster', 'list', '--watch', '-t', '500ms']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: expect.stringContaining('did not answer GET /core/1.0/cluster within 500 ms'),
+      err: expect.stringContaining('did not respond to GET /core/1.0/cluster within 500 ms'),
     });
   });
 });
@@ -113,7 +113,7 @@ describe('time spent waiting for input', () => {
     const { code, err } = await edit(terminal, '--yes');
     expect({ code, err }).toEqual({
       code: 1,
-      err: `Error: The command was not done within 600000 ms; ${HINT}\n`,
+      err: `Error: The command did not finish within 600000 ms; ${HINT}\n`,
     });
   });
 
@@ -128,7 +128,7 @@ describe('time spent waiting for input', () => {
     const { code, err } = await edit(terminal);
     expect({ code, err }).toEqual({
       code: 1,
-      err: expect.stringContaining('The command was not done within 600000 ms'),
+      err: expect.stringContaining('The command did not finish within 600000 ms'),
     });
   });
 });

@@ -7,7 +7,7 @@ export class CommandTimeoutError extends Error {
 
   /** @param what the start of the message, which says what did not finish */
   constructor(what: string, ms: number, options?: ErrorOptions) {
-    const hint = 'check that the daemon is alive, or give it longer with --timeout';
+    const hint = 'check that the daemon is running, or raise --timeout';
     super(`${what} within ${ms} ms; ${hint}`, options);
   }
 }
@@ -35,7 +35,7 @@ export class CommandTimeout {
   /** Wraps `error` in a timeout error, unless it already is one. */
   failure(error: unknown): CommandTimeoutError {
     if (error instanceof CommandTimeoutError) return error;
-    return new CommandTimeoutError('The command was not done', this.#ms, { cause: error });
+    return new CommandTimeoutError('The command did not finish', this.#ms, { cause: error });
   }
 
   /** Stops the timer without aborting the signal. */
@@ -62,7 +62,7 @@ export class CommandTimeout {
     if (this.#ms === 0 || this.signal.aborted) return;
     this.#startedAt = performance.now();
     this.#timer = setTimeout(() => {
-      this.#controller.abort(new CommandTimeoutError('The command was not done', this.#ms));
+      this.#controller.abort(new CommandTimeoutError('The command did not finish', this.#ms));
     }, this.#leftMs);
   }
 

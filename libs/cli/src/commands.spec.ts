@@ -79,7 +79,7 @@ describe('init', () => {
 
   it('rejects "-" as a backup file, because the user means standard output', async () => {
     const { code, err } = await microctl([], ['backup', '-']);
-    expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('name a file for it') });
+    expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('Pass a file name') });
   });
 
   it('prompts before it overwrites a backup', async () => {
@@ -99,7 +99,7 @@ describe('init', () => {
     'prompts for the token without echoing it, given %j',
     async (options) => {
       const { requests, secrets } = await microctl([nothing], [...join, ...options], '', ['abc']);
-      expect(secrets).toEqual(['Join token for c2 (it is not shown): ']);
+      expect(secrets).toEqual(['Join token for c2 (input is hidden): ']);
       expect(requests[0]?.[2]).toMatchObject({ join_token: 'abc' });
     },
   );
@@ -114,7 +114,7 @@ describe('init', () => {
   it.each([
     [[], 'Option must be one of bootstrap or token'],
     [['--bootstrap', '--token-file', 'x'], 'Option must be one of bootstrap or token'],
-    [['--token', '-', '--token-file', 'x'], 'Give either --token or --token-file'],
+    [['--token', '-', '--token-file', 'x'], 'Pass either --token or --token-file, not both'],
     [['--token', '-'], 'There is no token on standard input'],
   ])('sends no request with %j', async (options, message) => {
     const { requests, code, err } = await microctl([], [...join, ...options]);
@@ -166,7 +166,7 @@ describe('cluster', () => {
     const { code, err } = await microctl([aged], ['cluster', 'list']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'Warning: the database has no leader; names and roles are those of 12 s ago\n',
+      err: 'Warning: the database has no leader; the names and roles are 12 s old\n',
     });
   });
 
@@ -206,21 +206,21 @@ describe('cluster', () => {
     const { code, out, err } = await microctl([server('c1'), { metadata: { skipped } }], argv);
     expect({ code, out }).toEqual({ code: 0, out: '' });
     expect(err).toMatch(
-      /^Warning: the step "reset" was skipped: the member cannot be reached\nc3 knew .*\n$/,
+      /^Warning: the step "reset" was skipped: the member cannot be reached\nc3 had .*\n$/,
     );
   });
 
   it('remove explains how to rotate the cluster key', async () => {
     const { err } = await microctl([server('c1'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
-      /^c3 knew the key of the cluster's certificate, .* run: microctl --state-dir \S+ certificates renew --cluster\n$/,
+      /^c3 had the key of the cluster certificate and .* run: microctl --state-dir \S+ certificates renew --cluster\n$/,
     );
   });
 
   it('remove says to rotate the key on another member if the local member was removed', async () => {
     const { err } = await microctl([server('c3'), nothing], ['cluster', 'remove', 'c3']);
     expect(err).toMatch(
-      /; to replace it, on another member, run: microctl certificates renew --cluster\n$/,
+      /; to rotate it, on another member, run: microctl certificates renew --cluster\n$/,
     );
   });
 
@@ -262,7 +262,7 @@ describe('cluster', () => {
 
   it('reports an unexpected response', async () => {
     const { err } = await microctl([{ metadata: [{ name: 1 }] }], ['cluster', 'list']);
-    expect(err).toContain('The daemon answered the list of members with something unexpected');
+    expect(err).toContain('Unexpected response from the daemon for the list of members');
   });
 });
 
@@ -313,7 +313,7 @@ describe('tokens', () => {
   it('add rejects a negative lifetime', async () => {
     const result = await microctl([], ['tokens', 'add', 'c2', '--expire-after=-5m']);
     expect(result).toMatchObject({ code: 1, out: '', requests: [] });
-    expect(result.err).toContain('"-5m" is over already; 0 is for ever');
+    expect(result.err).toContain('"-5m" is negative; use 0 for a token that never expires');
   });
 
   it('list prints times as Go does', async () => {
@@ -355,7 +355,7 @@ describe('certificates', () => {
     const { requests, err } = await microctl([], ['certificates', 'renew', 'x.crt', '--cluster']);
     expect({ requests, err }).toEqual({
       requests: [],
-      err: 'Error: Give the key of the certificate as well\n',
+      err: 'Error: Missing key file: pass both the certificate and its key\n',
     });
   });
 });
@@ -382,7 +382,7 @@ describe('sql', () => {
     const { code, err } = await microctl([], ['sql', '.tables']);
     expect([code, err]).toEqual([
       1,
-      'Error: There is no ".tables" here; of the commands with a dot, use .dump or .schema\n',
+      'Error: Unsupported dot command ".tables"; use .dump or .schema\n',
     ]);
   });
 
@@ -453,7 +453,7 @@ describe('sql', () => {
     const text = `BEGIN;\nINSERT INTO core_token_records VALUES(1,'c2','secret',NULL);\nCOMMIT;\n`;
     const { out, err } = await microctl([{ metadata: { text } }], ['sql', '.dump']);
     expect(out).toBe(text);
-    expect(err).toMatch(/^Warning: the dump has join tokens in it/);
+    expect(err).toMatch(/^Warning: the dump contains join tokens/);
   });
 
   it("rejects a dump that contains the cluster's members and tokens", async () => {
@@ -487,7 +487,7 @@ describe('an interrupted command', () => {
     interrupt.abort();
     expect(await over).toBe(130);
     expect(terminal.printed.err).toBe(
-      'Interrupted; the daemon may do all the same what it had begun, so look before you repeat it\n',
+      'Interrupted; the daemon may still complete the operation, so check before you retry it\n',
     );
   });
 });
@@ -554,12 +554,12 @@ describe('events', () => {
       [
         'events may be missing before this one (the daemon has none after "0a-0")',
         'c2 joined at 127.0.0.1:9002 as spare',
-        'c2 is voter now (was spare)',
-        'nobody leads now (before: c1)',
+        'c2 is now voter (was spare)',
+        'leader changed to none (was c1)',
         'c2 is offline (last heartbeat 2026-01-02T03:03:05Z)',
         'c2 is online again',
-        'c2 runs schema 6/2 now (was 6/1)',
-        'c2 shows another certificate "cluster": ab',
+        'c2 upgraded to schema 6/2 (was 6/1)',
+        'c2 presents a new certificate "cluster": ab',
         'c2 left',
       ]
         .map((line) => `${at}${line}\n`)
@@ -618,7 +618,7 @@ describe('events', () => {
     const { code, err } = await microctl([], ['cluster', 'list', '--watch', '--local']);
     expect({ code, err }).toEqual({
       code: 1,
-      err: 'Error: --watch asks the daemon, which --local does not\n',
+      err: 'Error: --watch needs the daemon and cannot be combined with --local\n',
     });
   });
 });

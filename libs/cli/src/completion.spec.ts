@@ -29,11 +29,11 @@ describe('completion', () => {
   it('describes every command in fish and zsh', async () => {
     const fish = await script('fish');
     expect(fish.out).toContain(
-      `-n '__fish_seen_subcommand_from tokens; and not __fish_seen_subcommand_from add list revoke' -f -a revoke -d 'Make a token useless'`,
+      `-n '__fish_seen_subcommand_from tokens; and not __fish_seen_subcommand_from add list revoke' -f -a revoke -d 'Revoke a join token'`,
     );
     const zsh = await script('zsh');
     expect(zsh.out).toMatch(/^#compdef microctl\n/);
-    expect(zsh.out).toContain(`'revoke:Make a token useless'`);
+    expect(zsh.out).toContain(`'revoke:Revoke a join token'`);
   });
 
   it('lists the supported shells for an unknown one', async () => {

@@ -66,7 +66,7 @@ export async function withDaemon<T>(
         } catch (error) {
           if (signal.reason instanceof CommandTimeoutError) {
             const target = address ?? `the control socket ${app.socketPath}`;
-            const what = `${target} did not answer ${method} ${path}`;
+            const what = `${target} did not respond to ${method} ${path}`;
             const isUnknown = isClientError(error) && error.reason === 'OUTCOME_UNKNOWN';
             throw new CommandTimeoutError(isUnknown ? `${UNKNOWN}: ${what}` : what, timeoutMs, {
               cause: error,
@@ -90,7 +90,7 @@ export async function withDaemon<T>(
 /** Adds CLI-specific details to the error of a request. */
 function withHint(error: MicroclusterClientError): Error {
   if (error.code === 'TIMEOUT') {
-    return new Error(`${error.message}; give it longer with --timeout`, { cause: error });
+    return new Error(`${error.message}; raise --timeout`, { cause: error });
   }
   if (error.code === 'REPLIED' && error.reason === 'OUTCOME_UNKNOWN') {
     const isNamed = error.message.includes(error.reason);
@@ -113,5 +113,5 @@ export function parseAnswer<T>(schema: ZodType<T>, what: string, response: unkno
   if (result.success) return result.data;
   const issue = result.error.issues[0];
   const where = issue ? ` at "${issue.path.join('.')}": ${issue.message}` : '';
-  throw new Error(`The daemon answered ${what} with something unexpected${where}`);
+  throw new Error(`Unexpected response from the daemon for ${what}${where}`);
 }

@@ -35,7 +35,7 @@ export async function fakeDaemon(
     const text = Buffer.concat(chunks).toString('utf8');
     const body: unknown = text === '' ? undefined : JSON.parse(text);
     requests.push([request.method ?? '', request.url ?? '', body]);
-    const reply = left.shift() ?? { status: 500, error: 'asked too often' };
+    const reply = left.shift() ?? { status: 500, error: 'too many requests' };
     if ('events' in reply) {
       response.writeHead(200, { 'content-type': 'text/event-stream' });
       response.end(reply.events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(''));

@@ -29,8 +29,8 @@ describe('parseDuration', () => {
   );
 
   it.each([
-    ['2H', 'units are written in small letters'],
-    ['30M', 'units are written in small letters'],
+    ['2H', 'units must be lowercase'],
+    ['30M', 'units must be lowercase'],
     ['3h\r', '"3h\\r": it begins or ends with white space'],
     ['"3h"', 'it has quotes'],
     ['1 30m', 'write it like'],

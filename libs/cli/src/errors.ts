@@ -5,7 +5,7 @@ export class InterruptedError extends Error {
   override readonly name = 'InterruptedError';
 
   constructor(cause: unknown) {
-    super('the daemon may do all the same what it had begun, so look before you repeat it', {
+    super('the daemon may still complete the operation, so check before you retry it', {
       cause,
     });
   }

@@ -56,7 +56,10 @@ describe('microctl', () => {
     [['cluster', 'frobnicate'], 'unknown command "frobnicate" for "microctl cluster"'],
     [['cluster', 'list', '--frobnicate'], "unknown option '--frobnicate'"],
     [['waitready', '--timeout', 'soon'], 'Invalid duration "soon"'],
-    [['events', '-t', '600h'], 'Invalid duration "600h": the longest limit is 596h31m; 0 is none'],
+    [
+      ['events', '-t', '600h'],
+      'Invalid duration "600h": the maximum timeout is 596h31m; use 0 to disable it',
+    ],
     [['shutdown', '-t', '2147483.648'], 'Invalid duration "2147483.648"'],
     [['shutdown', '-t', '2147483.647'], 'Missing state directory'],
     [['shutdown'], 'Missing state directory'],

@@ -67,7 +67,7 @@ export async function run(
 }
 
 function createProgram(
-  { version, description = 'Command line for a member of a cluster' }: CommandLineOptions,
+  { version, description = 'Manage a cluster member' }: CommandLineOptions,
   name: string,
   terminal: Terminal,
 ): Command {
@@ -78,7 +78,7 @@ function createProgram(
     .helpCommand(false)
     .option('--state-dir <dir>', 'state directory of the daemon [env: STATE_DIR]')
     .option('-v, --verbose', 'show each request on standard error')
-    .option('-d, --debug', 'show where an error comes from')
+    .option('-d, --debug', 'show requests and the stack trace of an error')
     .configureOutput({
       writeOut: terminal.out,
       writeErr: terminal.err,
@@ -114,7 +114,7 @@ function defineCommands(
 
 function defineCompletion(program: Command, terminal: Terminal): void {
   strict(program.command('completion <shell>'))
-    .description('Print the completion for bash, zsh or fish')
+    .description('Print the completion script for bash, zsh or fish')
     .action(async (shell: string) => {
       const { completionScript } = await import('./completion.js');
       terminal.out(completionScript(shell, program));

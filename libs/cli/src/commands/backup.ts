@@ -16,9 +16,12 @@ export async function backUp(
   isConfirmed = false,
 ): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
-  if (file === '-') throw new Error('A backup is checked after it was written; name a file for it');
+  if (file === '-')
+    throw new Error(
+      'Cannot write a backup to standard output, because it is verified afterwards. Pass a file name',
+    );
   if (existsSync(file)) {
-    await confirm(settings, `${file} exists. Replace it by a new backup?`, isConfirmed);
+    await confirm(settings, `${file} exists. Overwrite it with a new backup?`, isConfirmed);
   }
   const app = await appOf(settings);
   await withProgress(settings, 'Writing the backup', () => app.backUp(file, { timeoutMs, signal }));
@@ -33,7 +36,9 @@ export async function restore(
 ): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   if (!terminal.isInteractive && !isConfirmed) {
-    throw new Error('Nobody can be asked here; pass --yes to replace the data of the cluster');
+    throw new Error(
+      'Cannot prompt for confirmation without a terminal. Pass --yes to replace the data of the cluster',
+    );
   }
   const app = await appOf(settings);
   const header = await app.checkBackup(file, { signal });
@@ -41,8 +46,8 @@ export async function restore(
   if (terminal.isInteractive && !isConfirmed) {
     // Name the cluster in the prompt, in case the user is in the wrong terminal window.
     const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
-    const { name, address } = parseAnswer(selfSchema, 'who this member is', response);
-    const question = `Replace all data of the cluster of ${name} at ${address} by this backup?`;
+    const { name, address } = parseAnswer(selfSchema, 'GET /core/1.0', response);
+    const question = `Replace all data of the cluster of ${name} at ${address} with this backup?`;
     await confirm(settings, question, isConfirmed);
   }
   const { tables, rows } = await withProgress(settings, 'Restoring the backup', () =>
@@ -53,7 +58,7 @@ export async function restore(
 
 function describe({ created, member, application, schema }: BackupHeader): string {
   const version = application === '' ? '' : ` by version ${application}`;
-  return `Backup of ${created}, made on ${member}${version}, schema version ${schema.external}\n`;
+  return `Backup of ${created}, created on ${member}${version}, schema version ${schema.external}\n`;
 }
 
 function defaultName(now: Date): string {

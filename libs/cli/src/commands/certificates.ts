@@ -27,7 +27,7 @@ export async function setCertificate(
 ): Promise<void> {
   const request =
     files === undefined ? { query: { generate: '1' } } : { body: await wireOf(files) };
-  const response = await withProgress(settings, 'Replacing the certificate on all members', () =>
+  const response = await withProgress(settings, 'Rotating the certificate on all members', () =>
     withDaemon(settings, (daemon) =>
       daemon.request('PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, request),
     ),
@@ -45,7 +45,7 @@ export async function setCertificate(
 /** Rotates the certificate that identifies this member to its peers. Without `files`, the daemon generates it. */
 export async function renewCertificate(settings: Settings, files?: KeyPairFiles): Promise<void> {
   const body = files === undefined ? undefined : await wireOf(files);
-  await withProgress(settings, 'Replacing the certificate of this member', () =>
+  await withProgress(settings, 'Rotating the certificate of this member', () =>
     withDaemon(settings, (daemon) =>
       daemon.request('POST', '/core/control/certificate', body === undefined ? {} : { body }),
     ),

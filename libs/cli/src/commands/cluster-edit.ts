@@ -8,22 +8,22 @@ import { describeError } from '../errors.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
-const WARNING = `You should run this command only if
- - a majority of the voters is lost for good,
+const WARNING = `Run this command only if
+ - a majority of the voters is permanently lost,
  - the daemons of all members are stopped, and
- - the data of this member is the newest that is left (compare "cluster list --local" on each member).
+ - this member has the newest remaining data (compare "cluster list --local" on each member).
 
-It gives the database of this member the list of members that you write; the data of the others is replaced
-by this member's. A backup of the database is kept in the state directory.
+It writes the new member list into this member's database. The data of the other members will be replaced
+with this member's data. A backup of the database is kept in the state directory.
 
 `;
 
 const COMMENT = `# Members of the cluster. Only address and role can be changed; role is one of voter, stand-by, spare, and at
-# least one member must be a voter. Members that are lost stay in the list, as spares: remove them afterwards.
+# least one member must be a voter. Keep lost members in the list as spares, and remove them afterwards.
 `;
 
 const NO_LIST =
-  'The standard input is empty; name the lost members with --lost, or write there what "cluster list --local --format yaml" prints, with your changes';
+  'The standard input is empty; name the lost members with --lost, or pipe in an edited copy of the output of "cluster list --local --format yaml"';
 
 /** The flags of the command. */
 export interface EditOptions {
@@ -50,7 +50,9 @@ async function recover(
   const { terminal, signal } = settings;
   // A list on standard input is deliberate, but a name on the command line may be a mistake.
   if (!terminal.isInteractive && !isConfirmed && lost.length > 0) {
-    throw new Error('Nobody can be asked here; pass --yes to change the cluster');
+    throw new Error(
+      'Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster',
+    );
   }
   const app = await appOf(settings);
   const members = await app.getDqliteClusterMembers();
@@ -95,7 +97,7 @@ function describe({ tarball, backup }: RecoveryOutcome): string {
 
 *Before* starting any cluster member, copy ${tarball} to ${tarball} on all remaining cluster members.
 
-The daemon loads this file at its start, and refuses it if its own data is newer.
-The database of this member as it was before is in ${backup}
+The daemon loads this file at startup, and rejects it if its own data is newer.
+The previous database of this member is in ${backup}
 `;
 }

@@ -35,7 +35,7 @@ export async function printMembers(
   const response = await daemon.request('GET', '/core/1.0/cluster', {
     onAge: (seconds) =>
       terminal.err(
-        `Warning: the database has no leader; names and roles are those of ${seconds} s ago\n`,
+        `Warning: the database has no leader; the names and roles are ${seconds} s old\n`,
       ),
   });
   const members = parseAnswer(z.array(member).nullable(), 'the list of members', response) ?? [];

@@ -31,7 +31,9 @@ export async function doctor(
   assertFormat(format);
   const { terminal } = settings;
   if (options.fix === true && options.yes !== true && !terminal.isInteractive) {
-    throw new Error('doctor --fix changes the cluster: pass --yes, as nobody can be asked here');
+    throw new Error(
+      'Cannot prompt for confirmation without a terminal. Pass --yes to let doctor --fix change the cluster',
+    );
   }
   let diagnosis = await diagnose(settings);
   const fixable = diagnosis.findings.flatMap(({ fix, problem }) =>

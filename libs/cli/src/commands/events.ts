@@ -41,17 +41,17 @@ function sentenceOf(event: StreamedEvent): string {
     case 'member-left':
       return `${event.member} left`;
     case 'role-changed':
-      return `${event.member} is ${event.to} now (was ${event.from})`;
+      return `${event.member} is now ${event.to} (was ${event.from})`;
     case 'leader-changed':
-      return `${event.to ?? 'nobody'} leads now (before: ${event.from ?? 'nobody'})`;
+      return `leader changed to ${event.to ?? 'none'} (was ${event.from ?? 'none'})`;
     case 'member-offline':
       return `${event.member} is offline (last heartbeat ${isoSeconds(event.last_heartbeat)})`;
     case 'member-online':
       return `${event.member} is online again`;
     case 'schema-upgraded':
-      return `${event.member} runs schema ${versionOf(event.to)} now (was ${versionOf(event.from)})`;
+      return `${event.member} upgraded to schema ${versionOf(event.to)} (was ${versionOf(event.from)})`;
     case 'certificate-updated':
-      return `${event.member} shows another certificate "${event.certificate}": ${event.to}`;
+      return `${event.member} presents a new certificate "${event.certificate}": ${event.to}`;
     case 'gap':
       return `events may be missing before this one (the daemon has none after "${event.after}")`;
   }

@@ -28,7 +28,7 @@ export async function init(
   const config = parseConfig(options.config);
   const token = bootstrap ? '' : await joinToken(settings, name, options);
   const body = { bootstrap, config, join_token: token, address, name };
-  const label = bootstrap ? 'Founding the cluster' : 'Joining the cluster';
+  const label = bootstrap ? 'Bootstrapping the cluster' : 'Joining the cluster';
   const watch = async () => databaseStatus(settings);
   await withProgress(
     settings,

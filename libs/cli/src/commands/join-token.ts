@@ -29,11 +29,11 @@ export async function joinToken(
 ): Promise<string> {
   const { terminal, signal } = settings;
   if (tokenFile !== undefined) {
-    if (token !== undefined) throw new Error('Give either --token or --token-file');
+    if (token !== undefined) throw new Error('Pass either --token or --token-file, not both');
     const read = required(await readTokenFile(tokenFile, signal), `The file ${tokenFile} is empty`);
     if (await isOpenToAll(tokenFile)) {
       terminal.err(
-        `Warning: every user of this machine can read the token in ${tokenFile}, and join first; write such files after umask 077\n`,
+        `Warning: every user of this machine can read the token in ${tokenFile} and use it first; run umask 077 before you create such a file\n`,
       );
     }
     return read;
@@ -43,11 +43,11 @@ export async function joinToken(
   }
   if (token === undefined || token === STANDARD_INPUT) {
     if (!terminal.isInteractive) throw new Error(NEITHER);
-    const question = `Join token for ${name} (it is not shown): `;
+    const question = `Join token for ${name} (input is hidden): `;
     return required(await terminal.ask(question, signal, { isSecret: true }), NEITHER);
   }
   terminal.err(
-    'Warning: every user of this machine can read a token in a command line, and join first; use --token - or --token-file\n',
+    'Warning: every user of this machine can read a token in a command line and use it first; use --token - or --token-file\n',
   );
   return token;
 }

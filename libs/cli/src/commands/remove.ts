@@ -66,7 +66,7 @@ export async function removeMember(
     ? 'on another member, run: microctl certificates renew --cluster'
     : `run: microctl --state-dir ${shellWord(settings.stateDir)} certificates renew --cluster`;
   terminal.err(
-    `${name} knew the key of the cluster's certificate, with which it could pass for a member; to replace it, ${renew}\n`,
+    `${name} had the key of the cluster certificate and could use it to impersonate a member; to rotate it, ${renew}\n`,
   );
 }
 
@@ -81,7 +81,7 @@ async function isMember(settings: Settings, name: string): Promise<boolean> {
 
 async function plan(settings: Settings, name: string): Promise<RemovalPlan> {
   const app = await appOf(settings);
-  return withProgress(settings, 'Asking all members', () =>
+  return withProgress(settings, 'Querying all members', () =>
     app.planRemoval(name, { signal: settings.signal }),
   );
 }

@@ -20,9 +20,9 @@ const PATH = '/core/internal/sql';
 const DUMPED_TOKEN = /^INSERT INTO "?core_token_records"? /m;
 const DUMPED_MEMBERS = /^CREATE TABLE (?:IF NOT EXISTS )?"?core_cluster_members"? /m;
 const HAS_TOKENS =
-  'Warning: the dump has join tokens in it, and whoever reads it can join with them until they expire; keep it private, or give away a backup, which has none\n';
+  'Warning: the dump contains join tokens, and anyone who reads it can use them until they expire; keep it private, or share a backup instead, which contains none\n';
 const WHOLE_CLUSTER =
-  'This is the dump of a whole cluster, whose members and join tokens would get into this one; keep only the statements for your own tables, or restore a file of "microctl backup"';
+  'This is the dump of a whole cluster, and it would add the members and join tokens of that cluster to this one; keep only the statements for your own tables, or restore a file from "microctl backup"';
 
 /**
  * Runs `query`. `.dump` and `.schema` print the database, and `-` reads the query from standard input. Input that is
@@ -81,9 +81,7 @@ async function runInOneRequest(
 function dotCommand(text: string): string {
   const command = text.trim();
   if (command === '.dump' || command === '.schema') return command;
-  throw new Error(
-    `There is no ${quoted(command)} here; of the commands with a dot, use .dump or .schema`,
-  );
+  throw new Error(`Unsupported dot command ${quoted(command)}; use .dump or .schema`);
 }
 
 function describeResult(one: z.infer<typeof result>): string {

@@ -60,7 +60,8 @@ export async function revokeToken(settings: Settings, name: string): Promise<voi
 function lifetime(text: string): number | bigint {
   try {
     const nanoseconds = parseDuration(text);
-    if (nanoseconds < 0n) throw new Error(`${quoted(text)} is over already; 0 is for ever`);
+    if (nanoseconds < 0n)
+      throw new Error(`${quoted(text)} is negative; use 0 for a token that never expires`);
     const number = Number(nanoseconds);
     return Number.isSafeInteger(number) ? number : nanoseconds;
   } catch (error) {

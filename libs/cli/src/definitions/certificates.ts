@@ -5,14 +5,17 @@ import type { KeyPairFiles } from '../commands/certificates.js';
 import type { Definitions } from './definitions.js';
 
 export function defineCertificates(program: Command, { perform }: Definitions): void {
-  const certificates = groupOf(
-    program.command('certificates').description('Replace certificates on all members'),
-  );
-  leaf(certificates, 'set <name> <certificate> <key>', 'Replace a certificate and its key', '5m')
-    .option('--ca <file>', 'certificate of the authority that signed it')
+  const certificates = groupOf(program.command('certificates').description('Rotate certificates'));
+  leaf(
+    certificates,
+    'set <name> <certificate> <key>',
+    'Rotate a certificate to the given key pair, on all members',
+    '5m',
+  )
+    .option('--ca <file>', 'certificate of the CA that signed it')
     .addHelpText(
       'after',
-      '\nThe name is "cluster", or that of an additional server; the files are PEM.',
+      '\n<name> is "cluster" or the name of an additional server. The files are PEM.',
     )
     .action(
       (
@@ -28,11 +31,11 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
         }),
     );
 
-  leaf(certificates, 'renew [certificate] [key]', "Replace this member's own certificate", '5m')
-    .option('--cluster', 'that of the cluster instead, on all members')
+  leaf(certificates, 'renew [certificate] [key]', "Rotate this member's certificate", '5m')
+    .option('--cluster', 'rotate the cluster certificate instead, on all members')
     .addHelpText(
       'after',
-      '\nWithout files, which are PEM, the daemon makes a certificate that is valid for ten years.',
+      '\nThe files are PEM. Without them, the daemon generates a certificate that is valid for ten years.',
     )
     .action(
       (
@@ -51,6 +54,6 @@ export function defineCertificates(program: Command, { perform }: Definitions): 
 }
 
 function withKey(certificate: string, key: string | undefined): KeyPairFiles {
-  if (key === undefined) throw new Error('Give the key of the certificate as well');
+  if (key === undefined) throw new Error('Missing key file: pass both the certificate and its key');
   return { certificate, key };
 }

@@ -15,21 +15,21 @@ interface ListOptions {
 }
 
 export function defineInit(program: Command, { name, perform }: Definitions): void {
-  leaf(program, 'init <name> <address>', 'Make this daemon a member of a cluster', '5m')
-    .option('--bootstrap', 'found a new cluster')
+  leaf(program, 'init <name> <address>', 'Bootstrap a new cluster or join an existing one', '5m')
+    .option('--bootstrap', 'bootstrap a new cluster')
     .option(
       '--token <token>',
       'join the cluster that issued this token; - reads it from standard input',
     )
-    .option('--token-file <file>', 'join by the token in this file')
-    .option('--config <key=value>', 'setting for the hooks; repeatable', commaList, [])
+    .option('--token-file <file>', 'join with the token in this file')
+    .option('--config <key=value>', 'setting passed to the hooks; can be repeated', commaList, [])
     .addHelpText(
       'after',
       '\nExamples:\n' +
         `  ${name} init c1 10.0.0.1:9000 --bootstrap\n` +
         `  ssh c1 ${name} tokens add c2 | ${name} init c2 10.0.0.2:9000 --token -\n\n` +
-        'On a terminal, a token that is not given is asked for. One in the command line\n' +
-        'itself can be read by every user of the machine.',
+        'On a terminal, init prompts for the token if you pass none. Every user of the\n' +
+        'machine can read a token that is passed as an argument.',
     )
     .action((name: string, address: string, options: InitOptions, command: Command) =>
       perform(command, async (settings) => {
@@ -40,19 +40,21 @@ export function defineInit(program: Command, { name, perform }: Definitions): vo
 }
 
 export function defineCluster(program: Command, { perform, withProgramName }: Definitions): void {
-  const cluster = groupOf(program.command('cluster').description('List and change the members'));
+  const cluster = groupOf(
+    program.command('cluster').description('List, remove and recover members'),
+  );
   leaf(cluster, 'list [address]', 'List the members of the cluster', '30s')
-    .option('-l, --local', 'only what this machine knows, without asking the daemon')
+    .option('-l, --local', 'read the state directory instead of querying the daemon')
     .option('-f, --format <format>', FORMATS, 'table')
-    .option('-w, --watch', 'print the list again whenever something happens to the cluster')
+    .option('-w, --watch', 'print the list again after each cluster event')
     .addHelpText(
       'after',
-      '\nWith an address, it is the list of the member there.' +
+      '\nWith an address, the member at that address is queried.' +
         "\nWith --local, this member's row also shows the position of its Raft log.",
     )
     .action((address: string | undefined, options: ListOptions, command: Command) => {
       if (options.local && address !== undefined) {
-        throw new Error('--local shows what this machine knows; leave out the address');
+        throw new Error('--local reads the state directory of this machine; leave out the address');
       }
       return options.watch
         ? perform(
@@ -68,14 +70,17 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
             );
           });
     });
-  leaf(cluster, 'edit', 'Recover a cluster that has lost its majority', '0')
-    .option('--lost <names>', 'members that are lost for good, like c2,c3', commaList, [])
-    .option('-y, --yes', 'do not ask; needed with --lost where nobody can be asked')
+  leaf(cluster, 'edit', 'Recover a cluster that has lost its quorum', '0')
+    .option('--lost <names>', 'permanently lost members, such as c2,c3', commaList, [])
+    .option(
+      '-y, --yes',
+      'skip the confirmation prompt; required with --lost if there is no terminal',
+    )
     .addHelpText(
       'after',
-      '\nRun it on one member while all daemons are stopped. With --lost, the other members decide from then on.' +
-        '\nWithout it, addresses and roles may change: it opens $EDITOR, or reads the list from standard input where' +
-        '\nthat is no terminal.',
+      '\nRun it on one member while all daemons are stopped. With --lost, the remaining members become the voters.' +
+        '\nWithout it, you can change addresses and roles: the command opens $EDITOR, or reads the list from standard' +
+        '\ninput if that is not a terminal.',
     )
     .action((options: EditOptions, command: Command) =>
       perform(command, async (settings) => {
@@ -84,11 +89,11 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
       }),
     );
   leaf(cluster, 'load', 'Load the recovery archive of another member', '0')
-    .option('--discard-newer-data', 'load it even if this member has data that it lacks')
+    .option('--discard-newer-data', 'load it even if this member has data that the archive lacks')
     .addHelpText(
       'after',
       '\nCopy recovery_db.tar.gz into the state directory first. The daemon must be stopped.' +
-        '\nA daemon also loads the archive at its start, but never discards newer data.',
+        '\nA daemon also loads the archive at startup, but never discards newer data.',
     )
     .action((flags: LoadFlags, command: Command) =>
       perform(command, async (settings) => {
@@ -97,10 +102,10 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
       }),
     );
   leaf(cluster, 'remove <name>', 'Remove a member from the cluster', '5m')
-    .option('-f, --force', 'also when the member cannot be reached or a hook fails')
-    .option('--address <address>', 'of a member that only the database knows')
-    .option('--dry-run', 'only say what would happen to quorum and roles')
-    .option('-y, --yes', 'do not ask; without a terminal nothing asks')
+    .option('-f, --force', 'remove it even if it is unreachable or a hook fails')
+    .option('--address <address>', 'address of a member that exists only in the Raft configuration')
+    .option('--dry-run', 'show the effect on quorum and roles, and change nothing')
+    .option('-y, --yes', 'skip the confirmation prompt; implied without a terminal')
     .action((name: string, options: RemoveOptions, command: Command) =>
       perform(command, async (settings) => {
         const { removeMember } = await import('../commands/remove.js');
@@ -115,7 +120,8 @@ async function watchList(
   command: Command,
   options: ListOptions,
 ): Promise<void> {
-  if (options.local) throw new Error('--watch asks the daemon, which --local does not');
+  if (options.local)
+    throw new Error('--watch needs the daemon and cannot be combined with --local');
   const { watchMembers } = await import('../commands/watch.js');
   return watchMembers(
     isTimeoutGiven(command) ? settings : { ...settings, timeoutMs: 0 },

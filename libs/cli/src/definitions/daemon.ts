@@ -9,9 +9,9 @@ const EVENT_FORMATS = 'lines|json';
 const DESCRIPTION_FORMATS = 'yaml|json';
 
 export function defineDescribe(program: Command, { perform }: Definitions): void {
-  leaf(program, 'describe [address]', 'Show what a member is and how it is configured', '30s')
+  leaf(program, 'describe [address]', 'Show the identity and configuration of a member', '30s')
     .option('-f, --format <format>', DESCRIPTION_FORMATS, 'yaml')
-    .addHelpText('after', '\nWith an address, it is the member there; otherwise the local one.')
+    .addHelpText('after', '\nDescribes the member at the address, or the local member by default.')
     .action((address: string | undefined, options: { readonly format: string }, command: Command) =>
       perform(command, async (settings) => {
         const { describeMember } = await import('../commands/describe.js');
@@ -21,9 +21,9 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
 }
 
 export function defineEvents(program: Command, { perform }: Definitions): void {
-  leaf(program, 'events', 'Show what happens to the cluster, as this member notices it', '0')
+  leaf(program, 'events', 'Stream the cluster events that this member observes', '0')
     .option('-f, --format <format>', EVENT_FORMATS, 'lines')
-    .option('--after <id>', 'begin after the event with this id (see --format json)')
+    .option('--after <id>', 'resume after the event with this ID (see --format json)')
     .action((options: EventsOptions, command: Command) =>
       perform(
         command,
@@ -40,11 +40,14 @@ export function defineMaintenance(
   program: Command,
   { perform, withProgramName }: Definitions,
 ): void {
-  leaf(program, 'doctor', 'Compare what all members know, and say how to repair it', '30s')
+  leaf(program, 'doctor', 'Diagnose the cluster and suggest repairs', '30s')
     .option('-f, --format <format>', FORMATS, 'table')
-    .option('--fix', 'carry out the repairs that are safe')
-    .option('-y, --yes', 'repair without asking; needed where nobody can be asked')
-    .addHelpText('after', '\nExits with 0 when nothing is wrong, with 2 when something is.')
+    .option('--fix', 'apply the safe repairs')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .addHelpText(
+      'after',
+      '\nExits with 0 if the cluster is healthy, and with 2 if it finds a problem.',
+    )
     .action((options: DoctorOptions, command: Command) =>
       perform(command, async (settings) => {
         const { doctor } = await import('../commands/doctor.js');
@@ -52,11 +55,12 @@ export function defineMaintenance(
       }),
     );
 
-  leaf(program, 'shutdown', 'Stop the daemon', '2m').action((_options: unknown, command: Command) =>
-    perform(command, async (settings) => {
-      const { shutdown } = await import('../commands/shutdown.js');
-      return shutdown(settings);
-    }),
+  leaf(program, 'shutdown', 'Shut down the daemon gracefully', '2m').action(
+    (_options: unknown, command: Command) =>
+      perform(command, async (settings) => {
+        const { shutdown } = await import('../commands/shutdown.js');
+        return shutdown(settings);
+      }),
   );
 
   leaf(program, 'waitready', 'Wait until the daemon is ready', '0').action(

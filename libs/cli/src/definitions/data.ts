@@ -5,11 +5,11 @@ import type { Definitions } from './definitions.js';
 
 export function defineData(program: Command, { perform }: Definitions): void {
   leaf(program, 'sql <query>', 'Run SQL on the database of the cluster', '30s')
-    .option('--transaction', 'keep all of the statements or none')
+    .option('--transaction', 'run all statements in one transaction')
     .addHelpText(
       'after',
       '\nThe query may be ".dump" or ".schema" (print the database as SQL), or "-" (read standard input).\n' +
-        'Input above 4 MiB is streamed, has no default time limit, and prints only a summary.',
+        'Input above 4 MiB is streamed, has no default timeout, and prints only a summary.',
     )
     .action((query: string, options: { readonly transaction?: boolean }, command: Command) =>
       perform(command, async (settings) => {
@@ -19,10 +19,10 @@ export function defineData(program: Command, { perform }: Definitions): void {
     );
 
   leaf(program, 'backup [file]', 'Write a backup of the database to a file', '0')
-    .option('-y, --yes', 'replace the backup in the file without asking')
+    .option('-y, --yes', 'overwrite an existing backup without prompting')
     .addHelpText(
       'after',
-      '\nThe cluster goes on writing. Where the daemon is stopped, the backup is made from its files.',
+      '\nThe cluster keeps accepting writes. If the daemon is stopped, the backup is created from its files.',
     )
     .action((file: string | undefined, options: { readonly yes?: boolean }, command: Command) =>
       perform(command, async (settings) => {
@@ -30,8 +30,8 @@ export function defineData(program: Command, { perform }: Definitions): void {
         return backUp(settings, file, options.yes === true);
       }),
     );
-  leaf(program, 'restore <file>', 'Replace the data of the cluster by a backup', '0')
-    .option('-y, --yes', 'do not ask; needed where nobody can be asked')
+  leaf(program, 'restore <file>', 'Replace the data of the cluster with a backup', '0')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
     .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
       perform(command, async (settings) => {
         const { restore } = await import('../commands/backup.js');
@@ -42,10 +42,10 @@ export function defineData(program: Command, { perform }: Definitions): void {
 
 export function defineImport(program: Command, { perform }: Definitions): void {
   leaf(program, 'import <file>', 'Copy a SQLite database into the cluster', '0')
-    .option('--replace', 'delete the rows that the imported tables have')
+    .option('--replace', 'delete the existing rows of the imported tables')
     .option(
       '--exclude <table>',
-      'leave out a table or view; repeatable',
+      'skip a table or view; can be repeated',
       (name, names: string[] = []) => [...names, name],
     )
     .addHelpText(

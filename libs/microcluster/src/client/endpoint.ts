@@ -143,7 +143,7 @@ function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endp
         socket.destroy();
         throw MicroclusterClientError.local(
           'UNTRUSTED',
-          `The server at ${label} shows another certificate than the cluster's; check that the address belongs to a member of this cluster`,
+          `The server at ${label} presents a certificate that is not the cluster's; check that the address belongs to a member of this cluster`,
         );
       }
       return socket;

@@ -54,7 +54,7 @@ export async function* followEvents(
         { status: reply.status, statusText: reply.statusText, text },
         urlOf(endpoint, exchange),
       );
-      throw badReply(endpoint, 'it is no stream of events');
+      throw badReply(endpoint, 'it is not an event stream');
     }
     onOpen?.();
     for await (const data of dataOf(reply.body)) {
@@ -73,7 +73,7 @@ function describeInterruption(error: unknown, endpoint: Endpoint, exchange: Exch
   if (isClientError(error) || exchange.signal?.aborted === true) {
     return describeFailure(error, endpoint, exchange, new AbortController().signal);
   }
-  const text = `The stream of events of ${endpoint.label} broke off; connect again, with the id of the last event`;
+  const text = `The event stream from ${endpoint.label} was interrupted; reconnect with the ID of the last event`;
   return MicroclusterClientError.local('DISCONNECTED', text, error);
 }
 
@@ -81,7 +81,7 @@ function describeInterruption(error: unknown, endpoint: Endpoint, exchange: Exch
 async function* dataOf(body: Readable): AsyncGenerator<string, void, void> {
   const decoder = new StringDecoder('utf8');
   const silence = setTimeout(() => {
-    body.destroy(new Error(`Nothing was heard for ${IDLE_TIMEOUT_MS} ms`));
+    body.destroy(new Error(`No data was received for ${IDLE_TIMEOUT_MS} ms`));
   }, IDLE_TIMEOUT_MS);
   try {
     let rest = '';
@@ -123,6 +123,6 @@ async function textOf(body: Readable): Promise<string> {
 }
 
 function badReply(endpoint: Endpoint, reason: string, cause?: unknown): MicroclusterClientError {
-  const text = `${endpoint.label} gave an unexpected reply to ${EVENTS_PATH}: ${reason}`;
+  const text = `${endpoint.label} sent an unexpected response to ${EVENTS_PATH}: ${reason}`;
   return MicroclusterClientError.local('BAD_REPLY', text, cause);
 }

@@ -229,13 +229,13 @@ export function describeFailure(
     const { reason } = exchange.signal;
     return isClientError(reason)
       ? reason
-      : MicroclusterClientError.local('ABORTED', `The call ${call} was given up`, reason);
+      : MicroclusterClientError.local('ABORTED', `The request ${call} was aborted`, reason);
   }
   if (deadline.aborted) {
     const timeoutMs = exchange.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     return MicroclusterClientError.local(
       'TIMEOUT',
-      `${endpoint.label} did not answer ${exchange.method} ${exchange.path} within ${timeoutMs} ms; check that the daemon is alive, or allow it more time`,
+      `${endpoint.label} did not respond to ${exchange.method} ${exchange.path} within ${timeoutMs} ms; check that the daemon is running, or raise the timeout`,
       error,
     );
   }
@@ -243,16 +243,16 @@ export function describeFailure(
   // An invalid path or header is a bug in the caller.
   if (code === 'UND_ERR_INVALID_ARG') return error;
   if (code === 'UND_ERR_RES_EXCEEDED_MAX_SIZE') {
-    const text = `The reply to ${call} exceeds ${MAX_REPLY_BYTES} bytes; ask for less`;
+    const text = `The response to ${call} exceeds ${MAX_REPLY_BYTES} bytes; request less data`;
     return MicroclusterClientError.local('BAD_REPLY', text, error);
   }
   if (error instanceof Error && error.name === 'HTTPParserError') {
-    const text = `The reply to ${call} is not HTTP; check that a daemon answers there`;
+    const text = `The response to ${call} is not HTTP; check that the server is a daemon`;
     return MicroclusterClientError.local('BAD_REPLY', text, error);
   }
   return MicroclusterClientError.local(
     'DISCONNECTED',
-    `The connection ended before ${endpoint.label} had answered ${exchange.method} ${exchange.path}; look into its log before trying again`,
+    `The connection closed before ${endpoint.label} responded to ${exchange.method} ${exchange.path}; check its log before you retry`,
     error,
   );
 }

@@ -41,12 +41,12 @@ export async function fetchPeerCertificate(
     );
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
-      throw MicroclusterClientError.local('BAD_REPLY', `${label} shows no certificate`);
+      throw MicroclusterClientError.local('BAD_REPLY', `${label} presents no certificate`);
     }
     return pemOfCertificate(certificate.raw);
   } catch (error) {
     if (signal?.aborted === true) {
-      const text = `Reading the certificate of ${label} was given up`;
+      const text = `Fetching the certificate of ${label} was aborted`;
       throw MicroclusterClientError.local('ABORTED', text, signal.reason);
     }
     if (timeout.aborted) {

@@ -33,7 +33,7 @@ async function read(file: string): Promise<string> {
       code === 'EACCES'
         ? "use the daemon's account"
         : 'check the path of the state directory, and that the daemon belongs to a cluster';
-    const text = `Other members cannot be called: ${file} cannot be read; ${hint}`;
+    const text = `Cannot call other members: ${file} cannot be read; ${hint}`;
     throw MicroclusterClientError.local('UNREACHABLE', text, cause);
   }
 }

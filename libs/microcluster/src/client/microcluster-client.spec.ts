@@ -181,9 +181,9 @@ describe('a call over the control socket', () => {
       'Failed to fetch "http://unix.socket/core/1.0/ready": "502 Bad Gateway"',
     ],
     [404, '{"message":"x"}', 'REPLIED', 404, '"404 Not Found"'],
-    [200, '<html>', 'BAD_REPLY', 502, 'is no Core API reply'],
-    [200, '', 'BAD_REPLY', 502, 'is no Core API reply'],
-    [200, '[]', 'BAD_REPLY', 502, 'is no Core API reply'],
+    [200, '<html>', 'BAD_REPLY', 502, 'is not a Core API response'],
+    [200, '', 'BAD_REPLY', 502, 'is not a Core API response'],
+    [200, '[]', 'BAD_REPLY', 502, 'is not a Core API response'],
   ])('reads the non-envelope %i %j', async (status, text, code, expected, message) => {
     const { server, client } = await local();
     server.respond = () => ({ status, text });
@@ -332,7 +332,7 @@ describe('a call to a member', () => {
     server.respond = () => undefined;
     await expect(client.ready({ timeoutMs: 300 })).rejects.toMatchObject({
       code: 'TIMEOUT',
-      message: expect.stringContaining('did not answer GET /core/1.0/ready within 300 ms'),
+      message: expect.stringContaining('did not respond to GET /core/1.0/ready within 300 ms'),
     });
     await expect.poll(() => server.connections.every((socket) => socket.destroyed)).toBe(true);
   });
@@ -523,7 +523,7 @@ describe('typed calls', () => {
     await expect(client.clusterMembers()).rejects.toMatchObject({
       code: 'BAD_REPLY',
       status: 502,
-      message: expect.stringContaining('gave an unexpected reply to /core/1.0/cluster'),
+      message: expect.stringContaining('sent an unexpected response to /core/1.0/cluster'),
     });
     await expect(client.issueToken({ name: 'a', expire_after: 0n })).rejects.toMatchObject({
       code: 'BAD_REPLY',

@@ -295,7 +295,7 @@ export class MicroclusterClient {
       options,
     );
     if (typeof token === 'string') return token;
-    throw this.#badReply(path, 'it must be the text of a token');
+    throw this.#badReply(path, 'the token must be a string');
   }
 
   /** `GET /core/control/tokens`. Control socket only. */
@@ -454,7 +454,7 @@ export class MicroclusterClient {
   }
 
   #badReply(path: string, reason: string, cause?: unknown): MicroclusterClientError {
-    const text = `${this.#endpoint.label} gave an unexpected reply to ${path}: ${reason}`;
+    const text = `${this.#endpoint.label} sent an unexpected response to ${path}: ${reason}`;
     return MicroclusterClientError.local('BAD_REPLY', text, cause);
   }
 }

@@ -41,7 +41,7 @@ export function readEnvelope(reply: ReplyText, url: string): unknown {
     }
     throw MicroclusterClientError.local(
       'BAD_REPLY',
-      `The reply to ${url} is no Core API reply; check that a daemon answers there, and not a proxy`,
+      `The response to ${url} is not a Core API response; check that the server is a daemon and not a proxy`,
     );
   }
   if (body.type === 'error') {

@@ -60,6 +60,6 @@ export async function untilReady(
 
 function stopIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted !== true) return;
-  const text = 'Waiting for the daemon was given up';
+  const text = 'Waiting for the daemon was aborted';
   throw MicroclusterClientError.local('ABORTED', text, signal.reason);
 }

@@ -106,7 +106,7 @@ class HandshakeMonitor {
       try {
         const text = Buffer.concat(chunks).toString('utf8');
         readEnvelope({ status, statusText, text }, this.url);
-        this.reason = new Error(`${this.endpoint.label} answered without opening a WebSocket`);
+        this.reason = new Error(`${this.endpoint.label} responded without opening a WebSocket`);
       } catch (error) {
         this.reason = error;
       }

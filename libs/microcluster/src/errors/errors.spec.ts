@@ -47,11 +47,11 @@ const unique = new DqliteError(
 
 describe('the reason of an error', () => {
   it.each<[string, unknown]>([
-    ['our own', noLeader()],
-    ['one that another error wraps', new Error('outer', { cause: noLeader() })],
-    ["the database's", new DqliteError('NO_LEADER', { servers: 'c1', reason: 'nobody answers' })],
+    ['a framework error', noLeader()],
+    ['a wrapped error', new Error('outer', { cause: noLeader() })],
+    ['a database error', new DqliteError('NO_LEADER', { servers: 'c1', reason: 'no response' })],
     [
-      'that of another member',
+      'an error from another member',
       MicroclusterClientError.replied(503, 'no leader', null, undefined, 'NO_LEADER'),
     ],
   ])('is reported for %s', (_what, error) => {
@@ -84,7 +84,7 @@ describe('the reason of an error', () => {
 
 describe('describeError', () => {
   it.each<[string, unknown, number, string]>([
-    ['an error of ours', new MicroclusterError('NOT_READY', {}), 503, 'Daemon is not ready yet'],
+    ['a framework error', new MicroclusterError('NOT_READY', {}), 503, 'Daemon is not ready yet'],
     [
       'a wrapped error',
       new Error('outer: inner', { cause: new MicroclusterError('NOT_READY', {}) }),
@@ -129,13 +129,13 @@ describe('describeError', () => {
       'a programming error',
       new TypeError('x is not a function'),
       500,
-      'Internal server error; the log of this member has the details',
+      'Internal server error; see the log of this member for details',
     ],
     [
       'no error at all',
       'thrown text',
       500,
-      'Internal server error; the log of this member has the details',
+      'Internal server error; see the log of this member for details',
     ],
   ])('maps %s', (_what, error, status, text) => {
     expect([statusOf(error), messageOf(error)]).toEqual([status, text]);

@@ -39,7 +39,7 @@ describe('withFileHint', () => {
   it.each([
     ['that is not about a file', systemError('EACCES', { syscall: 'listen' })],
     ['that needs none', systemError('EEXIST')],
-    ['of ours', new MicroclusterError('NOT_READY', {})],
+    ['of the framework', new MicroclusterError('NOT_READY', {})],
   ])('adds no hint to an error %s', (_what, error) => {
     expect(withFileHint(error)).toBe(error);
   });

@@ -31,7 +31,7 @@ export function decodeExtensionsCell(cell: unknown): readonly string[] | undefin
 
 function malformed(cause?: unknown): TypeError {
   return new TypeError(
-    'The column api_extensions holds no list of extension names; repair the member’s row',
+    'The column api_extensions does not hold a list of extension names; repair the row of the member',
     {
       cause,
     },

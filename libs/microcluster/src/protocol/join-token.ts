@@ -72,8 +72,7 @@ function parseJson(json: string): unknown {
   try {
     return JSON.parse(json);
   } catch {
-    if (!json.startsWith('{'))
-      throw invalidToken('its beginning is missing, or it is another text');
+    if (!json.startsWith('{')) throw invalidToken('its beginning is missing, or it is not a token');
     if (!json.endsWith('}')) throw invalidToken('its end is missing');
     throw invalidToken('its middle is damaged, or it is more than one token');
   }

@@ -123,7 +123,7 @@ function write(input: unknown, key: string, parents: object[]): string | undefin
       return quote(value);
     case 'number':
       if (!Number.isFinite(value)) {
-        throw new TypeError(`JSON has no way to write the number ${value} at "${key}"`);
+        throw new TypeError(`JSON cannot represent the number ${value} at "${key}"`);
       }
       return String(value);
     case 'bigint':

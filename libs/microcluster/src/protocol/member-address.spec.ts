@@ -6,12 +6,14 @@ it('rejects wildcard, multicast and broadcast addresses for a member', () => {
   expect(parseMemberAddress('[FD00:0::1]:9000').toString()).toBe('[fd00::1]:9000');
   for (const text of ['0.0.0.0:9000', '[::]:9000', '[0:0::0]:9000', '[::ffff:0.0.0.0]:9000']) {
     expect(() => parseMemberAddress(text, ['10.0.0.7', 'fd00::7'])).toThrow(
-      `Invalid address "${text}": it means every address of a machine; give the one at which the other members reach it, such as 10.0.0.7:9000 or [fd00::7]:9000.`,
+      `Invalid address "${text}": it is a wildcard address; use an address at which the other members can reach this machine, such as 10.0.0.7:9000 or [fd00::7]:9000.`,
     );
   }
-  expect(() => parseMemberAddress('0.0.0.0:1')).toThrow(/reach it\.$/);
+  expect(() => parseMemberAddress('0.0.0.0:1')).toThrow(/reach this machine\.$/);
   for (const text of ['224.0.0.1:1', '255.255.255.255:1', '[ff02::1]:1', '[::ffff:224.0.0.1]:1']) {
-    expect(() => parseMemberAddress(text)).toThrow('it means a group of machines; give the one');
+    expect(() => parseMemberAddress(text)).toThrow(
+      'it is a multicast or broadcast address; use an address',
+    );
   }
 });
 
@@ -21,7 +23,7 @@ it('rejects a loopback address if the cluster is on other machines', () => {
     requireReachable(Address.parse(text), others, own);
   for (const text of ['127.0.0.1:1', '[::1]:1', '127.8.0.1:1']) {
     expect(() => tryWith(text, '10.0.0.5:1', '[fd00::5]:1')).toThrow(
-      `Invalid address "${text}": it leads each machine to itself, and the cluster is on others; give the one at which they reach this machine, such as 10.0.0.7:1 or [fd00::7]:1.`,
+      `Invalid address "${text}": it is a loopback address, but the cluster is on other machines; use an address at which they can reach this machine, such as 10.0.0.7:1 or [fd00::7]:1.`,
     );
   }
   expect(() => tryWith('127.0.0.1:1', '127.0.0.1:2')).not.toThrow();

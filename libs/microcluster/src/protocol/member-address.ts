@@ -26,7 +26,7 @@ export function parseMemberAddress(text: string, examples: readonly string[] = [
   const isMulticast = MULTICAST_OR_BROADCAST.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
   if (!address.isWildcard && !isMulticast) return address;
   throw new InvalidValueError(
-    `Invalid address "${text}": it means ${isMulticast ? 'a group of machines' : 'every address of a machine'}; give the one at which the other members reach it${suchAs(examples, address)}.`,
+    `Invalid address "${text}": it is a ${isMulticast ? 'multicast or broadcast' : 'wildcard'} address; use an address at which the other members can reach this machine${suchAs(examples, address)}.`,
   );
 }
 
@@ -54,7 +54,7 @@ export function requireReachable(
     isLoopback(text) || own.includes(Address.tryParse(text)?.ip ?? '');
   if (others.length === 0 || others.some(isHere)) return;
   throw new InvalidValueError(
-    `Invalid address "${address.toString()}": it leads each machine to itself, and the cluster is on others; give the one at which they reach this machine${suchAs(own, address)}.`,
+    `Invalid address "${address.toString()}": it is a loopback address, but the cluster is on other machines; use an address at which they can reach this machine${suchAs(own, address)}.`,
   );
 }
 

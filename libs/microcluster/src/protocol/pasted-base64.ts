@@ -23,14 +23,14 @@ export function readPastedBase64(text: string): Pasted {
     .replace(/=+$/, '');
   if (digits === '') return { fault: 'it is empty' };
   const [foreign] = NON_BASE64.exec(digits) ?? [];
-  if (foreign === '=') return { fault: 'something follows its end, perhaps a second one' };
+  if (foreign === '=') return { fault: 'something follows its end, perhaps a second token' };
   if (foreign !== undefined) {
-    return { fault: `it is not base64, since it has ${JSON.stringify(foreign)} in it` };
+    return { fault: `it is not base64, because it contains ${JSON.stringify(foreign)}` };
   }
   const bytes = Buffer.from(digits, 'base64');
   // If characters were lost or added, the last digit has leftover bits.
   if (bytes.toString('base64').replace(/=+$/, '') !== digits) {
-    return { fault: 'characters of it are missing, or were added' };
+    return { fault: 'characters are missing or were added' };
   }
   return { bytes };
 }

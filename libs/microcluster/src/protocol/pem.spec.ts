@@ -33,7 +33,7 @@ describe('a pair is read from a file', () => {
   it.each([
     ['that was copied out of YAML', (text: string) => text.replace(/^/gm, '    ')],
     ['with the line ends of an environment variable', (text: string) => text.replace(/\n/g, '\\n')],
-    ['with blanks for line ends', (text: string) => text.replaceAll('\n', ' ')],
+    ['with spaces for line breaks', (text: string) => text.replaceAll('\n', ' ')],
     ['with a blank line after each', (text: string) => text.replaceAll('\n', '\r\n\r\n')],
     ['with the line ends of an old Mac', (text: string) => text.replaceAll('\n', '\r')],
     ['in one long line', (text: string) => text.replace(/(?<=\w)\n(?=\w)/g, '')],

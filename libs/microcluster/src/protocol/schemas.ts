@@ -69,7 +69,7 @@ export type Server = z.output<typeof serverSchema>;
 /** Body of `POST /core/control`. */
 export const controlSchema = goObject({
   bootstrap: flagSchema,
-  config: z.record(z.string(), z.string(), { error: 'must map texts to texts' }).default({}),
+  config: z.record(z.string(), z.string(), { error: 'must map strings to strings' }).default({}),
   join_token: textSchema,
   address: addressSchema,
   name: textSchema,

@@ -59,7 +59,7 @@ export async function* decodeChunksWithoutLoss(
 function undecodable(source: string, encoding: Encoding, line: number): Error {
   const problem =
     encoding === 'utf-8'
-      ? `is not UTF-8 (line ${line}); save it as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8 does, where it comes from Windows`
+      ? `is not UTF-8 (line ${line}); save it as UTF-8, or convert it (for a file from Windows: iconv -f WINDOWS-1252 -t UTF-8)`
       : 'is damaged UTF-16; save it as UTF-8';
   return new InvalidValueError(`${source} ${problem}`);
 }

@@ -52,7 +52,7 @@ describe('the path of a state directory', () => {
       expect(stateDirectoryPath(path.join(directory, part))).toContain(directory);
       await writeFile(path.join(directory, 'daemon.yaml'), '');
       expect(() => stateDirectoryPath(path.join(directory, part))).toThrow(
-        `is a part of the state directory ${directory}; give that`,
+        `is inside the state directory ${directory}; use that directory`,
       );
     },
   );

@@ -27,16 +27,18 @@ export function stateDirectoryPath(text: string): string {
 function partFault(directory: string): string | undefined {
   const { dir, base } = path.parse(directory);
   if (!PARTS.includes(base) || !existsSync(path.join(dir, 'daemon.yaml'))) return undefined;
-  return `is a part of the state directory ${dir}; give that`;
+  return `is inside the state directory ${dir}; use that directory`;
 }
 
 /** Detects syntax that a shell or systemd should have expanded, and characters that were copied along with the path. */
 function shellFault(text: string): string | undefined {
-  if (/^~|\$[\w{(]/.test(text)) return 'has in it what only a shell replaces; write it in full';
-  if (text.includes('\\')) return 'has a backslash, which only a shell takes away; leave it out';
-  if (/^%[a-zA-Z]/.test(text)) return 'begins with what only systemd replaces; write it in full';
-  if (/^file:/i.test(text)) return 'is a URL; write the path alone';
-  if (/[;,]$/.test(text)) return 'ends with a punctuation mark; leave it out';
-  if (/\s#/.test(text)) return 'ends with a comment; put that into a line of its own';
+  if (/^~|\$[\w{(]/.test(text))
+    return 'contains ~ or a variable, which only a shell expands; write it in full';
+  if (text.includes('\\')) return 'contains a backslash, which only a shell interprets; remove it';
+  if (/^%[a-zA-Z]/.test(text))
+    return 'begins with a specifier that only systemd expands; write it in full';
+  if (/^file:/i.test(text)) return 'is a URL; use only the path';
+  if (/[;,]$/.test(text)) return 'ends with a punctuation mark; remove it';
+  if (/\s#/.test(text)) return 'ends with a comment; move the comment to a separate line';
   return undefined;
 }

@@ -3,10 +3,10 @@
 /** Detects stray white space and quotes. Returns the end of an error message, or `undefined` if there are none. */
 export function wordFault(word: string): string | undefined {
   if (/^[\s\p{Cf}]|[\s\p{Cc}\p{Cf}]$/u.test(word)) {
-    return 'begins or ends with white space, such as the line ends of Windows; remove it';
+    return 'begins or ends with white space, such as a Windows line ending; remove it';
   }
   if (/^["'\p{Pi}\p{Pf}„]|["'\p{Pi}\p{Pf}]$/u.test(word)) {
-    return 'has quotes, which only a shell takes away; leave them out';
+    return 'has quotes, which only a shell strips; remove them';
   }
   return undefined;
 }
