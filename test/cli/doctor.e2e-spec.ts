@@ -39,12 +39,12 @@ describe('the doctor and the dry run of a removal', () => {
   it('prints the plan of a removal and removes nothing', async () => {
     const plan = await cluster.member(1).control('cluster', 'remove', 'c3', '--dry-run');
     expect(plan).toContain(
-      'c3 (voter) leaves the database, the member table and all trust stores.\n',
+      'c3 (voter) is removed from the Raft configuration, the member table and all trust stores.\n',
     );
-    expect(plan).toContain('Voters: 3 before, 1 after; 1 must answer to decide, 1 do now.\n');
+    expect(plan).toContain('Voters: 3 before, 1 after (1 online, 1 required for a quorum).\n');
     expect(await cluster.table()).toHaveLength(3);
     const unknown = await cluster.member(1).tryControl('cluster', 'remove', 'c9', '--dry-run');
-    expect(unknown).toEqual({ code: 1, out: '', err: 'Error: No member is called "c9"\n' });
+    expect(unknown).toEqual({ code: 1, out: '', err: 'Error: There is no member "c9"\n' });
   });
 
   it('applies safe repairs only after confirmation', async () => {
@@ -115,7 +115,7 @@ describe('the doctor and the dry run of a removal', () => {
     const { findings: found } = await doctor(cluster.member(2));
     expect(found).toContainEqual(
       expect.objectContaining({
-        problem: expect.stringMatching(/^c3 knew the key of the cluster's certificate/),
+        problem: expect.stringMatching(/^c3 had the cluster key/),
         repair: expect.stringMatching(/^Run: .* certificates renew --cluster$/),
       }),
     );

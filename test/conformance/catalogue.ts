@@ -167,7 +167,7 @@ export const catalogue: readonly Row[] = [
   row('GET',    '/core/control/backup',                   local,    false, false),
   row('POST',   '/core/control/restore',                  local,    false, false, {
     body: '{}',
-    reached: { open: { status: 400, error: /^The backup is no intact backup: / } },
+    reached: { open: { status: 400, error: /^The backup is not a valid backup: / } },
   }),
   row('GET',    '/core/control/imports',                  local,    false, false, { reached: { open: ok } }),
   row('POST',   '/core/control/imports/sql',              local,    false, false, {

@@ -76,7 +76,7 @@ it('a stopped member is backed up from its files, and restored into a new cluste
   const file = join(cluster.directory, 'backup.mcb');
   const spare = await second.tryControl('backup', file);
   expect(spare.code).toBe(1);
-  expect(spare.err).toContain("holds no copy of the cluster's data, since this member is a spare");
+  expect(spare.err).toContain("has no copy of the cluster's data, because this member is a spare");
   await first.control('backup', file);
   await using other = await TestCluster.form(1, { engine: 'sqlite' });
   await other.member(1).control('restore', file, '--yes');

@@ -125,7 +125,7 @@ describe('a backup', () => {
     await writeFile(damaged, (await readFile(file)).subarray(0, 500));
     const refused = await first.tryControl('restore', damaged, '--yes');
     expect(refused.code).toBe(1);
-    expect(refused.err).toContain(`${damaged} is no intact backup: `);
+    expect(refused.err).toContain(`${damaged} is not a valid backup: `);
     expect(await listed(second)).toEqual([...before, 'after the backup']);
     await second.control('restore', file, '--yes');
     expect(await listed(first)).toEqual(before);

@@ -81,7 +81,7 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
           new RegExp(`${last.name}.*NEEDS UPGRADE`),
         );
         const { out: findings } = await first.tryControl('doctor');
-        expect(findings).toContain(`The upgrade waits for ${last.name}`);
+        expect(findings).toContain(`The upgrade is waiting for ${last.name}`);
         expect(findings).not.toContain('critical');
         await eventually('the log to name it', LIMIT_MS, async () => {
           expect(await first.log(1_000)).toContain(`"blockedBy":["${last.name}"]`);

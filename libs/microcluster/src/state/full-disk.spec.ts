@@ -12,7 +12,7 @@ it('names the file when the disk is full, and keeps the old content', async () =
   await writeFileAtomic(file, 'old', 0o600);
   const write = async function* (): AsyncGenerator<Uint8Array> {
     yield Buffer.from('new');
-    // The system's own error.
+    // Produces a real ENOSPC error.
     await writeFile('/dev/full', 'new');
   };
   const failure: unknown = await writeStreamAtomic(file, write(), 0o600).catch(

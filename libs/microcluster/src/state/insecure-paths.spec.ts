@@ -97,7 +97,7 @@ it('the daemon does not start if other users can write to its state, and prints 
   const open = path.join(root, 'truststore');
   await chmod(open, 0o777);
   await expect(StateDirectory.open(root)).rejects.toThrow(
-    `Every user of this machine may write to ${open} (mode 777), and so make this member trust anybody; look for what is not its own there, and run: chmod go-w ${open}`,
+    `Every user of this machine can write to ${open} (mode 777), which lets them add trusted certificates. Check for unexpected files, then run: chmod go-w ${open}`,
   );
   await chmod(open, 0o755);
   await (await StateDirectory.open(root)).close();

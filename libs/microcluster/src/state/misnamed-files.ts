@@ -27,7 +27,9 @@ export async function rejectMisnamedFiles(stateDir: string): Promise<void> {
       ([name, variants]) => file !== name && variants.test(original),
     );
     if (intended === undefined) continue;
-    const reason = `${path.join(stateDir, file)} is not read under this name; rename it to ${intended[0]}, or remove it`;
+    const reason =
+      `The daemon would ignore ${path.join(stateDir, file)} because of its name; rename it to ${intended[0]}, or ` +
+      'remove it';
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
 }

@@ -78,7 +78,7 @@ describe('StateDirectory', () => {
     await mkdir(root, { recursive: true });
     await writeFile(path.join(root, file), '');
     await expect(open()).rejects.toThrow(
-      `${path.join(root, file)} is not read under this name; rename it to ${name}, or remove it`,
+      `The daemon would ignore ${path.join(root, file)} because of its name; rename it to ${name}, or remove it`,
     );
     await rm(path.join(root, file));
     await open();
@@ -95,7 +95,7 @@ describe('StateDirectory', () => {
     await mkdir(root, { recursive: true });
     await symlink('/nowhere/disk', path.join(root, 'database'));
     await expect(open()).rejects.toThrow(
-      `${path.join(root, 'database')} cannot be read: it is a link to /nowhere/disk, which is not there; mount its disk`,
+      `${path.join(root, 'database')} cannot be read: it is a link to /nowhere/disk, which does not exist; mount its disk`,
     );
   });
 
@@ -106,7 +106,7 @@ describe('StateDirectory', () => {
 
   it('rejects a path that is too long for a socket, and reports the excess', async () => {
     const long = path.join(parent, 'x'.repeat(120));
-    await expect(open(long)).rejects.toThrow(/bytes too long for a unix socket/);
+    await expect(open(long)).rejects.toThrow(/bytes too long for a Unix socket/);
     await expect(stat(long)).rejects.toThrow('ENOENT');
   });
 

@@ -38,7 +38,7 @@ export class StateDirectory {
     const socketBytes = Buffer.byteLength(path.join(root, STATE_LAYOUT.controlSocket.name));
     if (socketBytes > MAX_SOCKET_PATH_BYTES) {
       const excess = socketBytes - MAX_SOCKET_PATH_BYTES;
-      const reason = `The path of the state directory ${root} is ${excess} bytes too long for a unix socket in it; choose a shorter one`;
+      const reason = `The path of the state directory ${root} is ${excess} bytes too long for a Unix socket; choose a shorter path`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     await createDirectory(root, STATE_DIRECTORY_MODE);
@@ -125,7 +125,7 @@ export class StateDirectory {
       await createDirectory(subdirectory, 0o700).catch(async (cause: unknown) => {
         const target = await readlink(subdirectory).catch(() => undefined);
         if (target === undefined) throw cause;
-        const reason = `it is a link to ${target}, which is not there; mount its disk`;
+        const reason = `it is a link to ${target}, which does not exist; mount its disk`;
         throw new MicroclusterError(
           'STATE_FILE_UNREADABLE',
           { file: subdirectory, reason },
@@ -141,6 +141,8 @@ async function rejectInsecurePaths(root: string, controlGroup?: number): Promise
   const open = await findInsecurePaths(root, controlGroup);
   const [first] = open;
   if (first === undefined) return;
-  const reason = `${first.writers} may write to ${first.path} (mode ${first.mode}), and so make this member trust anybody; look for what is not its own there, and run: ${chmodCommand(open)}`;
+  const reason =
+    `${first.writers} can write to ${first.path} (mode ${first.mode}), which lets them add trusted certificates. ` +
+    `Check for unexpected files, then run: ${chmodCommand(open)}`;
   throw new MicroclusterError('FAILED', { reason });
 }

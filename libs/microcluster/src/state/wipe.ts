@@ -29,7 +29,8 @@ const journal = new Journal({
   onCorrupt: {
     action: 'fail',
     reason:
-      'it says that the state is to be put aside, but not where to; move the state away by hand, and delete this file',
+      "it records an interrupted wipe, but not a valid destination for the state; move the member's files away " +
+      'manually, then delete this file',
   },
 });
 

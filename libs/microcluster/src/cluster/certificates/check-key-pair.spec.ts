@@ -27,8 +27,11 @@ describe('checkKeyPair', () => {
     const { cert, key } = wireOf(await generateKeyPair({ commonName: 'c1', now }));
     const pkcs7 = cert.replaceAll('CERTIFICATE', 'PKCS7');
     for (const [wire, fault] of [
-      [{ cert: key, key: cert, ca: '' }, 'not an X.509 certificate in PEM, but EC PRIVATE KEY'],
-      [{ cert: pkcs7, key, ca: '' }, 'not an X.509 certificate in PEM, but PKCS7'],
+      [
+        { cert: key, key: cert, ca: '' },
+        'not an X.509 certificate in PEM; the file contains EC PRIVATE KEY',
+      ],
+      [{ cert: pkcs7, key, ca: '' }, 'not an X.509 certificate in PEM; the file contains PKCS7'],
       [{ cert, key, ca: key }, 'the CA is not a certificate, but EC PRIVATE KEY'],
       [
         { cert, key: key.replaceAll('PRIV', 'ENCRYPTED PRIV'), ca: '' },

@@ -22,9 +22,7 @@ it.each(['reports.cer', 'reports.pem', 'reports-fullchain.pem', 'reports.crt.1']
   'a pair whose certificate is in %s is not written over by a dedicated one',
   async (misnamed) => {
     const directory = await directoryWith(misnamed, 'reports.key');
-    await expect(choose(directory, true)).rejects.toThrow(
-      `${misnamed} is not read under this name`,
-    );
+    await expect(choose(directory, true)).rejects.toThrow(`rename ${misnamed} accordingly`);
     expect(await readFile(path.join(directory, 'reports.key'), 'utf8')).toBe('precious');
   },
 );
@@ -34,7 +32,7 @@ it('what is shown instead of misnamed files is said', async () => {
   const directory = await directoryWith('reports.CRT', 'reports.KEY');
   expect(await choose(directory, false)).toMatchObject({
     source: 'core',
-    unused: expect.stringContaining('reports.CRT, reports.KEY is not read under this name'),
+    unused: expect.stringContaining('rename reports.CRT, reports.KEY accordingly'),
   });
 });
 
@@ -54,7 +52,7 @@ it.each([
 
 it('a certificate without its key is refused, and a whole pair is shown', async () => {
   const directory = await directoryWith('reports.crt');
-  await expect(choose(directory, false)).rejects.toThrow('reports.key is missing beside');
+  await expect(choose(directory, false)).rejects.toThrow('reports.key is missing next to');
   await writeKeyPair(directory, 'reports', core);
   expect(await choose(directory, false)).toEqual({ source: 'custom', keyPair: core });
 });

@@ -32,7 +32,7 @@ describe('the backup timeout', () => {
       await expect(new Microcluster(target).backUp(backupFile(), { timeoutMs })).rejects.toThrow(
         expect.objectContaining({
           code: 'TIMEOUT',
-          message: `The backup ${backupFile()} was not written within 1000 ms; check that the daemon is alive, or allow it more time`,
+          message: `The backup ${backupFile()} timed out after 1000 ms; check that the daemon is responding, or increase the timeout`,
         }),
       );
       expect(await readdir(target)).toEqual(['control.socket']);

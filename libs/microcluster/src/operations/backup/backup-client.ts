@@ -46,7 +46,9 @@ export async function backUpTo(
     return await writeBackup(stateDir, client, file, AbortSignal.any(signals));
   } catch (error) {
     if (options.signal?.aborted === true || !deadline.signal.aborted) throw error;
-    const text = `The backup ${file} was not written within ${options.timeoutMs} ms; check that the daemon is alive, or allow it more time`;
+    const text =
+      `The backup ${file} timed out after ${options.timeoutMs} ms; check that the daemon is responding, or ` +
+      'increase the timeout';
     throw MicroclusterClientError.local('TIMEOUT', text, error);
   } finally {
     deadline.clear();
@@ -112,5 +114,8 @@ async function errorFromResponse({ status, statusText, body }: RawReply): Promis
   } catch (error) {
     return error;
   }
-  return MicroclusterClientError.local('BAD_REPLY', `${PATH} answered ${status} without an error`);
+  return MicroclusterClientError.local(
+    'BAD_REPLY',
+    `${PATH} responded with status ${status} but no error`,
+  );
 }

@@ -7,7 +7,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 export const headerSchema = z.object({
   format: z.literal('microcluster-backup'),
   /** The format version: 1 is JSON Lines, and 2 is a SQLite database. */
-  version: z.literal([1, 2], { error: 'it was made by a newer release' }),
+  version: z.literal([1, 2], { error: 'it was created by a newer release' }),
   /** When the database was read, in RFC 3339 format. */
   created: z.string(),
   /** The application's version. */
@@ -34,6 +34,6 @@ export const endSchema = z.object({
 export function invalidBackupError(source: string, cause: unknown): MicroclusterError {
   if (cause instanceof MicroclusterError) return cause;
   const detail = errorMessage(cause);
-  const reason = `${source} is no intact backup: ${detail}; use another one`;
+  const reason = `${source} is not a valid backup: ${detail}; use another one`;
   return new MicroclusterError('BAD_REQUEST', { reason }, { cause });
 }

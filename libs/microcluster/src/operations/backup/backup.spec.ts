@@ -296,16 +296,22 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
       await writeFile(file, bytes);
       await expect(restore(database)).rejects.toMatchObject({
         code: 'BAD_REQUEST',
-        message: `The backup is no intact backup: ${reason}; use another one`,
+        message: `The backup is not a valid backup: ${reason}; use another one`,
       });
     };
     const changed = Buffer.from(intact);
     changed.write('forged', intact.indexOf('kept') - 2);
-    await expectRejected(changed, 'its checksum is wrong');
-    await expectRejected(intact.subarray(0, -1), 'it was cut off, or changed by another program');
-    await expectRejected(intact.subarray(0, 8192), 'it was cut off, or changed by another program');
+    await expectRejected(changed, 'its checksum does not match');
+    await expectRejected(
+      intact.subarray(0, -1),
+      'it was truncated, or modified by another program',
+    );
+    await expectRejected(
+      intact.subarray(0, 8192),
+      'it was truncated, or modified by another program',
+    );
     const newer = intact.toString('latin1').replace('"version":2', '"version":3');
-    await expectRejected(Buffer.from(newer, 'latin1'), 'it was made by a newer release');
+    await expectRejected(Buffer.from(newer, 'latin1'), 'it was created by a newer release');
     await expectRejected(Buffer.alloc(0), 'it is empty');
     expect(await namesIn(database, 'items')).toEqual(['kept']);
   });
@@ -315,7 +321,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     await write();
     await write();
     await writeFile(file, 'precious');
-    await expect(write()).rejects.toThrow('is no backup; choose another name');
+    await expect(write()).rejects.toThrow('is not a backup; choose another name');
     expect(await readFile(file, 'utf8')).toBe('precious');
     expect(await readdir(directory)).toEqual(['backup']);
   });
@@ -324,7 +330,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
     const write = async (name: string) =>
       writeBackupFile(path.join(directory, name), await take(database.engine));
     await mkdir(path.join(directory, 'folder'));
-    await expect(write('folder')).rejects.toThrow('it is a directory; name a file in it');
+    await expect(write('folder')).rejects.toThrow('it is a directory; specify a file name');
     execFileSync('mkfifo', [path.join(directory, 'pipe')]);
     await expect(write('pipe')).rejects.toThrow('it is a pipe or device');
     await symlink('folder/newest', path.join(directory, 'link'));
@@ -359,14 +365,16 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
       .split('\n');
     const rewrite = async (text: string) => writeFile(file, gzipSync(text));
     await rewrite(lines.slice(0, -2).join('\n'));
-    await expect(restore(database)).rejects.toThrow('The backup is no intact backup: it was cut');
+    await expect(restore(database)).rejects.toThrow(
+      'The backup is not a valid backup: it was truncated',
+    );
     await rewrite(lines.join('\n').replace('kept', 'forged'));
-    await expect(restore(database)).rejects.toThrow('its checksum is wrong');
+    await expect(restore(database)).rejects.toThrow('its checksum does not match');
     await backUp(database);
     const intact = await readFile(file);
     for (const other of [Buffer.from('BEGIN TRANSACTION;\n'), gzipSync(intact)]) {
       await writeFile(file, other);
-      await expect(restore(database)).rejects.toThrow('was packed after it was made; unpack it');
+      await expect(restore(database)).rejects.toThrow('or is a compressed one; decompress it');
     }
     await writeFile(file, intact);
     const older = { internal: INTERNAL_VERSION, external: 1 };
@@ -422,7 +430,7 @@ describe.each(ENGINES)('an untrusted backup on $name', ({ open }) => {
   };
 
   const insert = `INSERT INTO core_token_records (name, secret) VALUES ('x', 'y')`;
-  const uses = /uses core_\w+, a part of the cluster itself/;
+  const uses = /uses the framework's table core_\w+/;
   const doesNotCreate = /does not create that object/;
 
   it.each<[string, Forged, RegExp]>([
@@ -476,7 +484,7 @@ describe.each(ENGINES)('an untrusted backup on $name', ({ open }) => {
     await forgeFile(object);
     // For some of these objects, SQLite itself rejects the file.
     await expect(restore(database)).rejects.toThrow(
-      new RegExp(`${reason.source}|no intact backup: .*malformed`),
+      new RegExp(`${reason.source}|not a valid backup: .*malformed`),
     );
     expect((await schema()).rows).toEqual(before);
   });
@@ -574,7 +582,7 @@ describe.each(ENGINES)('a backup of another application on $name', ({ open }) =>
 
       await backUp(shops);
       await expect(restore(notes, ours)).rejects.toThrow(
-        'is of another application, whose first schema update is CreateShops1700000000000',
+        'is from another application: its first migration is CreateShops1700000000000',
       );
       expect(await namesIn(notes, 'notes')).toEqual(['ours']);
 

@@ -115,7 +115,7 @@ async function openCopy(
   const own = await new NodeDirectory(directory).readInfo();
   if (own === undefined) {
     const file = path.join(directory, 'info.yaml');
-    const reason = 'it is missing; it says which member this is';
+    const reason = 'it is missing, and the member cannot be identified without it';
     throw new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason });
   }
   await rewriteMembership({

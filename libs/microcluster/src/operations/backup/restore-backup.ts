@@ -51,7 +51,9 @@ export async function restoreBackup(
   return inBulkTransaction(sql, signal, async (connection, options) => {
     const present = await firstUpdate(executorOn(connection, options));
     if (areDifferentMigrations(header.firstUpdate, present)) {
-      const reason = `${source} is of another application, whose first schema update is ${header.firstUpdate}, and here it is ${present}; nothing was changed. Look which cluster you meant`;
+      const reason =
+        `${source} is from another application: its first migration is ${header.firstUpdate}, but this cluster's ` +
+        `is ${present}. Nothing was changed. Check that this is the right cluster`;
       throw new MicroclusterError('CONFLICT', { reason });
     }
     const records = backupContents(file, source, sql.name, signal);
@@ -90,7 +92,10 @@ async function* rejectClusterTableAccess(
         (one) => one.type === type && one.name === name && one.sql === sql,
       );
       if (clusterTables.length > 0 && !isKnown) {
-        const reason = `${source} has the ${type} "${name}", which uses ${clusterTables.join(' and ')}, a part of the cluster itself, and which the application here does not have, so nothing was changed; restore it with the release that it was made by`;
+        const reason =
+          `${source} contains the ${type} "${name}", which uses the framework's table ` +
+          `${clusterTables.join(' and ')} and does not exist in this cluster. Nothing was changed. Restore it ` +
+          'with the release that created it';
         throw new MicroclusterError('CONFLICT', { reason });
       }
     }
@@ -117,7 +122,7 @@ async function requireIntegrity(connection: AnyConnection, options: CallOptions)
   const { rows } = await connection.run('PRAGMA integrity_check', [], options);
   const problems = rows.map((row) => String(row[0])).filter((text) => text !== 'ok');
   if (problems.length > 0) {
-    const reason = `The restored database would not be intact (${problems.slice(0, 3).join('; ')}), so nothing was changed`;
+    const reason = `The restored database failed the integrity check (${problems.slice(0, 3).join('; ')}), so nothing was changed`;
     throw new MicroclusterError('FAILED', { reason });
   }
   // Orphans within the backup are kept. Only references to the framework's tables are checked, because those tables may
@@ -126,7 +131,9 @@ async function requireIntegrity(connection: AnyConnection, options: CallOptions)
   const lost = orphans.filter((row) => !isReplaced(String(row[2])));
   if (lost.length > 0) {
     const tables = [...new Set(lost.map((row) => `${String(row[0])} -> ${String(row[2])}`))];
-    const reason = `The backup has rows that belong to members which this cluster does not have (${tables.join(', ')}), so nothing was changed`;
+    const reason =
+      `The backup has rows that refer to members that are not in this cluster (${tables.join(', ')}), so nothing ` +
+      'was changed';
     throw new MicroclusterError('CONFLICT', { reason });
   }
 }

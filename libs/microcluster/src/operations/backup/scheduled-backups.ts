@@ -65,7 +65,7 @@ export class ScheduledBackups implements OnApplicationBootstrap, BeforeApplicati
   /** Aborts a backup in progress and removes its temporary file. */
   async beforeApplicationShutdown(): Promise<void> {
     clearTimeout(this.timer);
-    this.closing.abort(new Error('The daemon is stopping'));
+    this.closing.abort(new Error('The daemon is shutting down'));
     await this.running;
   }
 

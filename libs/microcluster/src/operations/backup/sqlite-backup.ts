@@ -57,7 +57,7 @@ export async function verifySqliteBackup(
   try {
     const { header, end, endsAt } = await readTrailer(file);
     const sha256 = await hashOf(file, endsAt, signal);
-    if (sha256 !== end.sha256) throw new Error('its checksum is wrong');
+    if (sha256 !== end.sha256) throw new Error('its checksum does not match');
     return header;
   } catch (cause) {
     signal?.throwIfAborted();
@@ -87,10 +87,11 @@ async function readTrailer(file: string): Promise<Trailer> {
     const end = endSchema.safeParse(jsonOf(bytes.subarray(last)));
     const value = last > 1 ? jsonOf(bytes.subarray(first, last)) : undefined;
     if (bytes.at(-1) !== 0x0a || !end.success || value === undefined) {
-      throw new Error('it was cut off, or changed by another program');
+      throw new Error('it was truncated, or modified by another program');
     }
     const header = headerSchema.safeParse(value);
-    if (!header.success) throw new Error(header.error.issues[0]?.message ?? 'its header is wrong');
+    if (!header.success)
+      throw new Error(header.error.issues[0]?.message ?? 'its header is invalid');
     return { header: header.data, end: end.data, endsAt: size - (bytes.length - last) };
   } finally {
     await handle.close();

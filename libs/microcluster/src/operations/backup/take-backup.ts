@@ -148,6 +148,8 @@ async function requireDiskSpace({ sql, stateDir, minimumFreeBytes }: BackupSourc
   const usable = disk.free - reserveOf(disk, minimumFreeBytes);
   if (usable >= database) return;
   const [needed, free] = [database, Math.max(0, usable)].map((bytes) => Math.ceil(bytes / MIB));
-  const reason = `A backup is put together in ${stateDir}, which takes ${needed} MiB, and only ${free} MiB may be used there; delete what is not needed`;
+  const reason =
+    `The backup needs ${needed} MiB of temporary space in ${stateDir}, but only ${free} MiB is available; free ` +
+    'some disk space';
   throw new MicroclusterError('FAILED', { reason });
 }

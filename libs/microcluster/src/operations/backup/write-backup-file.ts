@@ -34,7 +34,7 @@ export async function writeBackupFile(
     throw new MicroclusterError('FAILED', { reason }, { cause });
   }
   try {
-    const header = await verifyBackup(temporary, 'What was written', signal);
+    const header = await verifyBackup(temporary, 'The file that was just written', signal);
     signal?.throwIfAborted();
     await moveFile(temporary, target);
     return header;
@@ -48,10 +48,10 @@ export async function writeBackupFile(
 async function requireReplaceable(file: string): Promise<void> {
   const status = await stat(file).catch(() => undefined);
   if (status === undefined) return;
-  if (status.isDirectory()) throw new Error('it is a directory; name a file in it');
+  if (status.isDirectory()) throw new Error('it is a directory; specify a file name');
   if (!status.isFile()) {
-    throw new Error('it is a pipe or device; write to a file, and pass that on when it is there');
+    throw new Error('it is a pipe or device; write to a regular file, and copy that afterwards');
   }
   if (status.size === 0 || (await isBackup(file))) return;
-  throw new Error('a file of this name is there, and is no backup; choose another name');
+  throw new Error('a file with this name exists and is not a backup; choose another name');
 }

@@ -44,10 +44,10 @@ export async function applyFix(
 export function describeFix(fix: Fix): string {
   switch (fix.kind) {
     case 'trust-add':
-      return `let ${fix.at} trust ${fix.member.name}`;
+      return `add ${fix.member.name} to the trust store of ${fix.at}`;
     case 'trust-remove':
-      return `let ${fix.at} no longer trust ${fix.name}`;
+      return `remove ${fix.name} from the trust store of ${fix.at}`;
     case 'restrict-key':
-      return `let only its owner read ${fix.path}`;
+      return `make ${fix.path} readable only by its owner`;
   }
 }

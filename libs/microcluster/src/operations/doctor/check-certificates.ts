@@ -19,7 +19,7 @@ export function checkCertificates(facts: Facts): Finding[] {
       severity: 'critical',
       check: 'certificates',
       member: facts.self?.name ?? '',
-      problem: `Others than the daemon's account may read the private key ${path}`,
+      problem: `Users other than the daemon's account can read the private key ${path}`,
       repair: `Run: chmod 600 ${shellWord(path)}`,
       fix: { kind: 'restrict-key', path },
     })),
@@ -45,11 +45,11 @@ function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Fin
     }
     const now = facts.now.getTime();
     if (now > to.getTime()) {
-      const problem = `${what} expired on ${dayOf(to)}; nobody trusts it any more`;
+      const problem = `${what} expired on ${dayOf(to)} and is no longer trusted`;
       return [{ ...finding, severity: 'critical', problem, repair: manualRepair }];
     }
     if (now + skewMs < from.getTime()) {
-      const problem = `${what} is valid only from ${from.toISOString()}`;
+      const problem = `${what} is not valid until ${from.toISOString()}`;
       const clock = `Correct the clock of ${member}`;
       return [{ ...finding, severity: 'critical', problem, repair: clock }];
     }
@@ -83,7 +83,10 @@ function manualRotation(facts: Facts, certificate: string, member: string): stri
     case 'cluster':
       return 'Stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them';
     case 'server':
-      return `Remove ${member} and let it join again, with a new certificate: ${microctl(facts, `cluster remove ${member} --force`)}`;
+      return (
+        `Remove ${member}, then join it again with a new certificate: ` +
+        `${microctl(facts, `cluster remove ${member} --force`)}`
+      );
     default:
       return rotationCommand(facts, certificate, member);
   }
@@ -101,8 +104,10 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
         severity: 'critical',
         check: 'certificates',
         member: name,
-        problem: `${name} uses another server certificate than the member table has, so that the others refuse it`,
-        repair: `Put the old server.crt and server.key of ${name} back and restart its daemon, or remove it and let it join again: ${microctl(facts, `cluster remove ${name} --force`)}`,
+        problem: `The server certificate of ${name} differs from the one in the member table, so the other members reject it`,
+        repair:
+          `Restore the previous server.crt and server.key on ${name} and restart its daemon, or remove it and ` +
+          `join it again: ${microctl(facts, `cluster remove ${name} --force`)}`,
       },
     ];
   });
@@ -125,7 +130,7 @@ function clusterCertificate(facts: Facts, reporters: readonly Reporter[]): Findi
       severity: 'critical',
       check: 'certificates',
       member: '',
-      problem: `The members do not show the same cluster certificate: ${groups.join('; ')}`,
+      problem: `The members present different cluster certificates: ${groups.join('; ')}`,
       repair: `Set it again: ${microctl(facts, 'certificates set cluster cluster.crt cluster.key')}`,
     },
   ];

@@ -50,7 +50,7 @@ function dataLoss(member: string, { library, data_loss_risks: risks }: DatabaseP
 
 function stall(member: string, process: DatabaseProcess): Finding[] {
   const { unresponsive_seconds: unresponsiveSeconds, seconds_since_stall_restart: ago } = process;
-  const cause = `On ${member}, look for a statement that never ends, a slow disk, or a stopped process`;
+  const cause = `On ${member}, check for a statement that never finishes, a slow disk, or a stopped process`;
   const about = { check: 'database', member } as const;
   if (unresponsiveSeconds >= STALLED_SECONDS) {
     const problem = `The database process of ${member} has not responded for ${unresponsiveSeconds} s`;

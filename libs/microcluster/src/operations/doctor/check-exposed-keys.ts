@@ -42,16 +42,18 @@ function exposedKeyFindings(
       severity: 'warning',
       check: 'certificates',
       member,
-      problem: `The private key of the ${name} certificate of ${member} ${where}; whoever has a copy can use it until it is replaced`,
+      problem:
+        `The private key of the ${name} certificate of ${member} ${where}; anyone with a copy can use it until ` +
+        'it is rotated',
       repair: rotationCommand(facts, name, member),
     },
   ];
 }
 
 function describeExposure(how: string, detail: string): string {
-  if (how === 'file') return `could be read by others in ${detail}`;
-  if (how === 'table') return 'was in the member table, and so in backups';
-  return `was that of the cluster's certificate, too, when ${detail} was removed, who knew it`;
+  if (how === 'file') return `was readable by other users in ${detail}`;
+  if (how === 'table') return 'was stored in the member table, and therefore in backups';
+  return `was also the cluster key when ${detail} was removed, so that member had a copy`;
 }
 
 /** Every member reports the same exposures of the cluster key, so they are merged. */
@@ -69,11 +71,15 @@ function knownToFormerMembers(facts: Facts, keys: readonly Exposed[]): Finding[]
   const repair = rotationCommand(facts, 'cluster', '');
   const found: Finding[] = [];
   if (removed.length > 0) {
-    const problem = `${abbreviatedList(removed)} knew the key of the cluster's certificate, and did not confirm its deletion when removed; whoever has it can pass for a member`;
+    const problem =
+      `${abbreviatedList(removed)} had the cluster key and did not confirm deleting it when removed; anyone with ` +
+      'a copy can impersonate a member';
     found.push({ ...finding, severity: 'warning', problem, repair });
   }
   if (left.length > 0) {
-    const problem = `${abbreviatedList(left)} knew the key of the cluster's certificate, and deleted it when removed; if a copy may be left, replace the certificate`;
+    const problem =
+      `${abbreviatedList(left)} had the cluster key and deleted it when removed; if a copy may still exist, ` +
+      'rotate the cluster certificate';
     found.push({ ...finding, severity: 'info', problem, repair });
   }
   return found;

@@ -43,7 +43,9 @@ function disk({ name, report }: Reporter): Finding[] {
       severity: below(FREE_CRITICAL) ? 'critical' : 'warning',
       check: 'disk',
       member: name,
-      problem: `The disk of ${name} has ${Math.floor(free / MIB)} MiB left of ${Math.floor(total / MIB)} MiB; a full disk stops its database`,
+      problem:
+        `The disk of ${name} has ${Math.floor(free / MIB)} MiB free of ${Math.floor(total / MIB)} MiB; its ` +
+        'database stops if the disk fills up',
       repair: `On ${name}, free space on the file system of the state directory`,
     },
   ];

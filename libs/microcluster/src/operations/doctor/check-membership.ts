@@ -18,7 +18,7 @@ export function checkMembership(facts: Facts): Finding[] {
         severity: 'critical',
         check: 'membership',
         member: '',
-        problem: 'The member table is empty: somebody has deleted all members from it',
+        problem: 'The member table is empty: all of its rows were deleted',
         repair: repairFor('MEMBER_TABLE_EMPTY'),
       },
     ];
@@ -34,10 +34,10 @@ export function checkMembership(facts: Facts): Finding[] {
         member: row.name,
         problem:
           row.role === 'PENDING'
-            ? `${row.name} has begun to join at ${row.address} and is not in the database yet`
-            : `${row.name} is in the member table at ${row.address}, but not in the database`,
+            ? `${row.name} has started to join at ${row.address} but is not in the Raft configuration yet`
+            : `${row.name} is in the member table at ${row.address}, but not in the Raft configuration`,
         repair:
-          row.role === 'PENDING' ? `If nothing joins at this moment: ${remove}` : `Run: ${remove}`,
+          row.role === 'PENDING' ? `If no join is in progress, run: ${remove}` : `Run: ${remove}`,
       });
       continue;
     }
@@ -48,7 +48,7 @@ export function checkMembership(facts: Facts): Finding[] {
         severity: 'warning',
         check: 'membership',
         member: row.name,
-        problem: `${row.name} answers, but the leader's last heartbeat to it is ${Math.round(age / 1_000)} s old`,
+        problem: `${row.name} is online, but its last heartbeat from the leader is ${Math.round(age / 1_000)} s old`,
         repair: repairFor('HEARTBEAT_STALE'),
       });
     }
@@ -61,7 +61,7 @@ export function checkMembership(facts: Facts): Finding[] {
       severity: 'warning',
       check: 'membership',
       member: known?.name ?? '',
-      problem: `The database has a ${node.role} at ${node.address} that is not in the member table`,
+      problem: `The Raft configuration has a ${node.role} at ${node.address} that is not in the member table`,
       repair: `Run: ${microctl(facts, `cluster remove ${name} --address ${node.address} --force`)}`,
     });
   }

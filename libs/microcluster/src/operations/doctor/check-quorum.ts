@@ -34,7 +34,7 @@ export function checkQuorum(facts: Facts): Finding[] {
     return [
       finding(
         'critical',
-        `The cluster cannot decide anything: ${up.length} of ${voters.length} voters answer, ${needed} must`,
+        `The cluster has no quorum: ${up.length} of ${voters.length} voters online, ${needed} required`,
         `Start the daemon on ${names}${recovery(facts, down, voters.length - needed)}`,
       ),
     ];
@@ -45,8 +45,9 @@ export function checkQuorum(facts: Facts): Finding[] {
     return [
       finding(
         'warning',
-        `One more failure stops the cluster: ${up.length} of ${voters.length} voters answer, ${needed} must`,
-        `Start the daemon on ${names}, or remove what is lost: ${microctl(facts, `cluster remove NAME --force`)}`,
+        `One more failure stops the cluster: ${up.length} of ${voters.length} voters online, ${needed} required`,
+        `Start the daemon on ${names}, or remove a permanently lost member: ` +
+          `${microctl(facts, `cluster remove NAME --force`)}`,
       ),
     ];
   }
@@ -64,8 +65,9 @@ export function checkQuorum(facts: Facts): Finding[] {
     return [
       finding(
         'warning',
-        `Only ${voters.length} of ${nodes.length} members have a vote although ${online} answer`,
-        'Wait for the next round of role checks, then run the doctor again; if it stays, look into the log of the leader',
+        `Only ${voters.length} of ${nodes.length} members are voters, although ${online} are online`,
+        'Wait for the next role adjustment, then run the doctor again; if the problem persists, check the ' +
+          "leader's log",
       ),
     ];
   }
@@ -81,13 +83,13 @@ function recovery(facts: Facts, down: readonly Addressed[], mostLost: number): s
     down.some((node) => sameAddress(node.address, address));
   const lost = down.filter(isLost).map(({ address }) => nameAt(facts, address));
   if (lost.length <= mostLost) return '';
-  const ifLost = `. If ${formatList(lost)} ${lost.length === 1 ? 'is' : 'are'} lost for good,`;
+  const ifLost = `. If ${formatList(lost)} ${lost.length === 1 ? 'is' : 'are'} permanently lost,`;
   const nodes = nodesOf(facts) ?? facts.lastNodes;
   if (nodes.every((node) => node.role === 'spare' || isLost(node))) {
-    return `${ifLost} so is the data, since spares have no copy: found a new cluster, and restore a backup there`;
+    return `${ifLost} so is the data, because spares have no copy: bootstrap a new cluster and restore a backup into it`;
   }
   const command = microctl(facts, `cluster edit --lost ${lost.join(',')}`);
-  return `${ifLost} stop the daemons that are left, and on one of them run: ${command}`;
+  return `${ifLost} stop the remaining daemons, and on one of those members run: ${command}`;
 }
 
 interface Addressed {
@@ -102,7 +104,7 @@ function withoutLeader(facts: Facts): Finding[] {
       severity: 'critical',
       check: 'quorum',
       member: '',
-      problem: 'No member knows a leader of the database',
+      problem: 'No member knows of a database leader',
       repair: repairFor('QUORUM_LOST'),
     },
   ];

@@ -24,8 +24,8 @@ function localDaemon(facts: Facts): Finding[] {
       check: 'daemon',
       member: self?.name ?? '',
       problem: isUp
-        ? `The daemon runs but does not answer on its control socket: ${daemonError}`
-        : `The daemon of this machine does not answer: ${daemonError}`,
+        ? `The daemon is running but does not respond on its control socket: ${daemonError}`
+        : `The local daemon does not respond: ${daemonError}`,
       repair: isUp
         ? repairFor('CONTROL_SOCKET_UNREACHABLE')
         : `Start the daemon's service, or the application itself with the state directory ${stateDir}`,
@@ -58,7 +58,7 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
           severity: 'warning',
           check: 'daemon',
           member: knownName,
-          problem: `${endpoint} does not answer: ${response.reason}`,
+          problem: `${endpoint} does not respond: ${response.reason}`,
           repair: `On ${name}, check the network and start the daemon's service${removal(facts, knownName)}`,
         },
       ];
@@ -69,7 +69,9 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
           check: 'trust',
           member: knownName,
           problem: `${endpoint} does not trust this member: ${response.reason}`,
-          repair: `On ${name}, run: microctl doctor --fix; if ${name} does not list this member any more, stop this daemon, empty its state directory, and let it join again`,
+          repair:
+            `On ${name}, run: microctl doctor --fix; if ${name} no longer lists this member, stop this daemon, ` +
+            'empty its state directory, and join it again',
         },
       ];
     case 'skipped':
@@ -80,7 +82,7 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
               severity: 'info',
               check: 'daemon',
               member: knownName,
-              problem: `${name} was not asked: ${response.reason}`,
+              problem: `${name} was not checked: ${response.reason}`,
               repair: repairFor('DOCTOR_CANNOT_READ_KEYS'),
             },
           ];
@@ -93,7 +95,7 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
           check: 'database',
           member: knownName,
           problem: `The database of ${name} is not open: ${status}`,
-          repair: `On ${name}, look into the log of the daemon, and make sure that most voters run`,
+          repair: `On ${name}, check the daemon's log, and make sure that a quorum of voters is running`,
         },
       ];
     }
@@ -103,8 +105,10 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
           severity: 'info',
           check: 'versions',
           member: knownName,
-          problem: `${name} runs version ${response.version || 'unknown'} of a daemon that gives no reports; its trust store, clock and disk were not checked`,
-          repair: 'Nothing to do, if that is another implementation of the daemon',
+          problem:
+            `${name} runs version ${response.version || 'unknown'} of a daemon that provides no report; its ` +
+            'trust store, clock and disk were not checked',
+          repair: 'No action is needed if it is another implementation, such as a Go member',
         },
       ];
   }

@@ -27,8 +27,10 @@ function insecurePaths({ self, insecurePaths: open }: Facts): Finding[] {
     severity: 'critical',
     check: 'trust',
     member: self?.name ?? '',
-    problem: `${writers} may write to ${path} (mode ${mode}), and so make this member trust anybody; its daemon will not start again`,
-    repair: `Look for what is not its own there, and run: ${chmodCommand([{ writers, path, mode }])}`,
+    problem:
+      `${writers} can write to ${path} (mode ${mode}), which lets them add trusted certificates; the daemon will ` +
+      'not start again until this is fixed',
+    repair: `Check for unexpected files, then run: ${chmodCommand([{ writers, path, mode }])}`,
   }));
 }
 
@@ -46,7 +48,7 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
         ...finding,
         severity: 'critical',
         problem: `${at.name} does not trust ${row.name}`,
-        repair: isNode ? fixCommand : 'See what is found of its membership',
+        repair: isNode ? fixCommand : 'Resolve the membership finding for this member first',
         ...(isNode && {
           fix: { kind: 'trust-add', at: at.address, member: { name, address, certificate } },
         }),
@@ -57,14 +59,14 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
     ...(sameAddress(entry.address, row.address)
       ? []
       : [`address ${entry.address} instead of ${row.address}`]),
-    ...(entry.fingerprint === fingerprint(row) ? [] : ['another certificate']),
+    ...(entry.fingerprint === fingerprint(row) ? [] : ['a different certificate']),
   ];
   if (differences.length === 0) return [];
   return [
     {
       ...finding,
       severity: 'critical',
-      problem: `${at.name} knows ${row.name} with ${differences.join(' and ')}`,
+      problem: `The trust store of ${at.name} lists ${row.name} with ${differences.join(' and ')}`,
       repair: repairFor('TRUST_ENTRY_OUTDATED'),
     },
   ];
@@ -86,7 +88,7 @@ function unknownTrustEntries(
         severity: 'critical',
         check: 'trust',
         member: at.name,
-        problem: `${at.name} trusts ${name} at ${address}, which is not in the member table and so has full rights without being a member`,
+        problem: `${at.name} trusts ${name} at ${address}, which gives it full access although it is not in the member table`,
         repair: isRemoved
           ? `Run: ${microctl(facts, 'doctor --fix')}`
           : `Run: ${microctl(facts, `cluster remove ${name} --address ${address} --force`)}`,

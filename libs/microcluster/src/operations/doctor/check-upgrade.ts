@@ -13,7 +13,7 @@ export function checkUpgrade(facts: Facts): Finding[] {
   const failed = upgraded.filter(({ activity }) => activity === 'failed');
   if (failed.length > 0) return [rollBack(upgrade, failed)];
   if (behind.length === 0) {
-    return [progress('All members have the new release, and the database is being updated')];
+    return [progress('All members have the new release, and the database is being migrated')];
   }
   // The starting member's migrations may still fail, so no other member should be upgraded yet.
   const starting = upgraded.filter(({ activity }) => activity === 'starting');
@@ -36,7 +36,9 @@ function rollBack({ upgraded, behind }: Upgrade, failed: readonly UpgradeMember[
     severity: 'critical',
     check: 'database',
     member: failed.length === 1 ? namesOf(failed) : '',
-    problem: `The upgrade failed on ${namesOf(failed)}: a schema update cannot be applied. The data is unchanged, and the daemon's log has the reason`,
+    problem:
+      `The upgrade failed on ${namesOf(failed)}: a migration cannot be applied. The data is unchanged, and the ` +
+      "daemon's log has the reason",
     repair: `Roll back: install the previous release on ${namesOf(order)}, and ${restart}${others}`,
   };
 }
@@ -54,7 +56,10 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
     severity: isOutage ? 'critical' : 'warning',
     check: 'versions',
     member: name,
-    problem: `The upgrade waits for ${name}, which has schema version ${release.internal}/${release.external} and ${release.extensions} API extensions of ${target.internal}/${target.external} and ${target.extensions}`,
+    problem:
+      `The upgrade is waiting for ${name}, which has schema version ${release.internal}/${release.external} and ` +
+      `${release.extensions} API extensions; the new release has ${target.internal}/${target.external} and ` +
+      `${target.extensions}`,
     repair:
       activity === 'down'
         ? `${install} start its daemon; if the machine is lost: ${remove}`

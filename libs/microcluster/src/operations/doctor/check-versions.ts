@@ -82,7 +82,7 @@ function embedded(members: readonly Reporter[]): Finding[] {
       severity: 'info',
       check: 'engine',
       member: only.name,
-      problem: 'The embedded engine keeps one copy of the data, and nobody can join',
+      problem: 'The embedded engine keeps only one copy of the data, and no member can join',
       repair: repairFor('ENGINE_EMBEDDED'),
     },
   ];

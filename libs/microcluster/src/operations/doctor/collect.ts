@@ -54,7 +54,7 @@ export async function collectFacts(
   options: CollectOptions = {},
 ): Promise<Facts> {
   const call = { timeoutMs: options.questionMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
-  options.onProgress?.('Asking the daemon of this machine');
+  options.onProgress?.('Querying the local daemon');
   const [config, lastNodes, trusted, readableKeys, recorded, insecurePaths] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
     new NodeDirectory(path.join(daemon.stateDir, 'database')).readServers().catch(() => undefined),
@@ -86,7 +86,7 @@ export async function collectFacts(
       ? localResponse.report.nodes.map(({ address }) => ({ name: '', address }))
       : []),
   ]);
-  options.onProgress?.(`Asking ${endpoints.length} members`);
+  options.onProgress?.(`Querying ${endpoints.length} members`);
   const credentials = await readMemberCredentials(daemon.stateDir).catch((error: unknown) =>
     errorMessage(error),
   );

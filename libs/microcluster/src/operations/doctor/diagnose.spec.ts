@@ -77,7 +77,7 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         check: 'quorum',
-        repair: expect.stringMatching(/If c2 and c3 are lost .* --lost c2,c3$/),
+        repair: expect.stringMatching(/If c2 and c3 are permanently lost, .* --lost c2,c3$/),
       },
       { severity: 'warning', check: 'daemon', repair: expect.stringMatching(/service$/) },
       { severity: 'warning', check: 'daemon', member: 'c3' },
@@ -100,7 +100,7 @@ const cases: readonly Case[] = [
         severity: 'critical',
         check: 'quorum',
         repair: expect.stringMatching(
-          /If c2 is lost for good, so is the data, .* restore a backup/,
+          /If c2 is permanently lost, so is the data, .* restore a backup/,
         ),
       },
       { severity: 'warning', check: 'daemon', member: 'c2' },
@@ -269,7 +269,7 @@ const cases: readonly Case[] = [
         severity: 'warning',
         check: 'daemon',
         member: '',
-        problem: '10.0.0.4:8443 does not answer: nothing listens there',
+        problem: '10.0.0.4:8443 does not respond: nothing listens there',
         repair: "On 10.0.0.4:8443, check the network and start the daemon's service",
       },
     ],
@@ -278,14 +278,18 @@ const cases: readonly Case[] = [
     when: 'a member has a different certificate than it joined with',
     facts: healthy({ table: [row(1), row(2), row(3, { certificate: otherCertificate })] }),
     found: [
-      { check: 'trust', member: 'c1', problem: 'c1 knows c3 with another certificate' },
+      {
+        check: 'trust',
+        member: 'c1',
+        problem: 'The trust store of c1 lists c3 with a different certificate',
+      },
       { check: 'trust', member: 'c2' },
       { check: 'trust', member: 'c3' },
       {
         severity: 'critical',
         check: 'certificates',
         member: 'c3',
-        problem: expect.stringContaining('another server certificate'),
+        problem: expect.stringContaining('differs from the one in the member table'),
       },
     ],
   },
@@ -311,12 +315,12 @@ const cases: readonly Case[] = [
         severity: 'critical',
         member: '',
         problem:
-          'The members do not show the same cluster certificate: c1 eeeeeeeeeeee; c2 and c3 ffffffffffff',
+          'The members present different cluster certificates: c1 eeeeeeeeeeee; c2 and c3 ffffffffffff',
       },
       {
         severity: 'critical',
         member: 'c1',
-        problem: 'The extra certificate of c1 expired on 2026-05-31; nobody trusts it any more',
+        problem: 'The extra certificate of c1 expired on 2026-05-31 and is no longer trusted',
       },
       {
         severity: 'warning',
@@ -347,14 +351,14 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         member: 'c1',
-        problem: 'The server certificate of c1 expired on 2026-05-31; nobody trusts it any more',
+        problem: 'The server certificate of c1 expired on 2026-05-31 and is no longer trusted',
         repair:
           'Remove c1 and let it join again, with a new certificate: microctl --state-dir /var/lib/x cluster remove c1 --force',
       },
       {
         severity: 'critical',
         member: 'c1',
-        problem: 'The cluster certificate of c1 expired on 2026-05-31; nobody trusts it any more',
+        problem: 'The cluster certificate of c1 expired on 2026-05-31 and is no longer trusted',
         repair:
           'Stop all daemons, put the same new cluster.crt and cluster.key into the state directory of every member, and start them',
       },
@@ -407,23 +411,29 @@ const cases: readonly Case[] = [
       {
         severity: 'warning',
         member: '',
-        problem: expect.stringMatching(/^c4 knew the key .* did not confirm/),
+        problem: expect.stringMatching(/^c4 had the cluster key and did not confirm/),
         repair: 'Run: microctl --state-dir /var/lib/x certificates renew --cluster',
       },
       {
         severity: 'warning',
         member: 'c1',
-        problem: expect.stringContaining('could be read by others in /var/lib/x/server.key'),
+        problem: expect.stringContaining('was readable by other users in /var/lib/x/server.key'),
         repair: 'On c1, run: microctl certificates renew',
       },
       { member: 'c1', repair: 'On c1, run: microctl certificates set extra CERTIFICATE KEY' },
-      { member: 'c2', problem: expect.stringContaining('in the member table, and so in backups') },
       {
         member: 'c2',
-        problem: expect.stringContaining('when c6 was removed, who knew it'),
+        problem: expect.stringContaining('in the member table, and therefore in backups'),
+      },
+      {
+        member: 'c2',
+        problem: expect.stringContaining('when c6 was removed, so that member had a copy'),
         repair: 'On c2, run: microctl certificates renew',
       },
-      { severity: 'info', problem: expect.stringMatching(/^c5 knew the key .* deleted it/) },
+      {
+        severity: 'info',
+        problem: expect.stringMatching(/^c5 had the cluster key and deleted it/),
+      },
     ],
   },
   {
@@ -450,7 +460,7 @@ const cases: readonly Case[] = [
         severity: 'critical',
         check: 'trust',
         member: 'c1',
-        repair: 'Look for what is not its own there, and run: chmod go-w /var/lib/x/truststore',
+        repair: 'Check for unexpected files, then run: chmod go-w /var/lib/x/truststore',
       },
     ],
   },
@@ -520,7 +530,7 @@ const cases: readonly Case[] = [
         severity: 'warning',
         check: 'disk',
         member: 'c1',
-        problem: expect.stringContaining('500 MiB left of 102400 MiB'),
+        problem: expect.stringContaining('500 MiB free of 102400 MiB'),
       },
     ],
   },

@@ -14,37 +14,39 @@ describe('a removal plan', () => {
     const members = [member(1), member(2), member(3), member(4, 'spare'), member(5, 'stand-by')];
     const plan = planRemoval(members, 'c2', '10.0.0.2:1');
     expect(plan.steps).toEqual([
-      'The leadership moves from c2 to another voter.',
-      'c2 runs its hook pre-remove.',
-      'c2 (voter) leaves the database, the member table and all trust stores.',
-      'c5 becomes a voter instead of stand-by.',
-      'c2 forgets its state and is not initialised afterwards.',
-      'Voters: 3 before, 3 after; 2 must answer to decide, 3 do now.',
+      'c2 transfers leadership to another voter.',
+      'c2 runs its pre-remove hook.',
+      'c2 (voter) is removed from the Raft configuration, the member table and all trust stores.',
+      'c5 is promoted from stand-by to voter.',
+      'c2 wipes its state and becomes uninitialized.',
+      'Voters: 3 before, 3 after (3 online, 2 required for a quorum).',
     ]);
     expect(plan.warnings).toEqual([]);
   });
 
   it('keeps one voter when two members remain', () => {
     const plan = planRemoval([member(1), member(2), member(3)], 'c3', '10.0.0.1:1');
-    expect(plan.steps).toContain('c2 gives up its vote: two members have one voter.');
+    expect(plan.steps).toContain(
+      'c2 is demoted to spare, because a two-member cluster has one voter.',
+    );
     expect(plan.after).toEqual({ members: 2, voters: 1, online: 1, needed: 1 });
-    expect(plan.warnings).toEqual(['Afterwards the failure of one more voter stops the cluster.']);
+    expect(plan.warnings).toEqual(['After the removal, one more voter failure stops the cluster.']);
   });
 
   it('promotes the last remaining member', () => {
     const plan = planRemoval([member(1), member(2, 'spare')], 'c1', '10.0.0.1:1');
     expect(plan.after).toEqual({ members: 1, voters: 1, online: 1, needed: 1 });
     expect(plan.warnings).toEqual([
-      'Afterwards one member is left; its failure stops the cluster.',
+      'After the removal, only one member remains. If it fails, the cluster stops.',
     ]);
   });
 
   it('warns about an offline member and a missing quorum', () => {
     const members = [member(1), member(2, 'voter', false), member(3, 'voter', false)];
     expect(planRemoval(members, 'c3', undefined).warnings).toEqual([
-      'The removal cannot be decided now: 1 of 3 voters answer, 2 must; start c2, c3 first.',
-      'c3 does not answer, so the removal needs --force, and its hook pre-remove does not run.',
-      'Afterwards the failure of one more voter stops the cluster.',
+      'The removal needs a quorum: 1 of 3 voters online, 2 required. Start c2, c3 first.',
+      'c3 is offline, so the removal needs --force, and its pre-remove hook will not run.',
+      'After the removal, one more voter failure stops the cluster.',
     ]);
   });
 
@@ -52,7 +54,7 @@ describe('a removal plan', () => {
     expect(planRemoval([member(1)], 'c1', undefined).warnings).toEqual([
       expect.stringContaining('is the only member'),
     ]);
-    expect(() => planRemoval([member(1)], 'c9', undefined)).toThrow('No member is called "c9"');
+    expect(() => planRemoval([member(1)], 'c9', undefined)).toThrow('There is no member "c9"');
   });
 
   it('never plans more voters than members, and never promotes beyond three voters', () => {

@@ -42,7 +42,7 @@ export function planRemoval(
   leader: string | undefined,
 ): RemovalPlan {
   const target = members.find((member) => member.name === name);
-  if (target === undefined) throw new Error(`No member is called "${name}"`);
+  if (target === undefined) throw new Error(`There is no member "${name}"`);
   const rest = members.filter((member) => member !== target);
   const remaining = rest.filter(({ role }) => role === 'voter');
   const promoted = promotions(rest, WANTED_VOTERS - remaining.length);
@@ -54,15 +54,17 @@ export function planRemoval(
   };
   const after = quorumOf(rest.map((one) => ({ ...one, role: roleAfter(one) })));
   const steps = [
-    ...(target.address === leader ? [`The leadership moves from ${name} to another voter.`] : []),
-    ...(target.isOnline ? [`${name} runs its hook pre-remove.`] : []),
-    `${name} (${target.role || 'no role'}) leaves the database, the member table and all trust stores.`,
-    ...promoted.map((one) => `${one.name} becomes a voter instead of ${one.role || 'nothing'}.`),
+    ...(target.address === leader ? [`${name} transfers leadership to another voter.`] : []),
+    ...(target.isOnline ? [`${name} runs its pre-remove hook.`] : []),
+    `${name} (${target.role || 'no role'}) is removed from the Raft configuration, the member table and all ` +
+      'trust stores.',
+    ...promoted.map((one) => `${one.name} is promoted from ${one.role || 'no role'} to voter.`),
     ...(demoted === undefined
       ? []
-      : [`${demoted.name} gives up its vote: two members have one voter.`]),
-    ...(target.isOnline ? [`${name} forgets its state and is not initialised afterwards.`] : []),
-    `Voters: ${before.voters} before, ${after.voters} after; ${after.needed} must answer to decide, ${after.online} do now.`,
+      : [`${demoted.name} is demoted to spare, because a two-member cluster has one voter.`]),
+    ...(target.isOnline ? [`${name} wipes its state and becomes uninitialized.`] : []),
+    `Voters: ${before.voters} before, ${after.voters} after (${after.online} online, ${after.needed} required ` +
+      'for a quorum).',
   ];
   return { steps, warnings: warningsOf(members, target, rest, before, after), before, after };
 }
@@ -83,22 +85,24 @@ function warningsOf(
   if (before.online < before.needed) {
     const down = members.filter((one) => one.role === 'voter' && !one.isOnline);
     warnings.push(
-      `The removal cannot be decided now: ${before.online} of ${before.voters} voters answer, ${before.needed} must; start ${down.map((one) => one.name).join(', ')} first.`,
+      `The removal needs a quorum: ${before.online} of ${before.voters} voters online, ${before.needed} ` +
+        `required. Start ${down.map((one) => one.name).join(', ')} first.`,
     );
   }
   if (!target.isOnline) {
     warnings.push(
-      `${target.name} does not answer, so the removal needs --force, and its hook pre-remove does not run.`,
+      `${target.name} is offline, so the removal needs --force, and its pre-remove hook will not run.`,
     );
   }
   if (after.online < after.needed) {
     warnings.push(
-      `Afterwards only ${after.online} of ${after.voters} voters answer, and ${after.needed} must: the cluster stops.`,
+      `After the removal, the cluster has no quorum: ${after.online} of ${after.voters} voters online, ` +
+        `${after.needed} required.`,
     );
   } else if (after.online === after.needed && after.members > 1) {
-    warnings.push('Afterwards the failure of one more voter stops the cluster.');
+    warnings.push('After the removal, one more voter failure stops the cluster.');
   } else if (rest.length === 1) {
-    warnings.push('Afterwards one member is left; its failure stops the cluster.');
+    warnings.push('After the removal, only one member remains. If it fails, the cluster stops.');
   }
   return warnings;
 }

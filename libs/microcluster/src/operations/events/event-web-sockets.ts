@@ -51,7 +51,7 @@ function sinkOf(client: WebSocket): EventSink {
     async send(item) {
       if (item !== 'idle') return send(serializeEvent(item));
       // A client that did not respond to the last ping has disconnected without closing the socket.
-      if (!isAlive) throw new Error('The client does not answer pings');
+      if (!isAlive) throw new Error('The client does not respond to pings');
       isAlive = false;
       client.ping();
     },

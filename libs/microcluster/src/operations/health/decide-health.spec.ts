@@ -28,8 +28,12 @@ describe('readiness', () => {
         { name: 'daemon', status: 'ok', reason: 'the daemon has started' },
         { name: 'database', status: 'ok', reason: 'Database is online' },
         { name: 'leader', status: 'ok', reason: 'the leader is 10.0.0.1:8443' },
-        { name: 'query', status: 'ok', reason: 'the leader answered a statement in 2 ms' },
-        { name: 'listener', status: 'ok', reason: "the Core API listens at the member's address" },
+        { name: 'query', status: 'ok', reason: 'the leader responded to a query in 2 ms' },
+        {
+          name: 'listener',
+          status: 'ok',
+          reason: "the Core API is listening at the member's address",
+        },
         {
           name: 'certificates',
           status: 'ok',
@@ -49,30 +53,30 @@ describe('readiness', () => {
         leader: { kind: 'skipped' },
         query: { kind: 'skipped' },
       },
-      'database: Database is not yet initialized; leader: not asked for, since the database is not open; query: not tried, since the database is not open',
+      'database: Database is not yet initialized; leader: not checked, because the database is not open; query: not checked, because the database is not open',
     ],
     [
       'has no leader',
       { leader: { kind: 'succeeded', value: '' } },
-      'leader: the cluster has no leader; most members must be up and reach each other',
+      'leader: the cluster has no leader; a quorum of voters must be online and able to reach each other',
     ],
     [
       'gets no response from the database',
       {
-        leader: { kind: 'failed', reason: 'no answer within 2000 ms' },
-        query: { kind: 'failed', reason: 'no answer within 2000 ms' },
+        leader: { kind: 'failed', reason: 'no response within 2000 ms' },
+        query: { kind: 'failed', reason: 'no response within 2000 ms' },
       },
-      'leader: no answer within 2000 ms; query: no answer within 2000 ms',
+      'leader: no response within 2000 ms; query: no response within 2000 ms',
     ],
     [
       'is not listening',
       { isListening: false },
-      "listener: the Core API does not listen at the member's address",
+      "listener: the Core API is not listening at the member's address",
     ],
     [
       'has an expired certificate',
       { certificates: { kind: 'succeeded', value: [{ name: 'cluster', expires: NOW }] } },
-      'certificates: the certificate "cluster" expired on 2030-01-01T00:00:00.000Z; replace it',
+      'certificates: the certificate "cluster" expired on 2030-01-01T00:00:00.000Z; rotate it',
     ],
     [
       'has invalid certificate files',
@@ -105,7 +109,7 @@ describe('liveness', () => {
     const stalled = { delayMs: 5_000, limitMs: 5_000 };
     const report = healthReport(decideLive({ databaseProcess: 'running', eventLoop: stalled }));
     expect(failuresOf(report)).toBe(
-      'event-loop: it stood still for 5.0 s, longer than 5 s; look for long computations and synchronous calls',
+      'event-loop: it was blocked for 5.0 s, longer than 5 s; check for long computations and synchronous calls',
     );
   });
 });

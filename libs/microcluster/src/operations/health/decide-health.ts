@@ -40,7 +40,7 @@ export interface ReadyFacts {
  */
 export function decideLive(facts: LiveFacts): HealthCheck[] {
   return [
-    ok('daemon', 'the daemon answers'),
+    ok('daemon', 'the daemon is responding'),
     eventLoopCheck(facts.eventLoop),
     databaseProcessCheck(facts),
   ];
@@ -56,8 +56,8 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
     leaderCheck(facts.leader),
     queryCheck(facts.query),
     facts.isListening
-      ? ok('listener', "the Core API listens at the member's address")
-      : failed('listener', "the Core API does not listen at the member's address"),
+      ? ok('listener', "the Core API is listening at the member's address")
+      : failed('listener', "the Core API is not listening at the member's address"),
     certificatesCheck(facts),
   ];
 }
@@ -83,10 +83,11 @@ function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthChe
 
 function eventLoopCheck({ delayMs, limitMs }: LiveFacts['eventLoop']): HealthCheck {
   return delayMs < limitMs
-    ? ok('event-loop', `it was ${Math.round(delayMs)} ms late`)
+    ? ok('event-loop', `the delay was ${Math.round(delayMs)} ms`)
     : failed(
         'event-loop',
-        `it stood still for ${(delayMs / 1_000).toFixed(1)} s, longer than ${limitMs / 1_000} s; look for long computations and synchronous calls`,
+        `it was blocked for ${(delayMs / 1_000).toFixed(1)} s, longer than ${limitMs / 1_000} s; check for ` +
+          'long computations and synchronous calls',
       );
 }
 
@@ -100,14 +101,14 @@ function daemonCheck({ isShuttingDown, hasStarted }: ReadyFacts): HealthCheck {
 function leaderCheck(leader: Outcome<string>): HealthCheck {
   switch (leader.kind) {
     case 'skipped':
-      return failed('leader', 'not asked for, since the database is not open');
+      return failed('leader', 'not checked, because the database is not open');
     case 'failed':
       return failed('leader', leader.reason);
     case 'succeeded':
       return leader.value === ''
         ? failed(
             'leader',
-            'the cluster has no leader; most members must be up and reach each other',
+            'the cluster has no leader; a quorum of voters must be online and able to reach each other',
           )
         : ok('leader', `the leader is ${leader.value}`);
   }
@@ -116,11 +117,11 @@ function leaderCheck(leader: Outcome<string>): HealthCheck {
 function queryCheck(query: Outcome<number>): HealthCheck {
   switch (query.kind) {
     case 'skipped':
-      return failed('query', 'not tried, since the database is not open');
+      return failed('query', 'not checked, because the database is not open');
     case 'failed':
       return failed('query', query.reason);
     case 'succeeded':
-      return ok('query', `the leader answered a statement in ${Math.ceil(query.value)} ms`);
+      return ok('query', `the leader responded to a query in ${Math.ceil(query.value)} ms`);
   }
 }
 
@@ -131,7 +132,7 @@ function certificatesCheck({ certificates, now }: ReadyFacts): HealthCheck {
   if (first === undefined) return ok('certificates', 'there are none yet');
   const text = `the certificate "${first.name}"`;
   return first.expires <= now
-    ? failed('certificates', `${text} expired on ${first.expires.toISOString()}; replace it`)
+    ? failed('certificates', `${text} expired on ${first.expires.toISOString()}; rotate it`)
     : ok('certificates', `${text} is the first to expire, on ${first.expires.toISOString()}`);
 }
 

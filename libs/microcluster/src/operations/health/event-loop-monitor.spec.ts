@@ -28,7 +28,7 @@ function failures(): string {
 it('fails after a stall, and passes again once the loop is on time', async () => {
   blockEventLoop(600);
   expect(failures()).toMatch(
-    /^event-loop: it stood still for \d+\.\d s, longer than 0\.5 s; look for/,
+    /^event-loop: it was blocked for \d+\.\d s, longer than 0\.5 s; check for/,
   );
   // A probe that waited for the loop is handled after the overdue sample.
   await wait(1);

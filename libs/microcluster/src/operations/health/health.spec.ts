@@ -98,7 +98,7 @@ it('the Terminus indicator reports the checks', async () => {
         message: expect.stringContaining('Database is not yet initialized'),
       },
     },
-    info: { 'member-live': { status: 'up', checks: { daemon: 'the daemon answers' } } },
+    info: { 'member-live': { status: 'up', checks: { daemon: 'the daemon is responding' } } },
   });
   await started.bootstrap();
   await expect.poll(async () => (await started.app.inject('/healthz')).statusCode).toBe(200);

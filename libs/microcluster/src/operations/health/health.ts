@@ -97,7 +97,7 @@ export class Health {
     const deadline = timeLimit(limitMs);
     const outcome = await outcomeOf(call(runtime.opened, deadline));
     return deadline.aborted && outcome.kind === 'failed'
-      ? { kind: 'failed', reason: `no answer within ${limitMs} ms` }
+      ? { kind: 'failed', reason: `no response within ${limitMs} ms` }
       : outcome;
   }
 }

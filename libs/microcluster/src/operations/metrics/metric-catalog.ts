@@ -32,11 +32,11 @@ const REQUEST_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
 
 /** Names are public: renaming or removing one is a breaking change. */
 export const METRICS = {
-  info: gauge('microcluster_info', 'Always 1; the labels say what runs here', [
-    'name',
-    'version',
-    'engine',
-  ]),
+  info: gauge(
+    'microcluster_info',
+    'Always 1; the labels identify the member, its version and its engine',
+    ['name', 'version', 'engine'],
+  ),
   engineInfo: gauge(
     'microcluster_engine_info',
     'Always 1; the labels describe the library in the database process; absent on the embedded engine',
@@ -48,68 +48,70 @@ export const METRICS = {
   ),
   databaseOpen: gauge(
     'microcluster_database_open',
-    'Whether the database is open (1) or not (0): not a member yet, starting, waiting for an upgrade, stopping',
+    'Whether the database is open (1) or not (0); it is closed before initialization, during startup and ' +
+      'shutdown, and while waiting for an upgrade',
   ),
-  isLeader: gauge('microcluster_is_leader', 'Whether this member leads the cluster (1) or not (0)'),
+  isLeader: gauge('microcluster_is_leader', 'Whether this member is the leader (1) or not (0)'),
   hasLeader: gauge(
     'microcluster_has_leader',
-    'Whether this member knows a leader that answers (1) or not (0)',
+    'Whether this member can reach a leader (1) or not (0)',
   ),
   leaderChanges: counter(
     'microcluster_leader_changes_total',
-    'Changes of the leader that this member has noticed since its process started',
+    'Leader changes that this member has observed since its process started',
   ),
-  role: gauge('microcluster_role', 'The role of this member: 1 for the one that it has', ['role']),
-  members: gauge('microcluster_members', 'Members of the replication by role', ['role']),
+  role: gauge('microcluster_role', "1 for this member's current role, 0 for the others", ['role']),
+  members: gauge('microcluster_members', 'Members in the Raft configuration, by role', ['role']),
   heartbeatAge: gauge(
     'microcluster_heartbeat_age_seconds',
-    'Time since this member last got a heartbeat of the leader, or completed a round as the leader; absent before the first',
+    'Time since this member last received a heartbeat, or completed a heartbeat round as the leader; absent ' +
+      'before the first one',
   ),
   transactionDuration: histogram(
     'microcluster_transaction_duration_seconds',
-    'Time that transactions took, waiting for a connection and for other writers included; kind is read or write for single statements, and transaction',
+    'Transaction duration, including waits for a connection and the write lock; kind is read or write for ' +
+      'single statements, and transaction otherwise',
     ['kind', 'outcome'],
     TRANSACTION_BUCKETS,
   ),
   transactionRetries: counter(
     'microcluster_transaction_retries_total',
-    'Attempts that were repeated: busy means that another member was writing, leader that the leader changed or its connection was lost',
+    'Retried attempts; cause is busy if another member was writing, and leader if the leader changed or the ' +
+      'connection to it was lost',
     ['cause'],
   ),
   unknownOutcomes: counter(
     'microcluster_transaction_unknown_outcomes_total',
-    'Writes of which nobody can tell whether they happened, because the connection was lost before the answer came',
+    'Writes whose outcome is unknown because the connection was lost before the response arrived',
   ),
-  poolSize: gauge(
-    'microcluster_pool_size',
-    'Database connections that may be in use at the same time',
-  ),
+  poolSize: gauge('microcluster_pool_size', 'Maximum number of concurrent database connections'),
   poolConnections: gauge('microcluster_pool_connections', 'Database connections by state', [
     'state',
   ]),
   poolWaiting: gauge(
     'microcluster_pool_waiting',
-    'Callers that wait: for a connection, or as writers for their turn',
+    'Callers waiting for a connection or for the write lock',
     ['queue'],
   ),
   requestDuration: histogram(
     'microcluster_http_request_duration_seconds',
-    'Time from a request to the end of its answer; route is the pattern of the route, unmatched without one; status is the class of the status, or aborted when the client went away',
+    'Time from a request to the end of its response; route is the route pattern, or unmatched; status is the ' +
+      'status class, or aborted if the client disconnected',
     ['listener', 'method', 'route', 'status'],
     REQUEST_BUCKETS,
   ),
   certificateExpiry: gauge(
     'microcluster_certificate_expiry_timestamp_seconds',
-    'When a certificate of this member ends, as a Unix time',
+    "Expiry time of each of this member's certificates, as a Unix timestamp",
     ['certificate'],
   ),
   databaseSize: gauge(
     'microcluster_database_size_bytes',
-    'Size of the database: its pages, as the leader has them',
+    "Total size of the database's pages, according to the leader",
   ),
   databaseDisk: gauge(
     'microcluster_database_disk_bytes',
-    'Size of the files of the database on this member: log, snapshots and the rest',
+    "Disk space used by this member's database files, including the Raft log and snapshots",
   ),
 } as const satisfies Record<string, MetricDefinition>;
 

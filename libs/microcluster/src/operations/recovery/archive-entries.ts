@@ -23,16 +23,18 @@ export type EntryDecision =
 
 /** The database directory is flat, so any entry in a subdirectory is rejected. */
 export function decideEntry({ path, type }: ArchiveEntry): EntryDecision {
-  if (path.includes('..')) return reject(`its entry "${path}" leaves the directory`);
+  if (path.includes('..')) return reject(`its entry "${path}" points outside the directory`);
   if (path.startsWith('/') || path.includes('\\') || path.includes('\0')) {
-    return reject(`its entry "${path}" is no name in the directory`);
+    return reject(`its entry "${path}" is not a relative file name`);
   }
   const name = path.replace(/^(\.\/)+/, '').replace(/\/+$/, '');
   if (type === 'Directory') {
-    return name === '' || name === '.' ? { kind: 'skip' } : reject(`it holds a folder, "${path}"`);
+    return name === '' || name === '.'
+      ? { kind: 'skip' }
+      : reject(`it contains a directory, "${path}"`);
   }
-  if (!FILE_TYPES.has(type)) return reject(`its entry "${path}" is no file but a ${type}`);
-  if (name.includes('/')) return reject(`its entry "${path}" is in a folder`);
+  if (!FILE_TYPES.has(type)) return reject(`its entry "${path}" is a ${type}, not a regular file`);
+  if (name.includes('/')) return reject(`its entry "${path}" is in a subdirectory`);
   const isWanted = ARCHIVED_METADATA_FILES.includes(name) || isRaftFile(name);
   return isWanted ? { kind: 'keep', name } : { kind: 'skip' };
 }

@@ -94,17 +94,20 @@ describe('the recovery archive', () => {
   });
 
   it.each<[string, Entry]>([
-    ['leaves the directory', { path: '../metadata1' }],
-    ['leaves the directory', { path: 'a/../../metadata1' }],
-    ['is no name in the directory', { path: '/etc/metadata1' }],
-    ['is no name in the directory', { path: 'a\\metadata1' }],
-    ['is in a folder', { path: 'a/metadata1' }],
-    ['holds a folder', { path: 'a/', type: 'Directory' }],
-    ['is no file but a SymbolicLink', { path: 'metadata2', type: 'SymbolicLink', linkpath: '/x' }],
-    ['is no file but a Link', { path: 'metadata2', type: 'Link', linkpath: 'metadata1' }],
-    ['is no file but a FIFO', { path: 'metadata2', type: 'FIFO' }],
-    ['is no file but a CharacterDevice', { path: 'metadata2', type: 'CharacterDevice' }],
-    ['holds "metadata1" twice', { path: './metadata1', content: 'other' }],
+    ['points outside the directory', { path: '../metadata1' }],
+    ['points outside the directory', { path: 'a/../../metadata1' }],
+    ['is not a relative file name', { path: '/etc/metadata1' }],
+    ['is not a relative file name', { path: 'a\\metadata1' }],
+    ['is in a subdirectory', { path: 'a/metadata1' }],
+    ['contains a directory', { path: 'a/', type: 'Directory' }],
+    [
+      'is a SymbolicLink, not a regular file',
+      { path: 'metadata2', type: 'SymbolicLink', linkpath: '/x' },
+    ],
+    ['is a Link, not a regular file', { path: 'metadata2', type: 'Link', linkpath: 'metadata1' }],
+    ['is a FIFO, not a regular file', { path: 'metadata2', type: 'FIFO' }],
+    ['is a CharacterDevice, not a regular file', { path: 'metadata2', type: 'CharacterDevice' }],
+    ['contains "metadata1" twice', { path: './metadata1', content: 'other' }],
   ])('is rejected when it %s: %j', async (reason, entry) => {
     await writeFile(file, archive([...validEntries, entry]));
     await expect(unpackDatabase(file, target)).rejects.toThrow(reason);

@@ -92,7 +92,7 @@ export async function unpackDatabase(file: string, directory: string): Promise<v
   } catch (cause) {
     await rm(directory, { recursive: true, force: true });
     if (cause instanceof MicroclusterError) throw cause;
-    throw unreadable(file, `tar reads no whole archive in it (${errorMessage(cause)})`, cause);
+    throw unreadable(file, `it is not a complete tar archive (${errorMessage(cause)})`, cause);
   }
 }
 
@@ -107,14 +107,14 @@ async function validateEntries(file: string): Promise<void> {
       const decision = decideEntry({ path: entry.path, type: entry.type });
       if (decision.kind === 'reject') problems.push(decision.reason);
       if (decision.kind !== 'keep') return;
-      if (names.has(decision.name)) problems.push(`it holds "${decision.name}" twice`);
+      if (names.has(decision.name)) problems.push(`it contains "${decision.name}" twice`);
       names.add(decision.name);
     },
   });
   const [reason] = problems;
   if (reason !== undefined) throw unreadable(file, reason);
   for (const name of ARCHIVED_METADATA_FILES) {
-    if (!names.has(name)) throw unreadable(file, `it holds no ${name}`);
+    if (!names.has(name)) throw unreadable(file, `it does not contain ${name}`);
   }
 }
 
@@ -155,6 +155,6 @@ export async function syncFile(file: string): Promise<void> {
 }
 
 function unreadable(file: string, why: string, cause?: unknown): MicroclusterError {
-  const reason = `${why}; copy it again from the member that was recovered`;
+  const reason = `${why}; copy it again from the recovered member`;
   return new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason }, { cause });
 }

@@ -45,7 +45,9 @@ export async function recoverAtStart(stateDir: string, log: RecoveryLog): Promis
     log.warn({ event: 'recovery-archive-kept', file: APPLIED_RECOVERY_ARCHIVE });
   if (waiting !== 'foreign') return;
   if ((await readLocalNodeId(stateDir)) === undefined) {
-    const reason = `${RECOVERY_ARCHIVE} is in the state directory ${stateDir}, but no member's database that it could replace; remove it`;
+    const reason =
+      `The state directory ${stateDir} contains ${RECOVERY_ARCHIVE} but no member database to replace; remove ` +
+      'the archive';
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
   const { plan } = await prepareLoad(stateDir, currentDate());

@@ -77,11 +77,14 @@ describe('the YAML of a member list', () => {
     ['a: [', 'The text is not YAML: '],
     ['- id: 1\n\taddress: a', '"\\taddress: a"'],
     ['-\u00a0id: 1\n  address: a', '"-\\u{a0}id: 1"'],
-    ['', 'The text is no list of members: it must be a list of members'],
+    ['', 'The text is not a valid member list: it must be a list of members'],
     ['- id: x\n  address: a\n  role: b\n  name: c', 'id must be a number (member 1, id)'],
     ['- id: 3.2970412206085463e+18\n  address: a\n  role: b\n  name: c', 'id has lost digits'],
-    ['- id: 1\n  address: a\n  role: b', 'name must be a text (member 1, name)'],
-    ['- id: 1\n  address: a\n  role: b\n  name: c\n  extra: 1', 'The text is no list of members'],
+    ['- id: 1\n  address: a\n  role: b', 'name must be a string (member 1, name)'],
+    [
+      '- id: 1\n  address: a\n  role: b\n  name: c\n  extra: 1',
+      'The text is not a valid member list',
+    ],
   ])('%j is rejected', (text, reason) => {
     expect(() => parseMembers(text, 'The text')).toThrow(reason);
   });
@@ -89,7 +92,7 @@ describe('the YAML of a member list', () => {
   it('is rejected with a message that truncates a long key', () => {
     const text = `- id: 1\n  address: a\n  role: b\n  name: c\n  ${'k'.repeat(1_000)}: 1\n`;
     expect(() => parseMembers(text, 'The text')).toThrow(
-      /^The text is no list of members: Unrecognized key: "k{100,200}\.\.\. \(member 1\)$/,
+      /^The text is not a valid member list: Unrecognized key: "k{100,200}\.\.\. \(member 1\)$/,
     );
   });
 });

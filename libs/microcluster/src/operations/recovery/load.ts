@@ -67,12 +67,16 @@ async function unpackForLoad(
     const self = await readLocalNodeId(stateDir);
     const own = members.find(({ id }) => id === self);
     if (own === undefined) {
-      const reason = `Missing local cluster member in incoming recovery.yaml; remove ${path.join(stateDir, RECOVERY_ARCHIVE)}, or copy the one of this member's cluster there`;
+      const reason =
+        'Missing local cluster member in incoming recovery.yaml; remove ' +
+        `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const known = await new NodeDirectory(path.join(stateDir, 'database')).readServers();
     if (known !== undefined && !isSameCluster(known, members, own.id)) {
-      const reason = `${RECOVERY_ARCHIVE} is of another cluster, since it has none of the other members that this one knows; remove ${path.join(stateDir, RECOVERY_ARCHIVE)}, or copy the one of this member's cluster there`;
+      const reason =
+        `${RECOVERY_ARCHIVE} is from another cluster, because it lists none of this member's peers; remove ` +
+        `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const newer = await findNewerData(stateDir, staging);
@@ -106,7 +110,7 @@ export function loadSteps(
   const database = path.join(stateDir, 'database');
   const staging = path.join(stateDir, STAGING);
   return [
-    { name: 'exchange the database', run: () => replaceDatabase(stateDir, staging, database) },
+    { name: 'replace the database', run: () => replaceDatabase(stateDir, staging, database) },
     {
       name: 'change the address in daemon.yaml',
       async run() {
@@ -133,7 +137,7 @@ export function loadSteps(
         await removeFileDurably(file);
       },
     },
-    { name: 'end the plan', run: () => removePlan(stateDir) },
+    { name: 'remove the plan', run: () => removePlan(stateDir) },
   ];
 }
 

@@ -37,7 +37,7 @@ const identifier = z.union(
   {
     error: ({ input }) =>
       typeof input === 'number'
-        ? 'id has lost digits to a tool; edit the list as text'
+        ? 'id has lost digits, probably because a tool rounded it; edit the list as plain text'
         : 'id must be a number',
   },
 );
@@ -45,11 +45,11 @@ const identifier = z.union(
 const memberList = z.array(
   z.strictObject({
     id: identifier,
-    address: z.string({ error: 'address must be a text' }),
-    role: z.string({ error: 'role must be a text' }),
+    address: z.string({ error: 'address must be a string' }),
+    role: z.string({ error: 'role must be a string' }),
     // YAML parses a name such as 12 as a number.
     name: z
-      .union([z.string(), z.bigint(), z.number(), z.boolean()], { error: 'name must be a text' })
+      .union([z.string(), z.bigint(), z.number(), z.boolean()], { error: 'name must be a string' })
       .transform(String),
     // `cluster list --local` prints these two, and its output is valid input.
     log_term: z.unknown().optional(),
@@ -79,7 +79,7 @@ export function parseMembers(text: string, source: string): DqliteMember[] {
   const where =
     issue === undefined || issue.path.length === 0 ? '' : ` (member ${issuePath(issue)})`;
   throw badRequest(
-    `${source} is no list of members: ${shortened(issue?.message ?? '')}${where}`,
+    `${source} is not a valid member list: ${shortened(issue?.message ?? '')}${where}`,
     result.error,
   );
 }

@@ -68,7 +68,7 @@ function read<T>(schema: z.ZodType<T>, file: string, text: string): T {
   try {
     return schema.parse(parseYaml(text, { intAsBigInt: true }));
   } catch (cause) {
-    throw unreadable(file, cause, 'it is not what a daemon writes there');
+    throw unreadable(file, cause, 'it does not have the expected format');
   }
 }
 

@@ -58,13 +58,14 @@ const journal = new Journal({
   onCorrupt: {
     action: 'fail',
     reason:
-      'it says that a recovery was interrupted, but not which; restore the directory "database" from its db_backup archive, delete this file and repeat the recovery',
+      'it records an interrupted recovery, but is corrupt; restore the directory "database" from its db_backup ' +
+      'archive, delete this file, and run the recovery again',
   },
 });
 
 function parsePlan(text: string): RecoveryPlan {
   const { kind, self, members, lost, archive } = planSchema.parse(JSON.parse(text));
-  if (!members.some(({ id }) => id === self)) throw new Error('it is not about this member');
+  if (!members.some(({ id }) => id === self)) throw new Error('The plan does not list this member');
   return { kind, self, members: checkEdit(members, members), lost, archive };
 }
 

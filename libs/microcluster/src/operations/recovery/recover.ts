@@ -96,7 +96,7 @@ async function resolveLostMembers(
     const reason =
       member === undefined
         ? `There is no member "${name}"; the members are ${members.map((one) => one.name).join(', ')}`
-        : `"${name}" is the member that you are on, with whose data the cluster is to go on; name only those that are lost`;
+        : `"${name}" is the local member, whose data the cluster will keep; list only the members that are lost`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }
   return Promise.all(
@@ -109,14 +109,17 @@ async function requireLocalNodeId(stateDir: string): Promise<bigint> {
   if (id !== undefined) return id;
   throw new MicroclusterError('STATE_FILE_UNREADABLE', {
     file: path.join(stateDir, 'database', 'info.yaml'),
-    reason: 'it is missing; restore it from a backup, it says which member this is',
+    reason:
+      'it is missing, and the member cannot be identified without it; restore it from a backup',
   });
 }
 
 /** The recovery would overwrite another member's archive, which may contain newer data. */
 async function rejectPendingArchive(stateDir: string): Promise<void> {
   if ((await pendingArchiveStatus(stateDir)) !== 'foreign') return;
-  const reason = `${path.join(stateDir, RECOVERY_ARCHIVE)} waits to be loaded at the next start, and would be written over; start the daemon to load it, or delete it to recover from this member instead`;
+  const reason =
+    `${path.join(stateDir, RECOVERY_ARCHIVE)} has not been loaded yet, and this recovery would overwrite it; ` +
+    'start the daemon to load it, or delete it to recover from this member instead';
   throw new MicroclusterError('CONFLICT', { reason });
 }
 

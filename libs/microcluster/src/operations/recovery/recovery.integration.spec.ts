@@ -162,7 +162,7 @@ describe('the member whose data the cluster keeps', () => {
     const archive = path.join(state, 'recovery_db.tar.gz');
     await writeFile(archive, 'of another member');
     const attempt = () => recoverFromQuorumLoss(state, MEMBERS, { contactLimitMs: 2_000 });
-    await expect(attempt()).rejects.toThrow('waits to be loaded at the next start');
+    await expect(attempt()).rejects.toThrow('has not been loaded yet');
     expect(await readFile(archive, 'utf8')).toBe('of another member');
     await rm(archive);
     await attempt();
@@ -173,7 +173,7 @@ describe('the member whose data the cluster keeps', () => {
     const state = await copyOf('c1');
     const attempt = (...lost: string[]) =>
       recoverFromQuorumLoss(state, MOVED, { lost, contactLimitMs: 2_000 });
-    await expect(attempt('c1')).rejects.toThrow('"c1" is the member that you are on');
+    await expect(attempt('c1')).rejects.toThrow('"c1" is the local member');
     await expect(attempt('c3')).rejects.toThrow('no member "c3"; the members are c1, c2');
     const trusted = async () => (await readTrustFiles(path.join(state, 'truststore'))).entries;
     const before = await trusted();
@@ -199,7 +199,7 @@ describe('the member whose data the cluster keeps', () => {
   it("rejects a spare's directory, which has no data", async () => {
     const state = await copyOf('c2');
     await expect(recoverFromQuorumLoss(state, MOVED, { contactLimitMs: 2_000 })).rejects.toThrow(
-      "holds no copy of the cluster's data",
+      "has no copy of the cluster's data",
     );
     expect(await readOfflineMembers(state)).toEqual(MEMBERS);
   });
@@ -370,7 +370,7 @@ describe('another member', () => {
     const others = [...nodes, { id: 77n, address: '127.0.0.1:2', role: 'voter' } as const];
     await new NodeDirectory(path.join(state, 'database')).writeServers(others);
     await expect(recoverAtStart(state, silent)).rejects.toThrow(
-      /^recovery_db\.tar\.gz is of another cluster, .*; remove /,
+      /^recovery_db\.tar\.gz is from another cluster, .*; remove /,
     );
     expect(await rowsOf(state, '127.0.0.1:1')).toEqual([[42]]);
   });

@@ -9,6 +9,8 @@ export async function requireData(database: string): Promise<void> {
 }
 
 export function spareHasNoDataError(database: string): MicroclusterError {
-  const reason = `${database} holds no copy of the cluster's data, since this member is a spare; use a member that is a voter or a stand-by, as microctl cluster list --local shows`;
+  const reason =
+    `${database} has no copy of the cluster's data, because this member is a spare; use a voter or a stand-by ` +
+    '(see microctl cluster list --local)';
   return new MicroclusterError('CONFLICT', { reason });
 }

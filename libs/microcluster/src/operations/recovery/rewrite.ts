@@ -63,10 +63,10 @@ export function rewriteSteps(
       run: () => writeTrustedMembers(stateDir, members, lost),
     },
     {
-      name: 'have the member table changed at the next start',
+      name: 'write the member table patch for the next start',
       run: () => patchMemberTable(stateDir, members, lost),
     },
-    { name: 'end the plan', run: () => removePlan(stateDir) },
+    { name: 'remove the plan', run: () => removePlan(stateDir) },
   ];
 }
 

@@ -170,7 +170,7 @@ describe('reading certificates', () => {
     expect(keyPairProblem({ ...a, privateKey: 'secret' })).toMatch(/^the private key is not/);
     expect(keyPairProblem({ ...a, certificate: 'x' })).toMatch(/^the certificate is not/);
     expect(keyPairProblem({ ...a, certificate: b.certificate + a.certificate })).toBe(
-      'the certificate of the private key is number 2 in its file; put it first, and those of its authorities after it',
+      'the certificate that matches the private key is number 2 in its file; put it first, followed by its CA certificates',
     );
   });
 });
@@ -187,13 +187,13 @@ describe('key pair files', () => {
   });
 
   it.each([
-    [['web.key'], 'the file web.crt is missing beside web.key'],
-    [['web.crt'], 'the file web.key is missing beside web.crt'],
-    [['web.cer', 'web.key'], 'web.cer is not read under this name; rename it'],
-    [['web.crt', 'web.pem'], 'web.pem is not read under this name; rename it'],
-    [['WEB.CRT', 'WEB.KEY'], 'WEB.CRT, WEB.KEY is not read under this name'],
+    [['web.key'], 'the file web.crt is missing next to web.key'],
+    [['web.crt'], 'the file web.key is missing next to web.crt'],
+    [['web.cer', 'web.key'], 'rename web.cer accordingly'],
+    [['web.crt', 'web.pem'], 'rename web.pem accordingly'],
+    [['WEB.CRT', 'WEB.KEY'], 'rename WEB.CRT, WEB.KEY accordingly'],
     [['web.pem', 'web-key.pem'], 'the files web.crt, web.key are missing'],
-    [['web (1).crt', 'web.key.txt'], 'web (1).crt, web.key.txt is not read'],
+    [['web (1).crt', 'web.key.txt'], 'rename web (1).crt, web.key.txt accordingly'],
   ])("are not generated over an operator's files: %j", async (files, reason) => {
     for (const file of files) await writeFile(path.join(directory, file), file);
     await expect(loadOrGenerateKeyPair(directory, 'web')).rejects.toMatchObject({
@@ -211,7 +211,7 @@ describe('key pair files', () => {
       await symlink('/nowhere/mounted', path.join(directory, file));
     }
     await expect(loadOrGenerateKeyPair(directory, 'web')).rejects.toThrow(
-      `web.crt, web.key in ${directory} are links to what is not there`,
+      `web.crt, web.key in ${directory} are dangling links`,
     );
     expect(await readlink(path.join(directory, 'web.key'))).toBe('/nowhere/mounted');
   });

@@ -23,7 +23,11 @@ export async function describeIncompletePair(
   const files = [`${name}.crt`, `${name}.key`];
   const dangling = await danglingLinks(directory, files);
   if (dangling.length > 0) {
-    return `${dangling.join(', ')} in ${directory} ${dangling.length === 1 ? 'is a link' : 'are links'} to what is not there; mount or restore that, or remove the link`;
+    return (
+      `${dangling.join(', ')} in ${directory} ` +
+      `${dangling.length === 1 ? 'is a dangling link' : 'are dangling links'}; mount or restore the target, or ` +
+      'remove the link'
+    );
   }
   const missing = files.filter((file) => !found.includes(file));
   const present = files.filter((file) => found.includes(file));
@@ -34,9 +38,9 @@ export async function describeIncompletePair(
   const existing = [...present, ...misnamed].join(', ');
   const todo =
     misnamed.length === 0
-      ? `put it there, or remove ${existing}`
-      : `${misnamed.join(', ')} is not read under this name; rename it`;
-  return `the ${subject} missing beside ${existing} in ${directory}: ${todo}`;
+      ? `add what is missing, or remove ${existing}`
+      : `rename ${misnamed.join(', ')} accordingly`;
+  return `the ${subject} missing next to ${existing} in ${directory}; ${todo}`;
 }
 
 /** Certificate renewal tools keep the real files elsewhere, possibly on a volume that is not mounted yet. */
@@ -70,5 +74,8 @@ export async function describeGenericPair(
 ): Promise<string | undefined> {
   const found = (await readdir(directory)).filter((file) => GENERIC_NAME.test(originalName(file)));
   if (found.length === 0) return undefined;
-  return `${found.toSorted().join(', ')} in ${directory} may be meant for "${name}"; name them ${name}.crt and ${name}.key then`;
+  return (
+    `${found.toSorted().join(', ')} in ${directory} may be intended for "${name}"; if so, rename them to ` +
+    `${name}.crt and ${name}.key`
+  );
 }

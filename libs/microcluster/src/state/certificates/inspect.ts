@@ -87,7 +87,7 @@ export function keyPairProblem(pair: {
     const otherLabels = labelsIn(pair.certificate).filter(
       (label) => !label.endsWith('CERTIFICATE'),
     );
-    const instead = otherLabels.length === 0 ? '' : `, but ${otherLabels.join(', ')}`;
+    const instead = otherLabels.length === 0 ? '' : `; the file contains ${otherLabels.join(', ')}`;
     return `the certificate is not an X.509 certificate in PEM${instead}`;
   }
   let key: KeyObject;
@@ -96,13 +96,14 @@ export function keyPairProblem(pair: {
   } catch {
     // Do not pass on the parser's message, which may quote the key.
     return pair.privateKey.includes('ENCRYPTED')
-      ? 'the private key is encrypted; take its passphrase away with openssl pkey'
-      : 'the private key is not a key in PEM';
+      ? 'the private key is encrypted; remove its passphrase with openssl pkey'
+      : 'the private key is not in PEM format';
   }
   if (certificate.checkPrivateKey(key)) return undefined;
   const position = certificateBlocks(pair.certificate).findIndex((pem) => belongsTo(pem, key));
   return position > 0
-    ? `the certificate of the private key is number ${position + 1} in its file; put it first, and those of its authorities after it`
+    ? `the certificate that matches the private key is number ${position + 1} in its file; put it first, ` +
+        'followed by its CA certificates'
     : 'the private key does not belong to the certificate';
 }
 

@@ -27,7 +27,7 @@ const literal = z
   .string()
   .regex(
     /^(NULL|[+-]?\d+(\.\d+)?(e[+-]?\d+)?(\/\d+(\.\d+)?e[+-]?\d+)?|X'[0-9A-F]*'|CAST\(X'[0-9A-F]*' AS TEXT\)|'(?:[^'\0]|'')*')$/i,
-    { error: 'is no literal' },
+    { error: 'is not a literal' },
   );
 
 const lineSchema = z.discriminatedUnion('kind', [
@@ -70,15 +70,16 @@ export async function readTextBackup(bytes: Readable, source: string): Promise<T
         const value = jsonOf(line);
         const end = endSchema.safeParse(value);
         if (end.success) {
-          if (end.data.sha256 !== hash.digest('hex')) throw new Error('its checksum is wrong');
+          if (end.data.sha256 !== hash.digest('hex'))
+            throw new Error('its checksum does not match');
           return;
         }
         hash.update(line);
         const record = lineSchema.safeParse(value);
-        if (!record.success) throw new Error('it has a record of no known kind');
+        if (!record.success) throw new Error('it has a record of an unknown kind');
         yield* recordsIn(record.data);
       }
-      throw new Error('it was cut off');
+      throw new Error('it was truncated');
     } catch (cause) {
       throw invalidBackupError(source, cause);
     } finally {
@@ -91,7 +92,8 @@ export async function readTextBackup(bytes: Readable, source: string): Promise<T
     if (first.value[0] !== OPENING_BRACE) throw notABackupError(source);
     hash.update(first.value);
     const header = headerSchema.safeParse(jsonOf(first.value));
-    if (!header.success) throw new Error(header.error.issues[0]?.message ?? 'its header is wrong');
+    if (!header.success)
+      throw new Error(header.error.issues[0]?.message ?? 'its header is invalid');
     return { header: header.data, records: recordsOf() };
   } catch (cause) {
     bytes.destroy();
@@ -115,7 +117,7 @@ function* recordsIn(line: BackupLine): Generator<ContentsRecord, void, undefined
   }
   const { table, columns, rows } = line;
   if (rows.some((cells) => cells.length !== columns.length)) {
-    throw new Error(`a row of its table "${table}" has too many cells, or too few`);
+    throw new Error(`a row of its table "${table}" has the wrong number of values`);
   }
   if (table !== SEQUENCES) {
     yield { kind: 'rows', table, columns, rows: rows.map((cells) => `(${cells.join(',')})`) };
@@ -155,7 +157,7 @@ async function* decompressed(
 
 /** The error for a SQL dump or a compressed backup. Neither is corrupt, so the advice differs. */
 function notABackupError(source: string): MicroclusterError {
-  const reason = `${source} is no backup, or was packed after it was made; unpack it, or use another one`;
+  const reason = `${source} is not a backup, or is a compressed one; decompress it, or use another file`;
   return new MicroclusterError('BAD_REQUEST', { reason });
 }
 
@@ -175,7 +177,7 @@ async function* splitLines(
     }
     parts.push(rest);
     length += rest.length;
-    if (length > MAX_LINE_BYTES) throw new Error('a line of it is too long');
+    if (length > MAX_LINE_BYTES) throw new Error('it has a line that is too long');
   }
-  if (length > 0) throw new Error('it was cut off');
+  if (length > 0) throw new Error('it was truncated');
 }
