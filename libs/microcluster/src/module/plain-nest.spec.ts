@@ -104,12 +104,12 @@ class CatsModule implements NestModule {
       .apply((_request: IncomingMessage, response: { end(text: string): void }) =>
         response.end('from middleware'),
       )
-      .forRoutes('answered-by-middleware');
+      .forRoutes('handled-by-middleware');
     consumer
       .apply(() => {
         throw new BadRequestException('middleware says no');
       })
-      .forRoutes('refused-by-middleware');
+      .forRoutes('rejected-by-middleware');
   }
 }
 
@@ -177,8 +177,8 @@ const REQUESTS: [string, string, (string | undefined)?, Record<string, string>?]
   ['OPTIONS', '/cats'],
   ['GET', '/core/1.0'],
   ['GET', '/plugin/route'],
-  ['GET', '/answered-by-middleware'],
-  ['GET', '/refused-by-middleware'],
+  ['GET', '/handled-by-middleware'],
+  ['GET', '/rejected-by-middleware'],
   ['GET', '/cats', undefined, { origin: 'https://example.org' }],
   [
     'OPTIONS',

@@ -138,7 +138,7 @@ export class LifecycleHookGate {
   /**
    * Runs one of Nest's shutdown hooks. A consumer's hook waits for its current job, and that job may wait in the backlog.
    * Rejecting the job's query would fail the job, so the shutdown continues without the hook instead. The queue then
-   * treats the job like that of a worker that has crashed.
+   * treats the job as if its worker had crashed.
    */
   async runShutdownHook(owner: HookOwner, method: string, call: () => unknown): Promise<void> {
     const result = this.runWithPriority(async () => {
