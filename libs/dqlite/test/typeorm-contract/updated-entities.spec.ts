@@ -70,7 +70,7 @@ describe.each(ENGINES)('updated entities on $name', (engine) => {
     expect([a.size, b.size]).toEqual([4, 4]);
   });
 
-  it('leave no rows in a result that was not asked for any', async () => {
+  it('leave no rows in a result without returning()', async () => {
     const builder = () => pages.createQueryBuilder();
     const updated = await builder().update().set({ text: 'x' }).whereEntity(a).execute();
     const deleted = await builder().softDelete().whereEntity(a).execute();
@@ -83,7 +83,7 @@ describe.each(ENGINES)('updated entities on $name', (engine) => {
     ]);
   });
 
-  it('hold what a transformer makes of a value, not of its own result', async () => {
+  it('have their transformers applied only once', async () => {
     await pages.save({ ...a, text: 'x' });
     a.text = 'y';
     expect((await pages.save(a)).changed.date).toBeInstanceOf(Date);

@@ -1,4 +1,4 @@
-/** Contract: what an entity holds comes back as it was, whatever its type and on whatever engine. */
+/** Contract: an entity's values come back unchanged, for every type and on both engines. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { DqliteDataSource } from '../../src/typeorm/data-source.js';
 import { databasesOn, ENGINES } from './engines.fixture.js';
@@ -103,13 +103,13 @@ describe.each(ENGINES)('values on $name', (engine) => {
     ]);
   });
 
-  it('has JSON as a default', async () => {
+  it('supports JSON as a default', async () => {
     const rows = dataSource.getRepository(Everything);
     expect(await rows.save({ id: 1 })).toMatchObject({ jsonb: { "it's": [1] } });
     expect(await rows.findOneByOrFail({ id: 1 })).toMatchObject({ jsonb: { "it's": [1] } });
   });
 
-  it('has 64-bit generated keys', async () => {
+  it('supports 64-bit generated keys', async () => {
     const rows = dataSource.getRepository(LargeKey);
     await dataSource.query('INSERT INTO large_key (id, name) VALUES (?, ?)', [2n ** 60n, 'first']);
     const saved = await rows.save({ name: 'second' });
@@ -119,13 +119,13 @@ describe.each(ENGINES)('values on $name', (engine) => {
     expect(identifiers).toEqual([{ id: 2n ** 60n + 2n }, { id: 2n ** 60n + 3n }]);
   });
 
-  it('has the large integers that a number can hold in a property declared number', async () => {
+  it('returns large integers in a property declared number if they are exact', async () => {
     const rows = dataSource.getRepository(Everything);
     await rows.insert({ id: 1, millis: 2 ** 60 });
     expect((await rows.findOneByOrFail({ id: 1 })).millis).toBe(2 ** 60);
   });
 
-  it('refuses to lose digits in a property declared number', async () => {
+  it('rejects an integer that would lose precision in a property declared number', async () => {
     await dataSource.query('INSERT INTO everything (id, millis) VALUES (1, ?)', [2n ** 60n + 1n]);
     await expect(dataSource.getRepository(Everything).find()).rejects.toMatchObject({
       code: 'MISUSE',
@@ -138,13 +138,13 @@ describe.each(ENGINES)('values on $name', (engine) => {
     ['an integer of more than 64 bits', 2n ** 63n],
     ['an object', { a: 1 }],
     ['an invalid date', new Date(Number.NaN)],
-  ])('refuses %s as a parameter', async (_, value) => {
+  ])('rejects %s as a parameter', async (_, value) => {
     await expect(dataSource.query('SELECT ?', [value])).rejects.toMatchObject({
       driverError: { code: 'INVALID_PARAMETER' },
     });
   });
 
-  it('takes more parameters than SQLite can bind', async () => {
+  it('accepts more parameters than SQLite can bind', async () => {
     const values = Array.from({ length: 40_000 }, (_, i) => `text ${i}`);
     const [row] = await dataSource.query(
       `SELECT count(*) AS n FROM (VALUES ${values.map(() => '(?)').join(', ')})`,
@@ -153,7 +153,7 @@ describe.each(ENGINES)('values on $name', (engine) => {
     expect(row).toEqual({ n: 40_000 });
   });
 
-  it('takes parameters that a statement uses again', async () => {
+  it('accepts parameters that a statement uses twice', async () => {
     const values = Array.from({ length: 300 }, (_, i) => `text ${i}`);
     const [row] = await dataSource.query(
       `SELECT ${values.map((_, i) => `?${i + 1}`).join(' || ')} = ${values.map((_, i) => `?${i + 1}`).join(' || ')} AS same`,
@@ -162,7 +162,7 @@ describe.each(ENGINES)('values on $name', (engine) => {
     expect(row).toEqual({ same: 1 });
   });
 
-  it('takes more parameters than a server can bind', async () => {
+  it('accepts more parameters than a server can bind', async () => {
     const values = Array.from({ length: 700 }, (_, i) =>
       [i, -i, i / 3, `t'${i}`, null, 2n ** 62n + BigInt(i), Buffer.from([i % 256])].at(i % 7),
     );

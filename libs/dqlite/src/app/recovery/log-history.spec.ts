@@ -49,14 +49,14 @@ async function historyOf(files: Files): Promise<LogHistory> {
 describe('the position of a log', () => {
   it.each<[string, Files, [number, number]]>([
     ['is 0 without Raft files', { 'dqlite-lock': Buffer.alloc(0) }, [0, 0]],
-    ['is that of the last entry', log(1, 2, 2), [2, 4]],
+    ['is the position of the last entry', log(1, 2, 2), [2, 4]],
     ['ignores repeated recoveries', { ...log(3), ...closed(3, 'a'), ...closed(4, 'b') }, [3, 2]],
     ['ignores a recovery in term 1', { ...log(1), ...closed(3, 'a') }, [1, 2]],
     ['includes entries after a recovery', log(3, 'a', 4), [4, 4]],
     ['includes open segments', { ...log(2), 'open-9': segment(2), 'open-10': segment(3) }, [3, 4]],
     ['ignores a preallocated segment', { ...log(2), 'open-1': Buffer.alloc(4096) }, [2, 2]],
     ['ends before a torn write', { ...log(2), 'open-1': segment(2, 3).fill(0, 80) }, [2, 3]],
-    ['is that of a snapshot without segments', snapshot(5, 90), [5, 90]],
+    ['comes from the snapshot if there are no segments', snapshot(5, 90), [5, 90]],
     ['ignores a recovery after a snapshot', { ...snapshot(5, 90), ...closed(91, 'a') }, [5, 90]],
     ['continues after a snapshot', { ...snapshot(5, 90), 'open-1': segment(5) }, [5, 91]],
     ['ignores segments behind the snapshot', { ...log(2), ...snapshot(5, 90) }, [5, 90]],

@@ -19,7 +19,7 @@ import { assigned } from './members.fixture.js';
 /** An event in a cluster's history. `pick` chooses a member, modulo the number of members. */
 export type Event =
   | { readonly kind: 'join'; readonly domain: number; readonly weight: number }
-  | { readonly kind: 'crash' | 'return' | 'leave' | 'hand-over' | 'remove'; readonly pick: number }
+  | { readonly kind: 'crash' | 'return' | 'leave' | 'handover' | 'remove'; readonly pick: number }
   | { readonly kind: 'tick' };
 
 /** Applies each decision as libdqlite would, and asserts the safety invariants. */
@@ -51,7 +51,7 @@ export class ClusterModel {
         return this.setOnline(action.pick, true);
       case 'leave':
         return this.leave(action.pick);
-      case 'hand-over':
+      case 'handover':
         return this.handOver(action.pick);
       case 'remove':
         return this.remove(action.pick);

@@ -21,7 +21,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
         'crash' as const,
         'return' as const,
         'leave' as const,
-        'hand-over' as const,
+        'handover' as const,
         'remove' as const,
       ),
       pick: fc.nat(50),

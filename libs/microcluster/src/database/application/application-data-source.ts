@@ -56,13 +56,13 @@ export class ApplicationDataSource extends DqliteDataSource {
    * Synchronizes the tables with the entities. Allowed only in tests, because other members may run another release.
    */
   override async synchronize(dropBeforeSync = false): Promise<void> {
-    refuseOutsideOfTests('synchronize()');
+    rejectOutsideTests('synchronize()');
     await super.synchronize(dropBeforeSync);
   }
 
   /** Drops the application's tables and views, and keeps the cluster's. Allowed only in tests. */
   override async dropDatabase(): Promise<void> {
-    refuseOutsideOfTests('dropDatabase()');
+    rejectOutsideTests('dropDatabase()');
     const runner = this.createQueryRunner();
     try {
       await runner.beforeMigration();
@@ -87,7 +87,7 @@ export class ApplicationDataSource extends DqliteDataSource {
   }
 }
 
-function refuseOutsideOfTests(what: string): void {
+function rejectOutsideTests(what: string): void {
   if (isTestProcess()) return;
   throw new DqliteError('MISUSE', {
     what,

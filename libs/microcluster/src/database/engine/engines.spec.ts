@@ -113,7 +113,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
   });
 
   it('stores members and reads them back', async () => {
-    const joiner = {
+    const newMember = {
       name: 'a',
       address: '[FE80:0::1%eth0]:8443',
       certificate: 'cert-a',
@@ -123,9 +123,9 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
     };
     await database.dataSource.transaction(async (manager) => {
       const members = new MembersTable(executorOf(manager));
-      await members.insertPending(joiner);
+      await members.insertPending(newMember);
       await members.insertPending({
-        ...joiner,
+        ...newMember,
         name: 'b',
         certificate: 'cert-b',
         address: '10.0.0.2:8443',
@@ -137,12 +137,12 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
       const members = new MembersTable(executorOf(manager));
       const found = await members.byAddress('[fe80::1%eth0]:8443');
       expect(found).toMatchObject({
-        ...joiner,
+        ...newMember,
         role: 'PENDING',
         heartbeat: new Date('0001-01-01T00:00:00Z'),
       });
       await expect(
-        members.insertPending({ ...joiner, name: 'c', address: '10.0.0.3:8443' }),
+        members.insertPending({ ...newMember, name: 'c', address: '10.0.0.3:8443' }),
       ).rejects.toThrow('already exists (same certificate)');
       const list = await members.list();
       await members.recordRound(list.map(({ id }) => ({ id, role: 'voter', heartbeat: NOW })));
@@ -158,12 +158,12 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
         /Updated 0 rows instead of 1/,
       );
       await expect(
-        members.insertPending({ ...joiner, certificate: 'other' }),
+        members.insertPending({ ...newMember, certificate: 'other' }),
       ).rejects.toMatchObject({
         status: 409,
         message: expect.stringContaining('This "core_cluster_members" entry already exists'),
       });
-      await expect(members.insertPending({ ...joiner, name: 'c' })).rejects.toMatchObject({
+      await expect(members.insertPending({ ...newMember, name: 'c' })).rejects.toMatchObject({
         status: 409,
       });
       expect(await members.remove('a')).toBe(true);
@@ -171,7 +171,7 @@ describe.each(ENGINES)('the core database on $name', ({ name, open }) => {
     });
   });
 
-  it('lets exactly one of two joiners win a token', async () => {
+  it('lets exactly one of two joining members win a token', async () => {
     await database.dataSource.transaction(async (manager) => {
       const tokens = new TokensTable(executorOf(manager));
       await tokens.issue({ name: 'x', secret: 's', expiresAt: undefined }, NOW);

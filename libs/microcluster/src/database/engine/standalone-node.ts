@@ -38,7 +38,7 @@ export async function openStandaloneNode(
   signal?: AbortSignal,
 ): Promise<StandaloneNode> {
   // The transport requires a certificate, although it is never presented.
-  const keyPair = await generateKeyPair({ commonName: 'nobody' });
+  const keyPair = await generateKeyPair({ commonName: 'standalone' });
   const host = new DqliteProcess();
   const dial: Dial = (_address, timeout) => host.dialLocal(timeout);
   const app = await DqliteApp.open({

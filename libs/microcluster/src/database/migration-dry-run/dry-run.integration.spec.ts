@@ -36,7 +36,7 @@ describe.each(ENGINES)('migrations in a dry run on $name', ({ open }) => {
   });
   afterAll(() => database.close());
   beforeEach(async () => {
-    stateDir = await mkdtemp(path.join(tmpdir(), 'trial-'));
+    stateDir = await mkdtemp(path.join(tmpdir(), 'dry-run-'));
     events = [];
     await database.engine.run('DELETE FROM notes');
   });

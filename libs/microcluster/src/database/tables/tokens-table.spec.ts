@@ -25,7 +25,7 @@ function token(name: string, options: Partial<StoredToken> = {}): StoredToken {
   return { name, secret: `secret-${name}`, expiresAt: undefined, ...options };
 }
 
-function joiner(name: string, certificate = `cert-${name}`): NewMember {
+function newMember(name: string, certificate = `cert-${name}`): NewMember {
   const address = `10.0.0.${name.length}:8443`;
   return {
     name,
@@ -63,7 +63,7 @@ describe('requireIssued', () => {
   it('accepts an unused or reserved token, and rejects a spent one', async () => {
     await tokens.issue(token('a'), NOW);
     await expect(tokens.requireIssued('secret-a')).resolves.toBeUndefined();
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
     await expect(tokens.requireIssued('secret-a')).resolves.toBeUndefined();
     await tokens.confirm('cert-a');
     await expect(tokens.requireIssued('secret-a')).rejects.toMatchObject(NOT_FOUND);
@@ -124,21 +124,21 @@ describe('a token for any name', () => {
     await tokens.issue(token('a', { anyName: true }), NOW);
     await tokens.issue(token('b'), NOW);
     expect((await tokens.list(NOW)).map((one) => one.anyName)).toEqual([true, undefined]);
-    expect(await admit('secret-a', joiner('z'))).toEqual({
+    expect(await admit('secret-a', newMember('z'))).toEqual({
       name: 'a',
       again: false,
       anyName: true,
     });
-    await undo(joiner('z'));
-    expect(await admit('secret-a', joiner('y'))).toMatchObject({ anyName: true });
-    expect(await admit('secret-b', joiner('bb'))).toMatchObject({ anyName: false });
+    await undo(newMember('z'));
+    expect(await admit('secret-a', newMember('y'))).toMatchObject({ anyName: true });
+    expect(await admit('secret-b', newMember('bb'))).toMatchObject({ anyName: false });
   });
 
   it('loses its mark when the next token is issued after its deletion, but not while it is reserved', async () => {
     await tokens.issue(token('a', { anyName: true }), NOW);
     await tokens.issue(token('b', { anyName: true }), NOW);
     await tokens.revoke('a');
-    await admit('secret-b', joiner('z'));
+    await admit('secret-b', newMember('z'));
     await tokens.issue(token('c'), NOW);
     expect(await anyName('secret-a')).toEqual([]);
     expect(await anyName('secret-b')).toHaveLength(1);
@@ -149,7 +149,7 @@ describe('using a token', () => {
   beforeEach(() => tokens.issue(token('a'), NOW));
 
   it('returns the name it was issued for, and removes it from core_token_records', async () => {
-    expect(await admit('secret-a', joiner('a'))).toEqual({
+    expect(await admit('secret-a', newMember('a'))).toEqual({
       name: 'a',
       again: false,
       anyName: false,
@@ -160,13 +160,13 @@ describe('using a token', () => {
   });
 
   it('returns 404 for a secret that was never issued', async () => {
-    await expect(admit('secret-b', joiner('a'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-b', newMember('a'))).rejects.toMatchObject(NOT_FOUND);
   });
 
   it('returns 403 for an expired token and adds no member', async () => {
     await tokens.issue(token('b', { expiresAt: LATER }), NOW);
 
-    await expect(admit('secret-b', joiner('bb'), LATER)).rejects.toMatchObject({
+    await expect(admit('secret-b', newMember('bb'), LATER)).rejects.toMatchObject({
       status: 403,
       message: 'Token expired',
     });
@@ -174,9 +174,9 @@ describe('using a token', () => {
   });
 
   it('lets the same certificate retry while its join is in progress', async () => {
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
 
-    expect(await admit('secret-a', joiner('a'))).toEqual({
+    expect(await admit('secret-a', newMember('a'))).toEqual({
       name: 'a',
       again: true,
       anyName: false,
@@ -185,65 +185,65 @@ describe('using a token', () => {
   });
 
   it('returns 409 to another certificate while a join is in progress', async () => {
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
 
-    await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject({ status: 409 });
+    await expect(admit('secret-a', newMember('other'))).rejects.toMatchObject({ status: 409 });
     expect((await members.list()).map((row) => row.name)).toEqual(['a']);
   });
 
   it('is spent once the joining member has a role', async () => {
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
     await becomeVoter('a');
 
-    await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject(NOT_FOUND);
-    await expect(admit('secret-a', joiner('a'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-a', newMember('other'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-a', newMember('a'))).rejects.toMatchObject(NOT_FOUND);
   });
 
   it('is usable again by any certificate after the join is rolled back', async () => {
-    await admit('secret-a', joiner('a'));
-    await undo(joiner('a'));
+    await admit('secret-a', newMember('a'));
+    await undo(newMember('a'));
 
     expect(await tokens.list(NOW)).toHaveLength(1);
-    expect(await admit('secret-a', joiner('a', 'new-cert'))).toEqual({
+    expect(await admit('secret-a', newMember('a', 'new-cert'))).toEqual({
       name: 'a',
       again: false,
       anyName: false,
     });
     await becomeVoter('a');
     await tokens.confirm('new-cert');
-    await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-a', newMember('other'))).rejects.toMatchObject(NOT_FOUND);
   });
 
   it('cannot be released while its member is still in the table', async () => {
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
 
     await expect(tokens.release('cert-a', NOW)).rejects.toThrow(/remove that row first/);
   });
 
   it('is spent when another member, including a Go member, removes the joining member', async () => {
-    await admit('secret-a', joiner('a'));
+    await admit('secret-a', newMember('a'));
     await members.remove('a');
 
-    await expect(admit('secret-a', joiner('a', 'new-cert'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-a', newMember('a', 'new-cert'))).rejects.toMatchObject(NOT_FOUND);
     await tokens.reconcile();
     expect(await tokens.list(NOW)).toEqual([]);
   });
 
   it('is spent when the joining member continues with another token', async () => {
     await tokens.issue(token('b'), NOW);
-    await admit('secret-a', joiner('a'));
-    await admit('secret-b', joiner('a'));
+    await admit('secret-a', newMember('a'));
+    await admit('secret-b', newMember('a'));
 
     expect(await tokens.list(NOW)).toEqual([]);
-    await expect(admit('secret-a', joiner('other'))).rejects.toMatchObject(NOT_FOUND);
+    await expect(admit('secret-a', newMember('other'))).rejects.toMatchObject(NOT_FOUND);
   });
 
   it('is not usable again if it has expired, was revoked or was replaced', async () => {
     await tokens.issue(token('bb', { expiresAt: LATER }), NOW);
     await tokens.issue(token('ccc'), NOW);
-    await admit('secret-a', joiner('a'));
-    await admit('secret-bb', joiner('bb'));
-    await admit('secret-ccc', joiner('ccc'));
+    await admit('secret-a', newMember('a'));
+    await admit('secret-bb', newMember('bb'));
+    await admit('secret-ccc', newMember('ccc'));
     await tokens.revoke('a');
     await tokens.issue(token('ccc', { secret: 'successor' }), NOW);
     for (const name of ['a', 'bb', 'ccc']) {
@@ -259,7 +259,7 @@ describe('reconciling reservations', () => {
   it('spends the tokens of members that joined or were removed, and keeps the rest', async () => {
     for (const name of ['a', 'bb', 'ccc']) {
       await tokens.issue(token(name), NOW);
-      await admit(`secret-${name}`, joiner(name));
+      await admit(`secret-${name}`, newMember(name));
     }
     await becomeVoter('a');
     await members.remove('bb');
