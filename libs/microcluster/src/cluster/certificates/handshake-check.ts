@@ -4,6 +4,7 @@ import { duplexPair } from 'node:stream';
 import tls, { TLSSocket } from 'node:tls';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { memberTls } from '../../client/endpoint.js';
+import { onTlsError } from '../../compat/node/tls-errors.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import {
@@ -74,7 +75,7 @@ async function performHandshake(server: KeyPair, client: KeyPair): Promise<boole
     rejectUnauthorized: false,
   });
   // Server-side errors also reach the client, which reports them.
-  serverSocket.on('error', () => undefined).on('_tlsError', () => undefined);
+  onTlsError(serverSocket, () => undefined);
   const clientSocket = tls.connect({ ...memberTls([server.certificate], client), socket: far });
   const signal = timeLimit(TIMEOUT_MS);
   try {
