@@ -61,12 +61,12 @@ export async function findInsecurePaths(
   controlGroup?: number,
   files = ACCOUNT_FILES,
 ): Promise<InsecurePath[]> {
-  const own = await stat(root).catch(() => undefined);
-  if (own === undefined) return [];
-  const inherited = (own.mode & SETGID) === 0 ? process.getegid?.() : own.gid;
+  const rootStatus = await stat(root).catch(() => undefined);
+  if (rootStatus === undefined) return [];
+  const inherited = (rootStatus.mode & SETGID) === 0 ? process.getegid?.() : rootStatus.gid;
   const privilegedGroups = new Set([ROOT, controlGroup ?? inherited]);
   const found: InsecurePath[] = [];
-  const isPrivate = (own.mode & WORLD_SEARCHABLE) === 0;
+  const isPrivate = (rootStatus.mode & WORLD_SEARCHABLE) === 0;
   for (const [subdirectory, isChecked] of CHECKED_DIRECTORIES) {
     const directory = path.join(root, subdirectory);
     const status = await stat(directory).catch(() => undefined);
@@ -96,16 +96,16 @@ export async function readersOf(
   file: string,
   files = ACCOUNT_FILES,
 ): Promise<string | undefined> {
-  const [own, status] = await Promise.all([stat(root), stat(file)]);
-  if ((own.mode & WORLD_SEARCHABLE) !== 0 && (status.mode & WORLD_READABLE) !== 0) return ALL_USERS;
+  const [rootStatus, status] = await Promise.all([stat(root), stat(file)]);
+  if ((rootStatus.mode & WORLD_SEARCHABLE) !== 0 && (status.mode & WORLD_READABLE) !== 0) return ALL_USERS;
   if ((status.mode & GROUP_READABLE) === 0 || status.gid === ROOT) return undefined;
   const others = await otherAccountsIn(status.gid, status.uid, files);
   return others.length === 0 ? undefined : describeGroup(others);
 }
 
 /** The shell command that fixes the modes. */
-export function chmodCommand(places: readonly InsecurePath[]): string {
-  return `chmod go-w ${places.map((candidate) => shellWord(candidate.path)).join(' ')}`;
+export function chmodCommand(paths: readonly InsecurePath[]): string {
+  return `chmod go-w ${paths.map((candidate) => shellWord(candidate.path)).join(' ')}`;
 }
 
 /** The caller has checked that `directory` is world-searchable. */
@@ -157,8 +157,8 @@ async function otherAccountsIn(
   { passwd, group: groups }: AccountFiles,
 ): Promise<string[]> {
   const [accounts, memberships] = await Promise.all([linesOf(passwd), linesOf(groups)]);
-  const own = new Set([String(ROOT), String(owner), String(process.geteuid?.())]);
-  const excludedNames = accounts.filter(([, , id = '']) => own.has(id)).map(([name]) => name);
+  const excludedIds = new Set([String(ROOT), String(owner), String(process.geteuid?.())]);
+  const excludedNames = accounts.filter(([, , id = '']) => excludedIds.has(id)).map(([name]) => name);
   const primary = accounts.filter(([, , , id]) => id === String(group)).map(([name = '']) => name);
   const listed = memberships
     .filter(([, , id]) => id === String(group))

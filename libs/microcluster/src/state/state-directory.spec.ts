@@ -205,9 +205,9 @@ it.skipIf(process.getuid?.() !== 0)(
     const notes = path.join(state.certificatesPath, 'notes.txt');
     await writeFile(notes, '');
     await state.close();
-    const made = [state.databasePath, state.certificatesPath, state.truststorePath];
-    for (const place of [...made, ...written]) {
-      expect((await stat(place)).uid, place).toBe(NOBODY);
+    const subdirectories = [state.databasePath, state.certificatesPath, state.truststorePath];
+    for (const location of [...subdirectories, ...written]) {
+      expect((await stat(location)).uid, location).toBe(NOBODY);
     }
     expect((await stat(notes)).uid).toBe(0);
   },
@@ -348,10 +348,10 @@ describe('wipe', () => {
 
   it.each(['../elsewhere', '/tmp/elsewhere', '..', 'database', 'removed.\0', 'removed./a'])(
     'does not run if its journal is corrupt: %j',
-    async (damaged) => {
+    async (corrupt) => {
       await (await open()).close();
       await populate();
-      await writeFile(path.join(root, '.wipe'), damaged);
+      await writeFile(path.join(root, '.wipe'), corrupt);
       await expect(open()).rejects.toMatchObject({
         code: 'STATE_FILE_UNREADABLE',
         message: expect.stringContaining(path.join(root, '.wipe')),

@@ -138,11 +138,11 @@ export class StateDirectory {
 
 /** Runs before any file is read, because some files, such as `.wipe`, make the daemon act. */
 async function rejectInsecurePaths(root: string, controlGroup?: number): Promise<void> {
-  const open = await findInsecurePaths(root, controlGroup);
-  const [first] = open;
+  const insecure = await findInsecurePaths(root, controlGroup);
+  const [first] = insecure;
   if (first === undefined) return;
   const reason =
     `${first.writers} can write to ${first.path} (mode ${first.mode}), which lets them add trusted certificates. ` +
-    `Check for unexpected files, then run: ${chmodCommand(open)}`;
+    `Check for unexpected files, then run: ${chmodCommand(insecure)}`;
   throw new MicroclusterError('FAILED', { reason });
 }

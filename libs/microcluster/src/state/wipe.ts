@@ -78,19 +78,19 @@ export async function withScratchDirectory<T>(
 
 /** Idempotent. */
 async function moveStateOut(root: string, keepAs: string): Promise<void> {
-  const trash = path.join(
+  const destination = path.join(
     root,
     keepAs === '' ? fileNameOf(STATE_LAYOUT.scratch, randomUUID()) : keepAs,
   );
-  await mkdir(trash, { mode: 0o700, recursive: true });
+  await mkdir(destination, { mode: 0o700, recursive: true });
   for (const name of await memberFilesIn(root, '')) {
-    if (name === DATABASE) await moveDatabaseInto(path.join(root, name), trash);
-    else await moveAcrossMounts(path.join(root, name), path.join(trash, name));
+    if (name === DATABASE) await moveDatabaseInto(path.join(root, name), destination);
+    else await moveAcrossMounts(path.join(root, name), path.join(destination, name));
   }
   for (const directory of SHARED_SUBDIRECTORIES) {
     const from = path.join(root, directory);
     // Keep the file names unchanged: a member's name may already be as long as the file system allows.
-    const to = path.join(trash, directory);
+    const to = path.join(destination, directory);
     await mkdir(to, { mode: 0o700, recursive: true });
     for (const name of await memberFilesIn(root, directory)) {
       await moveAcrossMounts(path.join(from, name), path.join(to, name));
@@ -128,9 +128,9 @@ async function deleteScratchDirectories(root: string): Promise<readonly string[]
     if (!(await isPresent(directory))) continue;
     for (const name of await readdir(directory)) {
       if (!STATE_LAYOUT.scratch.pattern.test(name)) continue;
-      const trash = path.join(directory, name);
-      await rm(trash, { recursive: true, force: true, maxRetries: 3 }).catch(() =>
-        undeleted.push(trash),
+      const scratch = path.join(directory, name);
+      await rm(scratch, { recursive: true, force: true, maxRetries: 3 }).catch(() =>
+        undeleted.push(scratch),
       );
     }
   }

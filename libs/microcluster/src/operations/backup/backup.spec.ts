@@ -163,7 +163,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   it.each([
     ['', backUp],
     [' from a version 1 file', backUpAsText],
-  ])('restores every value, counter, index, trigger and view%s', async (_which, make) => {
+  ])('restores every value, counter, index, trigger and view%s', async (_which, writeBackup) => {
     const { engine } = database;
     await engine.run(
       `INSERT INTO items (id, name, blob, number) VALUES (9007199254740993, 'it''s' || char(10) || '–', X'00FF', 1e-300), (7, NULL, NULL, 9e999)`,
@@ -186,7 +186,7 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
       ).rows,
     });
     const before = await shape();
-    await make(database);
+    await writeBackup(database);
     await engine.run('DROP VIEW names');
     await engine.run('DELETE FROM parts');
     await engine.run(`UPDATE items SET name = 'changed' WHERE id = 7`);
@@ -258,12 +258,12 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   it.each([
     ['', backUp],
     [' from a version 1 file', backUpAsText],
-  ])('restores an application table whose name starts with core_%s', async (_which, make) => {
+  ])('restores an application table whose name starts with core_%s', async (_which, writeBackup) => {
     const { engine } = database;
     await engine.run('CREATE TABLE core_settings (name TEXT)');
     try {
       await engine.run(`INSERT INTO core_settings VALUES ('saved')`);
-      await make(database);
+      await writeBackup(database);
       await engine.run(`UPDATE core_settings SET name = 'changed'`);
       await restore(database);
       expect(await namesIn(database, 'core_settings')).toEqual(['saved']);

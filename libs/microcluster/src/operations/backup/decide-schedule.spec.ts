@@ -47,12 +47,12 @@ describe('the backup schedule', () => {
   });
 
   it('deletes backups dated in the future before a new one', () => {
-    const made = name('2026-01-01T00:30:00Z');
+    const latest = name('2026-01-01T00:30:00Z');
     const [older, newer] = ['2026-02-01T00:00:00Z', '2026-02-02T00:00:00Z'].map((time) =>
       name(time),
     );
     expect(
-      expiredBackups([made, older, newer].map(String), at('2026-01-01T00:30:00.500Z'), settings),
+      expiredBackups([latest, older, newer].map(String), at('2026-01-01T00:30:00.500Z'), settings),
     ).toEqual([older]);
   });
 });

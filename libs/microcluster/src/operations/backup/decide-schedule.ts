@@ -51,8 +51,8 @@ export function expiredBackups(
   now: number,
   { keep, mark }: Schedule,
 ): readonly string[] {
-  const ours = names.filter((name) => timeOfName(name, mark) !== undefined).toSorted();
+  const scheduled = names.filter((name) => timeOfName(name, mark) !== undefined).toSorted();
   const isFuture = (name: string): boolean => (timeOfName(name, mark) ?? 0) > now;
-  const inOrder = [...ours.filter(isFuture), ...ours.filter((name) => !isFuture(name))];
+  const inOrder = [...scheduled.filter(isFuture), ...scheduled.filter((name) => !isFuture(name))];
   return inOrder.slice(0, -keep);
 }

@@ -92,8 +92,8 @@ async function requireLocalData(database: string): Promise<void> {
     return;
   }
   const files = new NodeDirectory(database);
-  const [own, members] = [await files.readInfo(), await files.readServers()];
-  if (members?.find(({ id }) => id === own?.id)?.role === 'spare')
+  const [local, members] = [await files.readInfo(), await files.readServers()];
+  if (members?.find(({ id }) => id === local?.id)?.role === 'spare')
     throw spareHasNoDataError(database);
   await requireData(database);
 }
@@ -112,8 +112,8 @@ async function openCopy(
     await sql.open();
     return { sql, close: () => sql.close() };
   }
-  const own = await new NodeDirectory(directory).readInfo();
-  if (own === undefined) {
+  const local = await new NodeDirectory(directory).readInfo();
+  if (local === undefined) {
     const file = path.join(directory, 'info.yaml');
     const reason = 'it is missing, and the member cannot be identified without it';
     throw new MicroclusterError('STATE_FILE_UNREADABLE', { file, reason });
@@ -121,7 +121,7 @@ async function openCopy(
   await rewriteMembership({
     directory,
     host: new DqliteProcess(),
-    members: [{ ...own, role: 'voter' }],
+    members: [{ ...local, role: 'voter' }],
   });
-  return openStandaloneNode(directory, own.address, signal);
+  return openStandaloneNode(directory, local.address, signal);
 }

@@ -89,7 +89,7 @@ async function* rejectClusterTableAccess(
       const { type, name, sql } = record;
       const clusterTables = clusterTablesIn(record);
       const isKnown = known.some(
-        (one) => one.type === type && one.name === name && one.sql === sql,
+        (candidate) => candidate.type === type && candidate.name === name && candidate.sql === sql,
       );
       if (clusterTables.length > 0 && !isKnown) {
         const reason =

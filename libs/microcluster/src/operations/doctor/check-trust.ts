@@ -22,8 +22,8 @@ export function checkTrust(facts: Facts): Finding[] {
 }
 
 /** Users with write access could add trusted certificates, so the daemon will not start until the modes are fixed. */
-function insecurePaths({ self, insecurePaths: open }: Facts): Finding[] {
-  return open.map(({ writers, path, mode }) => ({
+function insecurePaths({ self, insecurePaths: insecure }: Facts): Finding[] {
+  return insecure.map(({ writers, path, mode }) => ({
     severity: 'critical',
     check: 'trust',
     member: self?.name ?? '',

@@ -49,7 +49,7 @@ function progress(problem: string): Finding {
 
 function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeMember): Finding {
   const { name, release, activity } = member;
-  const isOutage = behind.every((one) => one.activity === 'down');
+  const isOutage = behind.every((candidate) => candidate.activity === 'down');
   const install = `On ${name}, install the new release and`;
   const remove = microctl(facts, `cluster remove ${name} --force`);
   return {

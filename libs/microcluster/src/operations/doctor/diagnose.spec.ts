@@ -37,7 +37,7 @@ const cases: readonly Case[] = [
   },
   {
     when: 'the local daemon is down and two of three members respond',
-    facts: healthy({ daemonError: 'nobody listens', ...members(machine(1, unreachable)) }),
+    facts: healthy({ daemonError: 'connection refused', ...members(machine(1, unreachable)) }),
     found: [
       {
         severity: 'critical',
@@ -111,7 +111,7 @@ const cases: readonly Case[] = [
     facts: healthy({
       table: undefined,
       lastNodes: nodes,
-      daemonError: 'nobody listens',
+      daemonError: 'connection refused',
       ...members(
         machine(1, unreachable),
         machine(2, unreachable),
@@ -338,8 +338,8 @@ const cases: readonly Case[] = [
           1,
           reported(
             report(1, {
-              certificates: report(1).certificates.map((one) => ({
-                ...one,
+              certificates: report(1).certificates.map((candidate) => ({
+                ...candidate,
                 not_after: new Date(NOW.getTime() - DAY),
               })),
             }),

@@ -48,17 +48,17 @@ export function planRemoval(
   const promoted = promotions(rest, WANTED_VOTERS - remaining.length);
   const before = quorumOf(members);
   const demoted = demotion(rest, leader);
-  const roleAfter = (one: PlannedMember) => {
-    if (promoted.includes(one)) return 'voter';
-    return one === demoted ? 'spare' : one.role;
+  const roleAfter = (member: PlannedMember) => {
+    if (promoted.includes(member)) return 'voter';
+    return member === demoted ? 'spare' : member.role;
   };
-  const after = quorumOf(rest.map((one) => ({ ...one, role: roleAfter(one) })));
+  const after = quorumOf(rest.map((member) => ({ ...member, role: roleAfter(member) })));
   const steps = [
     ...(target.address === leader ? [`${name} transfers leadership to another voter.`] : []),
     ...(target.isOnline ? [`${name} runs its pre-remove hook.`] : []),
     `${name} (${target.role || 'no role'}) is removed from the Raft configuration, the member table and all ` +
       'trust stores.',
-    ...promoted.map((one) => `${one.name} is promoted from ${one.role || 'no role'} to voter.`),
+    ...promoted.map((member) => `${member.name} is promoted from ${member.role || 'no role'} to voter.`),
     ...(demoted === undefined
       ? []
       : [`${demoted.name} is demoted to spare, because a two-member cluster has one voter.`]),
@@ -83,10 +83,10 @@ function warningsOf(
     ];
   }
   if (before.online < before.needed) {
-    const down = members.filter((one) => one.role === 'voter' && !one.isOnline);
+    const down = members.filter((member) => member.role === 'voter' && !member.isOnline);
     warnings.push(
       `The removal needs a quorum: ${before.online} of ${before.voters} voters online, ${before.needed} ` +
-        `required. Start ${down.map((one) => one.name).join(', ')} first.`,
+        `required. Start ${down.map((member) => member.name).join(', ')} first.`,
     );
   }
   if (!target.isOnline) {
@@ -126,7 +126,7 @@ function demotion(
   const voters = rest.filter(({ role }) => role === 'voter');
   if (rest.length !== 2 || voters.length !== 2) return undefined;
   const able = voters.filter(
-    (one) => one.address !== leader && voters.some((other) => other !== one && other.isOnline),
+    (member) => member.address !== leader && voters.some((other) => other !== member && other.isOnline),
   );
   return able.find(({ isOnline }) => !isOnline) ?? able[0];
 }

@@ -106,15 +106,15 @@ export class ReportBuilder {
           .read((tables) => tables.exposedKeys.list(), { signal: deadline })
           .catch(() => [])
       : [];
-    const own = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
-    if (identity.hasCluster) own.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
+    const local = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
+    if (identity.hasCluster) local.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
     // If the server key is also the cluster key, every member has it.
-    const isShared = identity.hasCluster && own.size === 1;
+    const isShared = identity.hasCluster && local.size === 1;
     const shared = isShared ? [{ name: 'server', file: path.join(state.path, 'cluster.key') }] : [];
     return [
       ...[...inFiles, ...shared].map(({ name, file }) => ({ name, how: 'file', detail: file })),
       ...known.flatMap(({ key, how, member }) => {
-        const name = own.get(key);
+        const name = local.get(key);
         return name === undefined ? [] : [{ name, how, detail: member }];
       }),
     ];

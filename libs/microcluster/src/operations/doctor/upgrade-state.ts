@@ -53,15 +53,15 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
 /** Whether the upgrade is the reason that the member at `address` does not serve. */
 export function isBlockedByUpgrade(facts: Facts, address: string): boolean {
   return (upgradeOf(facts)?.upgraded ?? []).some(
-    ({ activity, address: own }) =>
-      sameAddress(own, address) && ['starting', 'waiting', 'failed'].includes(activity),
+    ({ activity, address: local }) =>
+      sameAddress(local, address) && ['starting', 'waiting', 'failed'].includes(activity),
   );
 }
 
 /** Prefers the member's report to its row, because a member updates the row only after its migration dry run. */
 function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undefined {
   const { name, address, response } = member;
-  const row = facts.table?.find((one) => sameAddress(one.address, address));
+  const row = facts.table?.find((candidate) => sameAddress(candidate.address, address));
   if (row !== undefined && isHalfJoined(row)) return undefined;
   if (response.kind === 'report') {
     const { database_open: isOpen, database_status: status } = response.report;

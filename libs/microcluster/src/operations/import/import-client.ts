@@ -166,7 +166,7 @@ async function pollProgress(
       .then(() => client.request('GET', IMPORTS_PATH, { signal }))
       .then((response) => runningImportsSchema.parse(response))
       .catch(() => []);
-    const own = running.find((one) => one.id === id);
+    const own = running.find((candidate) => candidate.id === id);
     if (own !== undefined) onProgress({ phase: 'apply', done: own.done, total: own.total });
   }
 }

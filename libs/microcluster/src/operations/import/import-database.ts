@@ -140,7 +140,7 @@ class DatabaseImport {
       .filter((counter) => foldName(counter.table) === foldName(table))
       .map(({ value }) => BigInt(value));
     if (values.length === 0) return;
-    const value = String(values.reduce((one, other) => (one > other ? one : other)));
+    const value = String(values.reduce((left, right) => (left > right ? left : right)));
     await replaceCounters(cluster, [], [{ kind: 'counter', table, value }], limits);
   }
 

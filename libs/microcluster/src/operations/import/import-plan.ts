@@ -64,7 +64,7 @@ export function planImport(
   const filled = tables.flatMap(({ source, target }) =>
     target === undefined || isVirtualTable(source) ? [] : [source],
   );
-  const views = objects.filter((one) => one.type === 'view' && counterpartOf(one, cluster));
+  const views = objects.filter((object) => object.type === 'view' && counterpartOf(object, cluster));
   const existing = [...filled, ...views];
   const created = without(objects, existing);
   for (const object of created) rejectFrameworkAccess(object);
@@ -75,7 +75,7 @@ export function planImport(
   note(
     'Created tables and views that no migration has created',
     created
-      .filter((one) => (one.type === 'table' || one.type === 'view') && !shadows.includes(one))
+      .filter((object) => (object.type === 'table' || object.type === 'view') && !shadows.includes(object))
       .filter(isMissingFrom(cluster)),
   );
   note(
@@ -114,8 +114,8 @@ function without(
 function excludedObjects(file: readonly SchemaObject[], names: readonly string[]): SchemaObject[] {
   return names.flatMap((name) => {
     const found = file.find(
-      (one) =>
-        (one.type === 'table' || one.type === 'view') && foldName(one.name) === foldName(name),
+      (object) =>
+        (object.type === 'table' || object.type === 'view') && foldName(object.name) === foldName(name),
     );
     if (found === undefined) throw importConflict(`The file has no table "${name}" to exclude.`);
     return [found, ...shadowTablesOf(found, file)];

@@ -52,7 +52,7 @@ export class DurationHistogram extends Histogram {
   }
 
   override async get(): Exposition {
-    const values = this.series.flatMap((one) => this.valuesOf(one));
+    const values = this.series.flatMap((series) => this.valuesOf(series));
     return { ...(await this.empty.get()), values };
   }
 

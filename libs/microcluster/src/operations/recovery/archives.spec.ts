@@ -59,8 +59,8 @@ describe('the recovery archive', () => {
     const database = path.join(root, 'database');
     await mkdir(database);
     const files = ['0000000000000001-0000000000000002', 'open-3', 'snapshot-1-2-3', 'metadata1'];
-    const own = ['info.yaml', 'engine', 'node.lock', 'join', 'recovering', 'tmp-snapshot'];
-    for (const name of [...files, ...own, 'cluster.yaml', 'recovery.yaml']) {
+    const local = ['info.yaml', 'engine', 'node.lock', 'join', 'recovering', 'tmp-snapshot'];
+    for (const name of [...files, ...local, 'cluster.yaml', 'recovery.yaml']) {
       await writeFile(path.join(database, name), name);
     }
     await packDatabase(database, file);

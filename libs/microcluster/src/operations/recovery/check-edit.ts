@@ -43,7 +43,7 @@ export function checkEdit(
  */
 function knownId(current: readonly DqliteMember[], { id, name }: DqliteMember): bigint {
   const ids = current.filter((member) => member.name === name).map((member) => member.id);
-  const known = ids.includes(id) ? id : ids.find((one) => Number(one) === Number(id));
+  const known = ids.includes(id) ? id : ids.find((candidate) => Number(candidate) === Number(id));
   if (known === undefined) throw invalidEdit(`ID or name changed for member ${name}`);
   return known;
 }

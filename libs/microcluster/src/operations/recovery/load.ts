@@ -65,28 +65,28 @@ async function unpackForLoad(
   try {
     const members = await readList(path.join(staging, 'recovery.yaml'));
     const self = await readLocalNodeId(stateDir);
-    const own = members.find(({ id }) => id === self);
-    if (own === undefined) {
+    const local = members.find(({ id }) => id === self);
+    if (local === undefined) {
       const reason =
         'Missing local cluster member in incoming recovery.yaml; remove ' +
         `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const known = await new NodeDirectory(path.join(stateDir, 'database')).readServers();
-    if (known !== undefined && !isSameCluster(known, members, own.id)) {
+    if (known !== undefined && !isSameCluster(known, members, local.id)) {
       const reason =
         `${RECOVERY_ARCHIVE} is from another cluster, because it lists none of this member's peers; remove ` +
         `${path.join(stateDir, RECOVERY_ARCHIVE)}, or replace it with the archive from this member's cluster`;
       throw new MicroclusterError('BAD_REQUEST', { reason });
     }
     const newer = await findNewerData(stateDir, staging);
-    if (newer !== undefined && !discardNewerData) throw newerDataError(stateDir, own.name, newer);
+    if (newer !== undefined && !discardNewerData) throw newerDataError(stateDir, local.name, newer);
     const archive = await digestOfContents(path.join(stateDir, RECOVERY_ARCHIVE));
     signal?.throwIfAborted();
-    await new NodeDirectory(staging).writeInfo(own);
+    await new NodeDirectory(staging).writeInfo(local);
     await removeFileDurably(path.join(staging, 'recovery.yaml'));
     const backup = await backUpDatabase(stateDir, now);
-    return { plan: { kind: 'load', self: own.id, members, archive }, backup, discarded: newer };
+    return { plan: { kind: 'load', self: local.id, members, archive }, backup, discarded: newer };
   } catch (error) {
     await rm(staging, { recursive: true, force: true });
     throw error;
@@ -114,8 +114,8 @@ export function loadSteps(
     {
       name: 'change the address in daemon.yaml',
       async run() {
-        const own = members.find(({ id }) => id === self);
-        if (own !== undefined) await writeLocalAddress(stateDir, own);
+        const local = members.find(({ id }) => id === self);
+        if (local !== undefined) await writeLocalAddress(stateDir, local);
       },
     },
     {

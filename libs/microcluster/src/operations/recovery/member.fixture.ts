@@ -62,8 +62,8 @@ export class Members implements AsyncDisposable {
     for (const [at, { name }] of MEMBERS.entries()) {
       const directory = new NodeDirectory(members.database(name));
       await directory.writeServers(nodes);
-      const own = nodes[at];
-      if (own !== undefined) await directory.writeInfo(own);
+      const local = nodes[at];
+      if (local !== undefined) await directory.writeInfo(local);
     }
     return members;
   }
@@ -83,11 +83,11 @@ export class Members implements AsyncDisposable {
     }
     await writeKeyPair(state, 'server', keyPair);
     await writeKeyPair(state, 'cluster', keyPair);
-    const own = MEMBERS.find((member) => member.name === name);
+    const local = MEMBERS.find((member) => member.name === name);
     const servers = { extra: { address: '127.0.0.1:3' } };
     await writeDaemonConfigFile(path.join(state, 'daemon.yaml'), {
       name,
-      address: own?.address ?? '',
+      address: local?.address ?? '',
       servers,
     });
     for (const member of MEMBERS) {

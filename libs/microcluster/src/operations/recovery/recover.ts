@@ -91,11 +91,11 @@ async function resolveLostMembers(
   names: readonly string[],
 ): Promise<readonly LostMember[]> {
   for (const name of names) {
-    const member = members.find((one) => one.name === name);
+    const member = members.find((candidate) => candidate.name === name);
     if (member !== undefined && member.id !== self) continue;
     const reason =
       member === undefined
-        ? `There is no member "${name}"; the members are ${members.map((one) => one.name).join(', ')}`
+        ? `There is no member "${name}"; the members are ${members.map((candidate) => candidate.name).join(', ')}`
         : `"${name}" is the local member, whose data the cluster will keep; list only the members that are lost`;
     throw new MicroclusterError('BAD_REQUEST', { reason });
   }

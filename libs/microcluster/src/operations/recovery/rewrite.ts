@@ -54,8 +54,8 @@ export function rewriteSteps(
     {
       name: 'change the addresses in daemon.yaml',
       async run() {
-        const own = members.find(({ id }) => id === self);
-        if (own !== undefined) await writeLocalAddress(stateDir, own);
+        const local = members.find(({ id }) => id === self);
+        if (local !== undefined) await writeLocalAddress(stateDir, local);
       },
     },
     {

@@ -203,10 +203,10 @@ describe('a corrupt file', () => {
         const directory = path.join(around, 'truststore');
         await mkdir(directory);
         await writeFile(path.join(directory, '.replace.json'), bytes);
-        const fault = await finishReplacement(directory);
+        const error = await finishReplacement(directory);
         const { entries, invalidFiles } = await readTrustFiles(directory);
         expect(invalidFiles.size).toBe(0);
-        expect(fault === undefined || entries.size === 0).toBe(true);
+        expect(error === undefined || entries.size === 0).toBe(true);
         const files = Object.keys(await contentOf(around)).toSorted();
         expect(files).toEqual([...entries.keys()].map((file) => path.join('truststore', file)));
       }),

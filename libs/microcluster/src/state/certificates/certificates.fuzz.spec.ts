@@ -86,15 +86,15 @@ describe('a corrupt certificate', () => {
     fc.assert(
       fc.property(pem, mutatedText([pair.privateKey]), fc.boolean(), (cert, key, intact) => {
         const sent = { cert, key: intact ? pair.privateKey : key, ca: '' };
-        const fault = faultOf(() => checkKeyPair('cluster', sent, { names: 'dns', now: NOW }));
-        if (fault === undefined) {
+        const error = faultOf(() => checkKeyPair('cluster', sent, { names: 'dns', now: NOW }));
+        if (error === undefined) {
           expect(keyPairProblem({ certificate: sent.cert, privateKey: sent.key })).toBeUndefined();
           expect(isWithinValidity(sent.cert, NOW)).toBe(true);
           return;
         }
-        if (!isMicroclusterError(fault, 'BAD_REQUEST')) throw fault;
-        expect(fault.message).not.toContain(keyText);
-        expect(fault.message.length).toBeLessThan(1_000);
+        if (!isMicroclusterError(error, 'BAD_REQUEST')) throw error;
+        expect(error.message).not.toContain(keyText);
+        expect(error.message.length).toBeLessThan(1_000);
       }),
     );
   });
@@ -108,7 +108,7 @@ describe('a corrupt certificate', () => {
       fc.property(received, (text) => {
         expect(parseReceivedCa(text) ?? '-----BEGIN').toMatch(/-----BEGIN/);
         expect(faultOf(() => pemOfCertificate(Buffer.from(text, 'latin1'))) ?? undefined).toSatisfy(
-          (fault: unknown) => fault === undefined || isInvalidValueError(fault),
+          (error: unknown) => error === undefined || isInvalidValueError(error),
         );
       }),
     );

@@ -160,8 +160,8 @@ describe('a key that other users could read', () => {
 
   it('is recorded even if an editor has indented both files', async () => {
     const certificate = path.join(root, 'server.crt');
-    for (const one of [file, certificate]) {
-      await writeFile(one, (await readFile(one, 'utf8')).replace(/^/gm, '  '));
+    for (const candidate of [file, certificate]) {
+      await writeFile(candidate, (await readFile(candidate, 'utf8')).replace(/^/gm, '  '));
     }
     await chmod(file, 0o644);
     await recordReadableKeys(root, silent);

@@ -96,7 +96,7 @@ async function recordExposedKey(
 ): Promise<void> {
   const key = publicKeyIdOf(pem);
   const records = await readRecords(stateDir);
-  if (key === undefined || records.some((one) => one.key === key && one.file === file)) return;
+  if (key === undefined || records.some((candidate) => candidate.key === key && candidate.file === file)) return;
   const current = await stillInUse(stateDir, records);
   // The doctor may run as root, and must leave a file that the daemon can read. The database directory has the daemon's
   // account as its owner.
@@ -107,11 +107,11 @@ async function recordExposedKey(
 /** Filters by certificate rather than by key, because any account that runs the doctor can read certificates. */
 async function stillInUse(stateDir: string, records: ExposureRecords): Promise<ExposureRecords> {
   const found: ExposureRecords = [];
-  for (const one of records) {
-    const isTopLevel = one.name === 'server' || one.name === 'cluster';
+  for (const candidate of records) {
+    const isTopLevel = candidate.name === 'server' || candidate.name === 'cluster';
     const directory = isTopLevel ? stateDir : path.join(stateDir, 'certificates');
-    const certificate = await readIfPresent(path.join(directory, `${one.name}.crt`));
-    if (certificate !== undefined && publicKeyIdOf(certificate) === one.key) found.push(one);
+    const certificate = await readIfPresent(path.join(directory, `${candidate.name}.crt`));
+    if (certificate !== undefined && publicKeyIdOf(certificate) === candidate.key) found.push(candidate);
   }
   return found;
 }
@@ -178,9 +178,9 @@ async function replaceIfPossible(file: string, text: string, mode: number): Prom
   }
 }
 
-function isSameKey(one: string, other: string): boolean {
+function isSameKey(pem: string, other: string): boolean {
   try {
-    return createPrivateKey(privateKeyIn(one)).equals(createPrivateKey(privateKeyIn(other)));
+    return createPrivateKey(privateKeyIn(pem)).equals(createPrivateKey(privateKeyIn(other)));
   } catch {
     return false;
   }

@@ -28,8 +28,8 @@ export function fingerprintOf(certificate: string | Buffer): string {
 }
 
 /** Whether two PEM strings start with the same certificate, ignoring formatting and any other blocks. */
-export function isSameCertificate(one: string, other: string): boolean {
-  return fingerprintOf(one) === fingerprintOf(other);
+export function isSameCertificate(pem: string, other: string): boolean {
+  return fingerprintOf(pem) === fingerprintOf(other);
 }
 
 /**
