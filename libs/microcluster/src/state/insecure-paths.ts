@@ -97,7 +97,8 @@ export async function readersOf(
   files = ACCOUNT_FILES,
 ): Promise<string | undefined> {
   const [rootStatus, status] = await Promise.all([stat(root), stat(file)]);
-  if ((rootStatus.mode & WORLD_SEARCHABLE) !== 0 && (status.mode & WORLD_READABLE) !== 0) return ALL_USERS;
+  if ((rootStatus.mode & WORLD_SEARCHABLE) !== 0 && (status.mode & WORLD_READABLE) !== 0)
+    return ALL_USERS;
   if ((status.mode & GROUP_READABLE) === 0 || status.gid === ROOT) return undefined;
   const others = await otherAccountsIn(status.gid, status.uid, files);
   return others.length === 0 ? undefined : describeGroup(others);
@@ -158,7 +159,9 @@ async function otherAccountsIn(
 ): Promise<string[]> {
   const [accounts, memberships] = await Promise.all([linesOf(passwd), linesOf(groups)]);
   const excludedIds = new Set([String(ROOT), String(owner), String(process.geteuid?.())]);
-  const excludedNames = accounts.filter(([, , id = '']) => excludedIds.has(id)).map(([name]) => name);
+  const excludedNames = accounts
+    .filter(([, , id = '']) => excludedIds.has(id))
+    .map(([name]) => name);
   const primary = accounts.filter(([, , , id]) => id === String(group)).map(([name = '']) => name);
   const listed = memberships
     .filter(([, , id]) => id === String(group))

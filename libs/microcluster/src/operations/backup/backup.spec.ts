@@ -258,19 +258,22 @@ describe.each(ENGINES)('a backup on $name', ({ open }) => {
   it.each([
     ['', backUp],
     [' from a version 1 file', backUpAsText],
-  ])('restores an application table whose name starts with core_%s', async (_which, writeBackup) => {
-    const { engine } = database;
-    await engine.run('CREATE TABLE core_settings (name TEXT)');
-    try {
-      await engine.run(`INSERT INTO core_settings VALUES ('saved')`);
-      await writeBackup(database);
-      await engine.run(`UPDATE core_settings SET name = 'changed'`);
-      await restore(database);
-      expect(await namesIn(database, 'core_settings')).toEqual(['saved']);
-    } finally {
-      await engine.run('DROP TABLE core_settings');
-    }
-  });
+  ])(
+    'restores an application table whose name starts with core_%s',
+    async (_which, writeBackup) => {
+      const { engine } = database;
+      await engine.run('CREATE TABLE core_settings (name TEXT)');
+      try {
+        await engine.run(`INSERT INTO core_settings VALUES ('saved')`);
+        await writeBackup(database);
+        await engine.run(`UPDATE core_settings SET name = 'changed'`);
+        await restore(database);
+        expect(await namesIn(database, 'core_settings')).toEqual(['saved']);
+      } finally {
+        await engine.run('DROP TABLE core_settings');
+      }
+    },
+  );
 
   it('leaves user_version unchanged if the backup does not record it', async () => {
     await backUp(database);

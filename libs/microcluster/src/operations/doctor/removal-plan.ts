@@ -58,7 +58,9 @@ export function planRemoval(
     ...(target.isOnline ? [`${name} runs its pre-remove hook.`] : []),
     `${name} (${target.role || 'no role'}) is removed from the Raft configuration, the member table and all ` +
       'trust stores.',
-    ...promoted.map((member) => `${member.name} is promoted from ${member.role || 'no role'} to voter.`),
+    ...promoted.map(
+      (member) => `${member.name} is promoted from ${member.role || 'no role'} to voter.`,
+    ),
     ...(demoted === undefined
       ? []
       : [`${demoted.name} is demoted to spare, because a two-member cluster has one voter.`]),
@@ -126,7 +128,8 @@ function demotion(
   const voters = rest.filter(({ role }) => role === 'voter');
   if (rest.length !== 2 || voters.length !== 2) return undefined;
   const able = voters.filter(
-    (member) => member.address !== leader && voters.some((other) => other !== member && other.isOnline),
+    (member) =>
+      member.address !== leader && voters.some((other) => other !== member && other.isOnline),
   );
   return able.find(({ isOnline }) => !isOnline) ?? able[0];
 }

@@ -64,7 +64,9 @@ export function planImport(
   const filled = tables.flatMap(({ source, target }) =>
     target === undefined || isVirtualTable(source) ? [] : [source],
   );
-  const views = objects.filter((object) => object.type === 'view' && counterpartOf(object, cluster));
+  const views = objects.filter(
+    (object) => object.type === 'view' && counterpartOf(object, cluster),
+  );
   const existing = [...filled, ...views];
   const created = without(objects, existing);
   for (const object of created) rejectFrameworkAccess(object);
@@ -75,7 +77,10 @@ export function planImport(
   note(
     'Created tables and views that no migration has created',
     created
-      .filter((object) => (object.type === 'table' || object.type === 'view') && !shadows.includes(object))
+      .filter(
+        (object) =>
+          (object.type === 'table' || object.type === 'view') && !shadows.includes(object),
+      )
       .filter(isMissingFrom(cluster)),
   );
   note(
@@ -115,7 +120,8 @@ function excludedObjects(file: readonly SchemaObject[], names: readonly string[]
   return names.flatMap((name) => {
     const found = file.find(
       (object) =>
-        (object.type === 'table' || object.type === 'view') && foldName(object.name) === foldName(name),
+        (object.type === 'table' || object.type === 'view') &&
+        foldName(object.name) === foldName(name),
     );
     if (found === undefined) throw importConflict(`The file has no table "${name}" to exclude.`);
     return [found, ...shadowTablesOf(found, file)];

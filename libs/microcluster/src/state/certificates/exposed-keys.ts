@@ -96,7 +96,11 @@ async function recordExposedKey(
 ): Promise<void> {
   const key = publicKeyIdOf(pem);
   const records = await readRecords(stateDir);
-  if (key === undefined || records.some((candidate) => candidate.key === key && candidate.file === file)) return;
+  if (
+    key === undefined ||
+    records.some((candidate) => candidate.key === key && candidate.file === file)
+  )
+    return;
   const current = await stillInUse(stateDir, records);
   // The doctor may run as root, and must leave a file that the daemon can read. The database directory has the daemon's
   // account as its owner.
@@ -111,7 +115,8 @@ async function stillInUse(stateDir: string, records: ExposureRecords): Promise<E
     const isTopLevel = candidate.name === 'server' || candidate.name === 'cluster';
     const directory = isTopLevel ? stateDir : path.join(stateDir, 'certificates');
     const certificate = await readIfPresent(path.join(directory, `${candidate.name}.crt`));
-    if (certificate !== undefined && publicKeyIdOf(certificate) === candidate.key) found.push(candidate);
+    if (certificate !== undefined && publicKeyIdOf(certificate) === candidate.key)
+      found.push(candidate);
   }
   return found;
 }

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address } from '../../protocol/address.js';
 import { fingerprintOf } from '../certificates/inspect.js';
+import { SerialQueue } from '../serial-queue.js';
 import { AnnouncedCertificates } from './announced-certificates.js';
 import { DirectoryWatcher } from './directory-watcher.js';
 import {
@@ -51,7 +52,7 @@ export class TrustStore {
   /** The last logged error of each invalid file, so that each error is logged once. */
   #loggedErrors: ReadonlyMap<string, string> = new Map();
   #watcher: DirectoryWatcher | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #closed = false;
 
   private constructor(directory: string, options: TrustStoreOptions) {
@@ -217,7 +218,7 @@ export class TrustStore {
     this.#closed = true;
     this.#announced.clear();
     this.#listeners.clear();
-    await this.#queue;
+    await this.#queue.run(async () => undefined);
   }
 
   /** Reads the directory, after completing a replacement that a crash or a full disk interrupted. */
@@ -293,14 +294,12 @@ export class TrustStore {
 
   /** Serializes changes. */
   #exclusive<T>(change: () => Promise<T>): Promise<T> {
-    const run = this.#queue.then(() => {
+    return this.#queue.run(() => {
       if (this.#closed) {
         throw new MicroclusterError('UNAVAILABLE', { reason: 'The trust store is closed' });
       }
       return change();
     });
-    this.#queue = run.catch(() => undefined);
-    return run;
   }
 }
 
