@@ -18,7 +18,7 @@ const RETRY_MS = 1000;
  */
 const CONFLICT_TIMEOUT_MS = 10_000;
 const CONFLICT_RETRY_MS = 100;
-/** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Members in Go"). */
+/** Raft's election timeout as a multiple of the network latency (dqlite-protocol.md, "Go members"). */
 const ELECTION_TIMEOUT_LATENCIES = 15;
 
 export interface RoundsOptions {

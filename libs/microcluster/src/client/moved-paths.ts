@@ -1,4 +1,4 @@
-/** Endpoints that daemons serve at another path, depending on their release (protocol.md, "Members in Go"). */
+/** Endpoints that daemons serve at another path, depending on their release (protocol.md, "Go members"). */
 import { isClientError } from '../errors/client-error.js';
 
 const MOVED: readonly (readonly [RegExp, string])[] = [

@@ -1,6 +1,6 @@
 /**
  * Compares the three membership records: the member table, the trust store and the Raft configuration (protocol.md,
- * "Agreement of records").
+ * "Membership consistency").
  */
 import { PENDING } from '../../database/tables/members-table.js';
 import { canonicalAddress } from '../../protocol/address.js';

@@ -1,4 +1,4 @@
-/** Rejects membership changes while the three membership records disagree (protocol.md, "Agreement of records"). */
+/** Rejects membership changes while the three membership records disagree (protocol.md, "Membership consistency"). */
 import { performance } from 'node:perf_hooks';
 import { sleep as pause } from '@microcluster/dqlite/timers';
 import { trustedOf } from '../../database/tables/members-table.js';

@@ -1,4 +1,4 @@
-/** Parses the CA certificate in a join response (protocol.md, "Members in Go"). */
+/** Parses the CA certificate in a join response (protocol.md, "Go members"). */
 import { pemOfCertificate } from './inspect.js';
 
 /**
