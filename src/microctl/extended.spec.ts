@@ -50,7 +50,7 @@ describe('extended', () => {
   });
 
   it.each([
-    [['simpel', '127.0.0.1:1'], 'Unknown transport "simpel". Use simple or websocket'],
+    [['simpel', '127.0.0.1:1'], 'Unknown mode "simpel". Use simple or websocket'],
     [['simple', 'c2'], 'Received invalid address "c2"'],
     [['websocket', 'c2'], 'Received invalid address "c2"'],
   ])('rejects %j', async (args, message) => {

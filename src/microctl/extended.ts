@@ -10,21 +10,20 @@ import { broadcastOverWebSocket } from './broadcast-over-web-socket.js';
 const PATH = '/1.0/extended';
 
 /** How the command connects to the member. */
-const TRANSPORTS = ['simple', 'websocket'] as const;
+const MODES = ['simple', 'websocket'] as const;
 
 export const extended: ApplicationCommand = {
-  usage: 'extended [transport] [address]',
+  usage: 'extended [mode] [address]',
   description: 'Send a message to all other members, and print their responses',
   help:
-    'The transport is "simple" (the default) or "websocket", which prints each response as it arrives.\nThe ' +
+    'The mode is "simple" (the default) or "websocket", which prints each response as it arrives.\nThe ' +
     'member at the address sends the message. Without an address, the local member does.',
   options: { '--target <name>': 'forward the request to this member, which sends the message' },
   async run(call) {
     const [first, ...others] = call.args;
-    const given = TRANSPORTS.find((transport) => transport === first);
+    const given = MODES.find((mode) => mode === first);
     const [address, excess] = given === undefined ? call.args : others;
-    if (excess !== undefined)
-      throw new Error(`Unknown transport "${first}". Use simple or websocket`);
+    if (excess !== undefined) throw new Error(`Unknown mode "${first}". Use simple or websocket`);
     const { target } = call.options;
     const query = typeof target === 'string' ? { target } : {};
     if (given === 'websocket') {
