@@ -96,9 +96,9 @@ function manualRotation(facts: Facts, certificate: string, member: string): stri
 function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   return reporters.flatMap(({ name, report }): Finding[] => {
     const row = facts.table?.find((member) => member.name === report.name);
-    const local = report.certificates.find((certificate) => certificate.name === 'server');
-    if (row === undefined || local === undefined || local.fingerprint === '') return [];
-    if (fingerprintOrEmpty(row.certificate) === local.fingerprint) return [];
+    const server = report.certificates.find((certificate) => certificate.name === 'server');
+    if (row === undefined || server === undefined || server.fingerprint === '') return [];
+    if (fingerprintOrEmpty(row.certificate) === server.fingerprint) return [];
     return [
       {
         severity: 'critical',

@@ -12,7 +12,7 @@ const MAX_LISTED_NAMES = 5;
 /** An exposed key is reported until it is rotated, even if its file has since been secured. */
 export function checkExposedKeys(facts: Facts): Finding[] {
   const reporters = reportersOf(facts);
-  const local = reporters.flatMap(({ name, report }) =>
+  const reported = reporters.flatMap(({ name, report }) =>
     report.exposed_keys.map((key) => ({ member: name, key })),
   );
   const localName = facts.self?.name ?? '';
@@ -21,10 +21,12 @@ export function checkExposedKeys(facts: Facts): Finding[] {
     ? []
     : facts.recordedKeys.map((key) => ({ member: localName, key }));
   return [
-    ...[...local, ...recorded].flatMap(({ member, key }) => exposedKeyFindings(facts, member, key)),
+    ...[...reported, ...recorded].flatMap(({ member, key }) =>
+      exposedKeyFindings(facts, member, key),
+    ),
     ...knownToFormerMembers(
       facts,
-      local.map(({ key }) => key),
+      reported.map(({ key }) => key),
     ),
   ];
 }

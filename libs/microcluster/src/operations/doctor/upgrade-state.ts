@@ -53,8 +53,8 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
 /** Whether the upgrade is the reason that the member at `address` does not serve. */
 export function isBlockedByUpgrade(facts: Facts, address: string): boolean {
   return (upgradeOf(facts)?.upgraded ?? []).some(
-    ({ activity, address: local }) =>
-      sameAddress(local, address) && ['starting', 'waiting', 'failed'].includes(activity),
+    ({ activity, address: memberAddress }) =>
+      sameAddress(memberAddress, address) && ['starting', 'waiting', 'failed'].includes(activity),
   );
 }
 
