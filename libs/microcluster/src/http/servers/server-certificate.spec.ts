@@ -45,7 +45,7 @@ it.each([
     const directory = await directoryWith('fullchain.pem', 'privkey.pem');
     expect(await choose(directory, dedicated)).toMatchObject({
       source,
-      unused: expect.stringContaining('name them reports.crt and reports.key then'),
+      unused: expect.stringContaining('rename them to reports.crt and reports.key'),
     });
   },
 );

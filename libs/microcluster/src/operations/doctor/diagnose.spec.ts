@@ -353,7 +353,7 @@ const cases: readonly Case[] = [
         member: 'c1',
         problem: 'The server certificate of c1 expired on 2026-05-31 and is no longer trusted',
         repair:
-          'Remove c1 and let it join again, with a new certificate: microctl --state-dir /var/lib/x cluster remove c1 --force',
+          'Remove c1, then join it again with a new certificate: microctl --state-dir /var/lib/x cluster remove c1 --force',
       },
       {
         severity: 'critical',
