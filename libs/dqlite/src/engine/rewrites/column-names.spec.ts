@@ -16,6 +16,12 @@ describe('column names', () => {
     expect(columnAliases(sql)).toEqual(names);
   });
 
+  it('are measured in bytes, not characters', () => {
+    const name = '名'.repeat(1500);
+    const statement = shortenColumnNames(new BoundStatement(`SELECT 1 AS "${name}"`));
+    expect(statement.columnNames).toEqual([name]);
+  });
+
   it('are shortened if they are long, and only in queries', () => {
     const select = `SELECT 1 AS a${LONG}, 2 AS b${LONG}`;
     expect(shortenColumnNames(new BoundStatement(`/* a comment */ ${select};`))).toEqual({

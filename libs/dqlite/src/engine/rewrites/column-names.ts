@@ -19,8 +19,8 @@ const COLUMNS_END = /^(?:FROM|WHERE|GROUP|HAVING|WINDOW|ORDER|LIMIT|UNION|INTERS
  * nothing if the names are short enough, or if a column has no alias.
  */
 export function shortenColumnNames(statement: BoundStatement): BoundStatement {
-  // Every name appears in the SQL, along with more characters than the server adds as padding.
-  if (statement.sql.length + HEADER_START < HEADER_LIMIT) return statement;
+  // Every name appears in the SQL, along with more bytes than the server adds as padding.
+  if (Buffer.byteLength(statement.sql) + HEADER_START < HEADER_LIMIT) return statement;
   const { kind, sql } = statement.parsed;
   if (kind !== 'read' || /^explain\b/i.test(sql)) return statement;
   const names = columnAliases(sql);
