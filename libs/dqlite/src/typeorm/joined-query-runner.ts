@@ -1,6 +1,6 @@
 /** A query runner that joins another runner's transaction. */
 import { DqliteError } from '../errors/index.js';
-import type { PooledDriver } from './compat/pooled-driver.js';
+import type { EngineDriver } from './compat/schema-query-runner.js';
 import { PooledQueryRunner } from './pooled-query-runner.js';
 import type { TransactionLevel } from './transaction-level.js';
 import type { TransactionCall, TransactionWork } from './transactional-query-runner.js';
@@ -11,7 +11,7 @@ export class JoinedQueryRunner extends PooledQueryRunner {
   private runningTransactions = 0;
   private isReleaseDeferred = false;
 
-  constructor(driver: PooledDriver, joined: TransactionLevel) {
+  constructor(driver: EngineDriver, joined: TransactionLevel) {
     super(driver, 'master');
     this.base = joined;
     this.dedicated = joined.connection;

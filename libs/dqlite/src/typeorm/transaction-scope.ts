@@ -4,14 +4,20 @@
  * Any repository that such code uses joins the transaction, as on TypeORM's single-connection drivers. Otherwise the
  * repository's write and the transaction would deadlock.
  */
-import type { Driver } from 'typeorm';
+import type { Driver, QueryRunner } from 'typeorm';
 import { OnDemandAsyncStorage } from './on-demand-async-storage.js';
 import type { TransactionLevel } from './transaction-level.js';
-import type { TransactionalQueryRunner } from './transactional-query-runner.js';
+
+/** A query runner whose transaction other runners can join. */
+export interface ScopeRunner extends QueryRunner {
+  readonly driver: Driver;
+  currentLevel(): TransactionLevel | undefined;
+  levelToJoin(level: TransactionLevel | undefined): TransactionLevel | undefined;
+}
 
 /** The scope of a transaction's callback, or of a call to a subscriber. */
 export interface TransactionScope {
-  readonly runner: TransactionalQueryRunner;
+  readonly runner: ScopeRunner;
   /** Undefined if the runner is not in a transaction. */
   level: TransactionLevel | undefined;
 }

@@ -14,7 +14,7 @@ import type { SqlCallOptions, TransactionMode } from '../engine/engine.js';
 import { isDqliteError } from '../errors/index.js';
 import { LeasingQueryRunner } from './leasing-query-runner.js';
 import { toQueryFailedError, runWithEvents } from './compat/query-events.js';
-import type { PooledDriver } from './compat/pooled-driver.js';
+import type { EngineDriver } from './compat/schema-query-runner.js';
 import { scopedBroadcaster } from './compat/scoped-broadcaster.js';
 import { validateIsolationLevel } from './compat/utilities.js';
 import {
@@ -51,7 +51,7 @@ export abstract class TransactionalQueryRunner extends LeasingQueryRunner {
   private outermostCalls: FifoLock | undefined;
   private releaseScopes: (() => void) | undefined;
 
-  constructor(driver: PooledDriver, mode: ReplicationMode) {
+  constructor(driver: EngineDriver, mode: ReplicationMode) {
     super(driver, mode);
     this.broadcaster = scopedBroadcaster(this);
   }

@@ -8,7 +8,7 @@
  */
 import { timeLimit } from '../../time-limit.js';
 import { sleep as pause } from '../../timers.js';
-import type { PeerDial } from '../peers/peer-dialer.js';
+import type { PeerDial } from './peer-connection.js';
 import { preamble, stalePreVoteRequest, type RaftPeer } from './raft-messages.js';
 
 /**

@@ -1,7 +1,7 @@
 /** The node in this process, as the Raft workarounds see it. */
 import type { Duplex } from 'node:stream';
 import { EngineRequests, type EngineMember } from '../engine-requests.js';
-import type { PeerDial } from '../peers/peer-dialer.js';
+import type { PeerDial } from './peer-connection.js';
 import { preamble, type RaftPeer } from './raft-messages.js';
 
 export interface LocalNode extends RaftPeer {

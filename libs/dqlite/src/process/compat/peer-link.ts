@@ -10,6 +10,7 @@
 import type { Duplex } from 'node:stream';
 import { performance } from '../../timers.js';
 import { RaftStream } from './raft-stream.js';
+import type { PeerConnection } from './peer-connection.js';
 import { SyntheticHeartbeats } from './synthetic-heartbeats.js';
 
 /**
@@ -23,12 +24,6 @@ const MAX_LOST_BYTES = 16 * 1024 * 1024;
  * another dial.
  */
 const LONGEST_PAUSE_MS = 500;
-
-/** A connection, and the fingerprint of the certificate that the peer presented, if any. */
-export interface PeerConnection {
-  readonly stream: Duplex;
-  readonly fingerprint: string | undefined;
-}
 
 export interface PeerLinkDeps {
   /** The peer's address in the Raft configuration. */

@@ -6,11 +6,9 @@ import { connectedPair } from '../../native/dial-fd.js';
 import { timeLimit } from '../../time-limit.js';
 import { socketFromDescriptor } from '../../compat/node/sockets.js';
 import { greet } from '../compat/greeting.js';
-import { PeerLink, type PeerConnection } from '../compat/peer-link.js';
+import type { PeerDial } from '../compat/peer-connection.js';
+import { PeerLink } from '../compat/peer-link.js';
 import type { RaftPeer } from '../compat/raft-messages.js';
-
-/** Opens a stream to a peer. */
-export type PeerDial = (address: string, signal: AbortSignal) => Promise<PeerConnection>;
 
 /** The same as libdqlite's dial timeout. */
 const DIAL_MS = 5_000;

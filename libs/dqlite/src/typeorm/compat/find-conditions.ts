@@ -3,7 +3,8 @@ import { FindOperator, In, InstanceChecker, Raw } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { QueryExpressionMap } from 'typeorm/query-builder/QueryExpressionMap.js';
 import { DqliteError } from '../../errors/index.js';
-import { type Codec, codecOf, isArrayColumn } from '../dialects/values.js';
+import type { Codec } from '../dialects/types.js';
+import { codecOf, isArrayColumn } from '../dialects/values.js';
 
 /** The operators whose operands are values of the column. */
 const COMPARISON = /^(?:equal|not|in|between|(?:less|more)Than(?:OrEqual)?)$/;

@@ -1,17 +1,24 @@
 /** The part of the query runner that reads and writes table definitions. */
 import type { ReplicationMode, Table, TableColumn } from 'typeorm';
+import type { AbstractSqliteDriver } from 'typeorm/driver/sqlite-abstract/AbstractSqliteDriver.js';
 import { AbstractSqliteQueryRunner } from 'typeorm/driver/sqlite-abstract/AbstractSqliteQueryRunner.js';
+import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import type { Token } from '../../client/sql/sql-tokens.js';
-import type { SqlRow } from '../../engine/engine.js';
+import type { SqlEngine, SqlRow } from '../../engine/engine.js';
 import { DqliteError } from '../../errors/index.js';
 import { ENUM_TYPE, sqliteCollation } from '../dialects/types.js';
-import type { PooledDriver } from './pooled-driver.js';
 import { checkedStrings, declaredCollation, tableDefinitions } from '../table-definition.js';
 
-export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
-  declare driver: PooledDriver;
+/** The parts of `PooledDriver` that its query runners use. */
+export interface EngineDriver extends AbstractSqliteDriver {
+  readonly engine: SqlEngine;
+  describeColumn(column: TableColumn, metadata: ColumnMetadata | undefined): void;
+}
 
-  constructor(driver: PooledDriver, mode: ReplicationMode) {
+export abstract class SchemaQueryRunner extends AbstractSqliteQueryRunner {
+  declare driver: EngineDriver;
+
+  constructor(driver: EngineDriver, mode: ReplicationMode) {
     super();
     this.driver = driver;
     this.dataSource = driver.dataSource;

@@ -1,15 +1,14 @@
 /** Wraps TypeORM's `Broadcaster`, which calls subscribers and entity listeners. */
 import type { DataSource } from 'typeorm';
 import { Broadcaster } from 'typeorm/subscriber/Broadcaster.js';
-import { transactionScopes } from '../transaction-scope.js';
-import type { TransactionalQueryRunner } from '../transactional-query-runner.js';
+import { type ScopeRunner, transactionScopes } from '../transaction-scope.js';
 import { outsidePersisting } from './hydrated-values.js';
 
 /**
  * Calls subscribers and listeners inside the transaction of `runner`, which is often a transaction that `save()` has
  * begun.
  */
-export function scopedBroadcaster(runner: TransactionalQueryRunner): Broadcaster {
+export function scopedBroadcaster(runner: ScopeRunner): Broadcaster {
   return new Proxy(new Broadcaster(runner), {
     get(broadcaster, name): unknown {
       const member: unknown = Reflect.get(broadcaster, name);

@@ -3,8 +3,7 @@ import { DateUtils } from 'typeorm';
 import type { ColumnMetadata } from 'typeorm/metadata/ColumnMetadata.js';
 import { isBigint, toDate } from '../column-types.js';
 import { formatUtc, InvalidValue } from '../parameters.js';
-import { mappedType } from './types.js';
-import type { Codec } from './values.js';
+import { type Codec, mappedType } from './types.js';
 
 /** @param members the codec of the elements, if they belong to an enum */
 export function arrayCodec(column: ColumnMetadata, members: Codec | undefined): Codec {

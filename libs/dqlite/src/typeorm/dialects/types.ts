@@ -86,3 +86,11 @@ export function sqliteCollation(column: {
   if (isSqliteCollation(collation)) return collation;
   return type === 'citext' || /_ci$/i.test(collation) ? 'NOCASE' : undefined;
 }
+
+/** Converts the values of a column. Neither function is called with null or undefined. */
+export interface Codec {
+  /** @returns an `InvalidValue` for a value that the column cannot hold */
+  encode(value: unknown): unknown;
+  /** Idempotent, because `save()` converts the values that it has read back twice. */
+  decode(stored: unknown): unknown;
+}

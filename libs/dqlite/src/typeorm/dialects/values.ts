@@ -8,15 +8,7 @@ import { toDate } from '../column-types.js';
 import { ApplyValueTransformers } from '../compat/utilities.js';
 import { InvalidValue } from '../parameters.js';
 import { arrayCodec } from './arrays.js';
-import { mappedType } from './types.js';
-
-/** Neither function is called with null or undefined. */
-export interface Codec {
-  /** @returns an {@link InvalidValue} for a value that the column cannot hold */
-  encode(value: unknown): unknown;
-  /** Idempotent, because `save()` converts the values that it has read back twice. */
-  decode(stored: unknown): unknown;
-}
+import { type Codec, mappedType } from './types.js';
 
 const INTEGER_TYPE = /^(?:tiny|small|medium)?int(?:eger|2|4)?$/;
 
