@@ -93,7 +93,7 @@ export const WARNING_EVENTS = {
     hint: 'Free some space.',
   },
   'disk-space-exhausted': {
-    description: 'The disk is almost full. Writes are rejected to protect the database.',
+    description: 'The disk is almost full. Writes are rejected, and the member stops replicating.',
     hint: 'Free some space.',
   },
   'disk-space-low': {

@@ -227,13 +227,13 @@ describe('cluster', () => {
   it('remove prompts, and proceeds only on yes', async () => {
     // The removal plan first requests the report, the member table and the version.
     const none: Reply = { status: 503, error: 'Database is offline' };
-    const refused = await microctl([none, none], ['cluster', 'remove', 'c3'], '', ['no']);
-    expect(refused).toMatchObject({
+    const declined = await microctl([none, none], ['cluster', 'remove', 'c3'], '', ['no']);
+    expect(declined).toMatchObject({
       code: 1,
       questions: ['Remove c3 from the cluster? (yes/no): '],
       err: expect.stringContaining('Error: Aborted; nothing was changed\n'),
     });
-    expect(refused.requests.filter(([method]) => method === 'DELETE')).toEqual([]);
+    expect(declined.requests.filter(([method]) => method === 'DELETE')).toEqual([]);
     const agreed = await microctl(
       [none, none, server('c1'), nothing],
       ['cluster', 'remove', 'c3'],
@@ -241,13 +241,13 @@ describe('cluster', () => {
       ['yes'],
     );
     expect(agreed.requests.at(-1)).toEqual(['DELETE', '/core/1.0/cluster/c3', undefined]);
-    const told = await microctl(
+    const confirmed = await microctl(
       [server('c1'), nothing],
       ['cluster', 'remove', 'c3', '--yes'],
       '',
       [],
     );
-    expect(told).toMatchObject({ code: 0, questions: [] });
+    expect(confirmed).toMatchObject({ code: 0, questions: [] });
   });
 
   it('remove passes the address of a member that exists only in the Raft configuration', async () => {

@@ -13,8 +13,8 @@ async function script(shell: string) {
 async function offered(...words: string[]): Promise<string[]> {
   const { out } = await script('bash');
   const line = words.map((word) => `'${word}'`).join(' ');
-  const ask = `${out}\nCOMP_WORDS=(microctl ${line}); COMP_CWORD=${words.length}; _microctl; printf '%s\\n' "\${COMPREPLY[@]}"`;
-  return execFileSync('bash', ['-c', ask], { encoding: 'utf8' }).trim().split('\n');
+  const command = `${out}\nCOMP_WORDS=(microctl ${line}); COMP_CWORD=${words.length}; _microctl; printf '%s\\n' "\${COMPREPLY[@]}"`;
+  return execFileSync('bash', ['-c', command], { encoding: 'utf8' }).trim().split('\n');
 }
 
 describe('completion', () => {

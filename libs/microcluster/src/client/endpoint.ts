@@ -3,6 +3,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { toError } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
+import { hintFor } from '../errors/hints.js';
 import { Address } from '../protocol/address.js';
 import { parseEnvFlag } from '../protocol/operator-input/typed-word.js';
 import { certificateDer, dnsNamesOf } from '../state/certificates/inspect.js';
@@ -143,7 +144,7 @@ function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endp
         socket.destroy();
         throw MicroclusterClientError.local(
           'UNTRUSTED',
-          `The server at ${label} presents a certificate that is not the cluster's; check that the address belongs to a member of this cluster`,
+          `The server at ${label} presents a certificate that is not the cluster's; ${hintFor('PEER_CERTIFICATE_UNKNOWN')}`,
         );
       }
       return socket;

@@ -60,7 +60,7 @@ export interface RawReply {
 /**
  * Sends `exchange` and passes the open response to `read`. The connection is released when `read` settles.
  *
- * @param kept a keep-alive connection, which is used only for idempotent requests
+ * @param keepAlive a keep-alive connection, which is used only for idempotent requests
  */
 export async function perform<T>(
   endpoint: Endpoint,

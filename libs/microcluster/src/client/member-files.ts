@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { MicroclusterClientError } from '../errors/client-error.js';
+import { hintFor } from '../errors/hints.js';
 import { decodeText } from '../protocol/operator-input/decode-text.js';
 import { certificatesIn, privateKeyIn } from '../protocol/pem.js';
 
@@ -29,10 +30,7 @@ async function read(file: string): Promise<string> {
     return decodeText(await readFile(file));
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-    const hint =
-      code === 'EACCES'
-        ? "use the daemon's account"
-        : 'check the path of the state directory, and that the daemon belongs to a cluster';
+    const hint = hintFor(code === 'EACCES' ? 'INPUT_ACCESS_DENIED' : 'CREDENTIALS_MISSING');
     const text = `Cannot call other members: ${file} cannot be read; ${hint}`;
     throw MicroclusterClientError.local('UNREACHABLE', text, cause);
   }

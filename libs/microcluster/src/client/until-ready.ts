@@ -24,7 +24,7 @@ export interface WaitOptions {
 /**
  * Calls `poll` until it resolves.
  *
- * @param ask polls once, with a timeout in milliseconds
+ * @param poll polls once, with a timeout in milliseconds
  * @throws MicroclusterClientError `TIMEOUT` with the last error message, or `ABORTED`
  */
 export async function untilReady(

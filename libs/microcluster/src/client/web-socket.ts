@@ -110,7 +110,8 @@ class HandshakeMonitor {
       } catch (error) {
         this.reason = error;
       }
-      const failure = this.reason instanceof Error ? this.reason : new Error('refused');
+      const failure =
+        this.reason instanceof Error ? this.reason : new Error('The upgrade was rejected');
       handler.onResponseError?.(controller, failure);
     };
     return {

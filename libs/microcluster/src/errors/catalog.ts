@@ -185,8 +185,8 @@ export const MICROCLUSTER_ERRORS = {
     'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',
   ),
   /**
-   * A file in the state directory is damaged or was edited by hand. If the message says `the cluster knows`, the file is
-   * `daemon.yaml` or `server.crt`, and nothing else has changed.
+   * A file in the state directory is damaged or was edited by hand. If `daemon.yaml` or `server.crt` no longer
+   * matches the member's identity in the cluster, nothing else has changed.
    *
    * @remedy Restore the previous file ([Damaged files](#damaged-files-and-full-disks)). To rotate a certificate, use
    * `microctl certificates renew`.

@@ -119,7 +119,7 @@ describe('describeError', () => {
       'Not Found',
     ],
     [
-      'a refused file',
+      'a file without permission',
       Object.assign(new Error('EACCES: /secret'), { code: 'EACCES' }),
       403,
       'Forbidden',

@@ -320,6 +320,10 @@ export const PROBLEMS = {
     description: 'the connection failed',
     hint: 'check that a daemon is running there',
   },
+  CREDENTIALS_MISSING: {
+    description: 'the state directory lacks the key pair or the cluster certificate',
+    hint: 'check the path of the state directory, and that the daemon belongs to a cluster',
+  },
   TOKEN_ONLY_LOOPBACK: {
     description: 'the token lists only loopback addresses, which no other machine can reach',
     hint: 'bootstrap the cluster with a network address',
