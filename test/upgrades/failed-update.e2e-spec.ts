@@ -168,7 +168,7 @@ it(
   async () => {
     for (const member of others) await install(member);
     await first.control('sql', "DELETE FROM entries WHERE name = 'anna'");
-    expect((await tryUpdates(first, NEW)).out).toContain('can be applied: 2;');
+    expect((await tryUpdates(first, NEW)).out).toContain('can be applied: 2.');
     await restartAs(first, NEW);
     await Promise.all(members.map(online));
     expect(await updatesAt(last)).toEqual(['1,2', 2]);
