@@ -212,7 +212,7 @@ describe('the schema', () => {
       vi.stubEnv(name, undefined);
     }
     try {
-      const rejection = /would change the schema under members.*extensionsSchema/;
+      const rejection = /would change the schema under members.*use the migrations option/;
       await expect(source.synchronize()).rejects.toThrow(rejection);
       await expect(source.dropDatabase()).rejects.toThrow(rejection);
     } finally {

@@ -92,7 +92,7 @@ function rejectOutsideTests(what: string): void {
   throw new DqliteError('MISUSE', {
     what,
     reason:
-      'it would change the schema under members that run another release; give migrations to extensionsSchema',
+      'it would change the schema under members that run another release; use the migrations option of MicroclusterModule',
   });
 }
 
