@@ -1,13 +1,13 @@
-/** The addresses of applications under test, each of which keeps those that it was given. */
+/** Allocates stable addresses to applications under test. */
 import { freeAddress } from '@microcluster/dqlite/free-address';
 
-/** Says where an application listens in a test. */
+/** Provides the listen addresses of an application under test. */
 export interface AddressSource {
   /** @param purpose what the address is for, such as the name of a server */
   addressOf(purpose: string): Promise<string>;
 }
 
-/** The addresses of one application, each found when it is first asked for and the same ever after. */
+/** The addresses of one application. Each is allocated on first use and never changes. */
 export class AddressBook implements AddressSource {
   private readonly found = new Map<string, Promise<string>>();
 

@@ -1,4 +1,4 @@
-/** Routes exercised as each listener and caller would. */
+/** Injected requests that simulate each listener and caller. */
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -37,7 +37,7 @@ describe('inject', () => {
     [{ listener: 'core', peer: 'trusted' }, 'core', true, 'n1'],
     [{ listener: 'core', peer: { name: 'n1' } }, 'core', true, 'n1'],
     [{ listener: 'core', peer: { name: 'elsewhere' } }, 'core', true, 'elsewhere'],
-  ] as const)('as %j is seen by the handler', async (origin, listener, trusted, peer) => {
+  ] as const)('shows the handler the context of %j', async (origin, listener, trusted, peer) => {
     expect(await answer({ ...origin, url: CALLER })).toMatchObject({
       status: 200,
       body: { metadata: { listener, trusted, peer } },
@@ -45,7 +45,7 @@ describe('inject', () => {
   });
 
   it.each([{}, { peer: 'untrusted' }, { peer: 'stranger' }] as const)(
-    'meets 403 on the Core API as %j, but where strangers are allowed',
+    'gets 403 on the Core API listener as %j, unless the route allows untrusted callers',
     async (origin) => {
       const core = { listener: 'core', ...origin };
       expect(await answer({ ...core, url: CALLER })).toMatchObject({ status: 403 });
@@ -56,7 +56,7 @@ describe('inject', () => {
     },
   );
 
-  it('finds on each listener the routes of that listener alone', async () => {
+  it('finds only the routes of the simulated listener', async () => {
     const additional = { listener: 'additional-api' };
     expect(await answer({ ...additional, url: '/reports' })).toMatchObject({
       body: { metadata: ['annual'] },
@@ -69,7 +69,7 @@ describe('inject', () => {
     });
   });
 
-  it('reaches the Core API by the same rules', async () => {
+  it('applies the same rules to the Core API', async () => {
     const members = { url: '/core/1.0/cluster', listener: 'core' };
     expect(await answer({ ...members, peer: 'untrusted' })).toMatchObject({ status: 403 });
     expect(await answer({ ...members, peer: 'trusted' })).toMatchObject({
@@ -93,7 +93,7 @@ describe('inject', () => {
     expect(created).toMatchObject({ status: 200, body: { metadata: { name: 'pen' } } });
   });
 
-  it('refuses listeners that cannot be, and callers on the control socket', async () => {
+  it('rejects an unknown listener, and a peer on the control socket', async () => {
     await expect(inject(app, { listener: 'aditional-api', url: '/' })).rejects.toThrow(
       'The application has no listener "aditional-api"; it has unix, core, pre-init, additional-api',
     );
@@ -104,7 +104,7 @@ describe('inject', () => {
 });
 
 describe('plain requests', () => {
-  it('by app.inject count as the control socket', async () => {
+  it('from app.inject count as the control socket', async () => {
     expect((await app.inject(CALLER)).json()).toMatchObject({
       metadata: { listener: 'unix', trusted: true },
     });

@@ -1,4 +1,4 @@
-/** Exercises a route as a certain listener and caller would, without a socket. */
+/** Sends a request without a socket, simulating a listener and a caller. */
 import { X509Certificate } from 'node:crypto';
 import type { INestApplication } from '@nestjs/common';
 import {
@@ -19,18 +19,20 @@ import type { InjectOptions, LightMyRequestResponse } from 'fastify';
  */
 export type AssumedPeer = 'trusted' | 'untrusted' | 'stranger' | { readonly name: string };
 
-/** A request as Fastify's `inject` takes it, and where it comes from. */
+/** The options of Fastify's `inject()`, plus the listener and caller to simulate. */
 export interface InjectRequest extends InjectOptions {
   /** `unix` (default), `core`, `pre-init`, or the name of an additional server. */
   readonly listener?: string;
   /**
-   * The caller. Default on network listeners: what the listener makes of a caller without a certificate,
-   * a stranger but for `pre-init`. On the control socket every caller is trusted and none may be named.
+   * The caller to simulate. By default, a network listener sees a client without a certificate, which only `pre-init`
+   * trusts. Do not set it for the control socket, where every caller is trusted.
    */
   readonly peer?: AssumedPeer;
 }
 
-/** A member that exists in one request only; the address is one of those that are kept for documentation. */
+/**
+ * A simulated member that is not in the trust store. Its address is from a range that is reserved for documentation.
+ */
 const PASSING_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64) };
 
 /**
@@ -50,7 +52,8 @@ export async function inject(
   const adapter: unknown = app.getHttpAdapter();
   if (!(adapter instanceof MicroclusterAdapter)) {
     throw new TypeError(
-      'inject() needs an application with a MicroclusterAdapter; make it with Test.createTestingModule of @microcluster/testing',
+      'inject() needs an application with a MicroclusterAdapter. Create it with Test.createTestingModule from ' +
+        '@microcluster/testing',
     );
   }
   const known = listenerNames(app);
@@ -61,7 +64,7 @@ export async function inject(
   }
   if (peer !== undefined && listener === UNIX_LISTENER) {
     throw new TypeError(
-      'On the control socket nobody shows who he is; name a listener with the peer',
+      'The control socket does not identify its callers. Set "listener" to a network listener, or omit "peer"',
     );
   }
   return injectAs(adapter, originOf(app, listener, peer), rest);
@@ -90,7 +93,7 @@ function originOf(
   return { listener, caller: { trusted: true, peer: caller } };
 }
 
-/** Lower-case hex SHA-256 of the DER. */
+/** Lowercase hex SHA-256 of the DER. */
 function fingerprintOf(certificate: string): string {
   return new X509Certificate(certificate).fingerprint256.replaceAll(':', '').toLowerCase();
 }

@@ -1,4 +1,4 @@
-/** A small application as a user would write it: an entity, two controllers, a guard, a hook, a server. */
+/** A small, typical application with an entity, two controllers, a guard, hooks and an additional server. */
 import {
   Body,
   Controller,
@@ -108,7 +108,7 @@ export class ReportsController {
   }
 }
 
-/** What has happened in the life of the cluster, as one member saw it. */
+/** Records the cluster hooks that ran on one member. */
 @Injectable()
 export class Diary {
   readonly entries: string[] = [];
@@ -122,7 +122,7 @@ export class Diary {
   }
 }
 
-/** Its directory and addresses are those of production: a test must touch none of them. */
+/** It has a production directory and production addresses, none of which a test may use. */
 @Module({
   imports: [
     MicroclusterModule.forRoot({

@@ -1,4 +1,4 @@
-/** The types of the public interface: checked by `npm run typecheck`. */
+/** The public types, checked by `npm run typecheck`. */
 import type { INestApplication } from '@nestjs/common';
 import type { TestingModule } from '@nestjs/testing';
 import type { LightMyRequestResponse } from 'fastify';
@@ -19,14 +19,14 @@ import {
 } from './index.js';
 
 describe('a testing module', () => {
-  it("is Nest's own", () => {
+  it("has Nest's types", () => {
     expectTypeOf(Test.createTestingModule).returns.toHaveProperty('overrideProvider');
     const compiled = () => Test.createTestingModule({}).compile();
     expectTypeOf(compiled).returns.resolves.toEqualTypeOf<TestingModule>();
     expectTypeOf<TestDaemonArgs>().not.toHaveProperty('stateDir');
   });
 
-  it('is asked as a listener and a caller', () => {
+  it('accepts injected requests with a listener and a caller', () => {
     expectTypeOf(inject).parameters.toEqualTypeOf<
       [app: INestApplication, request: InjectRequest]
     >();
@@ -45,7 +45,7 @@ describe('a cluster', () => {
     expectTypeOf<MemberState>().toEqualTypeOf<'running' | 'paused' | 'stopped' | 'killed'>();
   });
 
-  it('has members with processes of their own where the module is named by its file', () => {
+  it('has process members if the module is given as a file', () => {
     const created = (file: URL) => TestCluster.create({ file, export: 'NotesModule' }, { env: {} });
     expectTypeOf(created).returns.resolves.toEqualTypeOf<TestCluster<ProcessMember>>();
     expectTypeOf<TestMember>().toExtend<ClusterMember>();
@@ -54,14 +54,14 @@ describe('a cluster', () => {
     expectTypeOf<ProcessDaemonArgs>().not.toHaveProperty('hooks');
   });
 
-  it('gives back what the test does', () => {
+  it("returns the test's result from use()", () => {
     const used = () => TestCluster.use(class {}, {}, async () => 7);
     expectTypeOf(used).returns.resolves.toEqualTypeOf<number>();
     const usedByFile = (file: URL) => TestCluster.use({ file }, {}, async ({ members }) => members);
     expectTypeOf(usedByFile).returns.resolves.toEqualTypeOf<readonly ProcessMember[]>();
   });
 
-  it('is slowed by member and milliseconds', () => {
+  it('takes a member and a latency in slow()', () => {
     expectTypeOf<TestCluster['slow']>().parameters.toEqualTypeOf<
       [number: number, slowness: Slowness]
     >();

@@ -1,4 +1,4 @@
-/** Temporary directories that do not outlive the process, whether or not a test cleans up. */
+/** Temporary directories that are removed when the process exits, even if a test does not clean up. */
 import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import path from 'node:path';
 const leftOver = new Set<string>();
 let watching = false;
 
-/** Makes a directory with a short path: unix sockets in it may have at most 107 bytes. */
+/** Creates a directory with a short path, because the path of a Unix socket is limited to 107 bytes. */
 export async function makeTemporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'mc-test-'));
   leftOver.add(directory);
@@ -18,13 +18,13 @@ export async function makeTemporaryDirectory(): Promise<string> {
   return directory;
 }
 
-/** Removes a directory of {@link makeTemporaryDirectory} with everything in it. */
+/** Recursively removes a directory created by {@link makeTemporaryDirectory}. */
 export async function removeTemporaryDirectory(directory: string): Promise<void> {
   leftOver.delete(directory);
   await rm(directory, { recursive: true, force: true, maxRetries: 5 });
 }
 
-/** Leaves the directory to whoever wants to look at it. */
+/** Keeps the directory for inspection after the process exits. */
 export function keepTemporaryDirectory(directory: string): void {
   leftOver.delete(directory);
 }

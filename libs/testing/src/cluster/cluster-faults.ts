@@ -1,15 +1,15 @@
-/** What goes wrong between members on purpose: pauses, partitions, slowness. */
+/** Fault injection for a cluster: pauses, partitions and latency. */
 import type { Slowness, TestNetwork } from '../network/index.js';
 import type { ClusterMember } from './cluster-member.js';
 
-/** All but the pauses of members in processes of their own need a network between the members. */
+/** Every fault requires `network: true`, except for pausing a member that runs in a separate process. */
 export class ClusterFaults {
   constructor(
     private readonly members: readonly ClusterMember[],
     private readonly network: TestNetwork | undefined,
   ) {}
 
-  /** @throws Error when the member does not run, or when it would go on without a network that cuts it off */
+  /** @throws Error if the member is not running, or if it runs in this process and there is no network to isolate it */
   pause(member: ClusterMember): void {
     const network = member.standsStillAlone ? undefined : this.required('pause');
     member.pause();
@@ -21,14 +21,14 @@ export class ClusterFaults {
     this.network?.connect(member.number);
   }
 
-  /** @throws RangeError for a number that no member has, or one in two groups */
+  /** @throws RangeError if a number does not belong to a member or appears in two groups */
   partition(groups: readonly (readonly number[])[]): void {
     const network = this.required('partition');
     const numbers = groups.flat();
     const strange = numbers.find((number) => !this.members.some((m) => m.number === number));
-    if (strange !== undefined) throw new RangeError(`There is no member ${strange} to separate`);
+    if (strange !== undefined) throw new RangeError(`Cannot partition member ${strange}, because it does not exist`);
     if (new Set(numbers).size < numbers.length) {
-      throw new RangeError('A member can be in one group of a partition only');
+      throw new RangeError('A member can be in only one group of a partition');
     }
     network.partition(groups);
   }
@@ -41,7 +41,7 @@ export class ClusterFaults {
   slow(member: ClusterMember, slowness: Slowness): void {
     const { delayMs, jitterMs = 0 } = slowness;
     if (!(delayMs >= 0 && jitterMs >= 0)) {
-      throw new RangeError('A delay is a number of milliseconds from 0');
+      throw new RangeError('The delay and jitter must be at least 0 ms');
     }
     this.required('slow').slow(member.number, slowness);
   }
@@ -53,7 +53,7 @@ export class ClusterFaults {
   private required(what: string): TestNetwork {
     if (this.network === undefined) {
       throw new Error(
-        `${what}() needs a network between the members; make the cluster with { network: true }`,
+        `${what}() needs a network between the members. Create the cluster with { network: true }`,
       );
     }
     return this.network;

@@ -1,10 +1,10 @@
-/** Logs and state of a cluster's members: removed in the end, or kept and shown when something has failed. */
+/** The logs and state of a cluster's members. They are removed at the end, unless something has failed. */
 import { keepTemporaryDirectory, removeTemporaryDirectory } from '../temporary-directory.js';
 import type { ClusterMember } from './cluster-member.js';
 
-/** Lines of each member's log that an error shows. */
+/** The number of log lines per member that an error includes. */
 const SHOWN_LINES = 15;
-/** Set to keep logs and state of every cluster. */
+/** Set this variable to keep the logs and state of every cluster. */
 const KEEP_VARIABLE = 'MICROCLUSTER_KEEP_TEST_FILES';
 
 export class ClusterFiles {
@@ -16,12 +16,12 @@ export class ClusterFiles {
     private readonly members: readonly ClusterMember[],
   ) {}
 
-  /** Leaves them to whoever wants to look at them. */
+  /** Keeps the files for inspection. */
   keep(): void {
     this.isKept = true;
   }
 
-  /** Keeps them, and adds to the message of an error what the members logged last. */
+  /** Keeps the files, and adds the end of each member's log to the error message. */
   explain(error: unknown): Error {
     if (error instanceof Explained) return error;
     this.keep();
@@ -35,7 +35,7 @@ export class ClusterFiles {
     );
   }
 
-  /** Removes them, or says where they are. */
+  /** Removes the files, or prints their location if they are kept. */
   async close(): Promise<void> {
     if (this.isKept) {
       keepTemporaryDirectory(this.directory);
@@ -46,7 +46,7 @@ export class ClusterFiles {
   }
 }
 
-/** An error that already shows logs. */
+/** An error that already includes the logs. */
 class Explained extends Error {
   override readonly name = 'TestClusterError';
 }

@@ -1,12 +1,12 @@
-/** What a cluster under test does with its members, wherever they run. */
+/** The interface of a test cluster's members, whether they run in this process or in separate ones. */
 import type { MicroclusterClient } from '@microcluster/nest/client';
 
-/** Whether the member's application runs, stands still, was closed, or was cut off in mid-life. */
+/** Whether the member is running, is paused, was stopped gracefully, or was killed. */
 export type MemberState = 'running' | 'paused' | 'stopped' | 'killed';
 
-/** What is known of a member before its application is made. */
+/** The identity of a member, which is known before its application is created. */
 export interface MemberPlan {
-  /** Counted from 1. */
+  /** Numbered from 1. */
   readonly number: number;
   /** `n1`, `n2`, ... */
   readonly name: string;
@@ -15,29 +15,44 @@ export interface MemberPlan {
   readonly stateDir: string;
 }
 
-/** A real member: own Nest application, own state directory, own database process. */
+/** A real member, with its own Nest application, state directory and database process. */
 export interface ClusterMember extends MemberPlan {
   readonly state: MemberState;
-  /** Calls the member through its control socket. */
+  /** A client of the member's control socket. */
   readonly client: MicroclusterClient;
-  /** Whether nothing of it goes on while it is paused; one that shares its process has to be cut off as well. */
+  /**
+   * Whether pausing freezes the whole member. If not, the member shares the test's process and must also be
+   * disconnected from the network.
+   */
   readonly standsStillAlone: boolean;
 
-  /** Whether it leads the database. @throws Error when it does not say so before `signal` aborts */
+  /**
+   * Whether it is the database leader.
+   *
+   * @throws Error if `signal` aborts before the member responds
+   */
   leads(signal: AbortSignal): Promise<boolean>;
-  /** The last lines of its log; all of it is in the file beside its state directory. @param count default 50 */
+  /**
+   * The last lines of its log. The full log is in `<stateDir>.log`.
+   *
+   * @param count the number of lines. Default 50.
+   */
   logs(count?: number): string;
 
-  /** Starts its application in its directory, as often as it was ended. */
+  /** Starts its application in its state directory. Call it again to restart a stopped or killed member. */
   start(): Promise<void>;
-  /** Ends its application as a signal would: leadership is handed over first. Idempotent. */
+  /** Shuts its application down gracefully, as SIGTERM would. A leader transfers leadership first. Idempotent. */
   stop(): Promise<void>;
   /** See `TestCluster.kill`. Idempotent. */
   kill(): Promise<void>;
-  /** See `TestCluster.pause`. @throws Error when it does not run */
+  /**
+   * See `TestCluster.pause`.
+   *
+   * @throws Error if the member is not running
+   */
   pause(): void;
-  /** Lets a paused member go on; does nothing for one that is not paused. */
+  /** Resumes a paused member. Does nothing if it is not paused. */
   resume(): void;
-  /** Ends it for good. */
+  /** Kills the member and closes its client. It cannot be used afterward. */
   close(): Promise<void>;
 }

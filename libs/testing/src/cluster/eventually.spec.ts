@@ -1,9 +1,9 @@
-/** Waiting with a limit. */
+/** Polling with a timeout. */
 import { describe, expect, it } from 'vitest';
 import { WaitedInVain, eventually } from './eventually.js';
 
 describe('eventually', () => {
-  it('repeats the attempt until it finds something', async () => {
+  it('retries until the attempt returns a value', async () => {
     let attempts = 0;
     const found = eventually('the third', 5_000, async () => {
       attempts += 1;
@@ -12,7 +12,7 @@ describe('eventually', () => {
     expect(await found).toBe(3);
   });
 
-  it('gives up at the limit, with the last reason', async () => {
+  it('times out with the last error', async () => {
     const waiting = eventually('rain', 60, async () => {
       throw new Error('sunshine');
     });

@@ -1,20 +1,20 @@
-/** Waiting for something to become true, with a limit and the last reason why it was not. */
+/** Polls for a condition, with a timeout that reports the last failure. */
 import { performance, sleep as delay } from '@microcluster/dqlite/timers';
 
-/** Time between two attempts, milliseconds. */
+/** The interval between attempts, in milliseconds. */
 const PAUSE_MS = 25;
 
-/** The limit was reached; the cause is what the last attempt threw. */
+/** The wait timed out. The cause is the error of the last attempt. */
 export class WaitedInVain extends Error {
   override readonly name = 'WaitedInVain';
 }
 
 /**
- * Repeats `attempt` until it resolves with something else than `undefined`.
+ * Retries `attempt` until it resolves with a value other than `undefined`.
  *
- * @param what completes the sentence 'Waited in vain for ...'
- * @param limitMs when to give up, milliseconds
- * @throws WaitedInVain
+ * @param what completes the message "Timed out waiting for ..."
+ * @param timeoutMs in milliseconds
+ * @throws WaitTimeoutError
  */
 export async function eventually<T>(
   what: string,
@@ -35,17 +35,17 @@ export async function eventually<T>(
     await delay(PAUSE_MS);
   }
   const reason = failure instanceof Error ? `: ${failure.message}` : '';
-  throw new WaitedInVain(`Waited ${limitMs} ms in vain for ${what}${reason}`, { cause: failure });
+  throw new WaitedInVain(`Timed out after ${limitMs} ms waiting for ${what}${reason}`, { cause: failure });
 }
 
-/** An attempt that hangs must not hold up the limit. */
+/** Enforces the timeout even if an attempt hangs. */
 async function within<T>(limitMs: number, attempt: Promise<T>): Promise<T> {
   const given = new AbortController();
   try {
     return await Promise.race([
       attempt,
       delay(Math.max(limitMs, 0), undefined, { signal: given.signal }).then(() => {
-        throw new Error('the last attempt did not end');
+        throw new Error('the last attempt did not finish');
       }),
     ]);
   } finally {

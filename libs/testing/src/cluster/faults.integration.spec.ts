@@ -1,4 +1,4 @@
-/** A cluster whose network is cut, whose members stand still, and which recovers. */
+/** A cluster recovers from partitions, pauses and latency. */
 import { ClusterState } from '@microcluster/nest';
 import type { DqliteDataSource } from '@microcluster/dqlite';
 import { getDataSourceToken, getRepositoryToken } from '@nestjs/typeorm';
@@ -7,9 +7,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Item, ItemsAppModule } from '../items.fixture.js';
 import { TestCluster, type TestMember } from './index.js';
 
-/** An election on a busy machine. */
+/** Enough time for an election on a busy machine. */
 const LIMIT_MS = 60_000;
-/** A member that is cut off looks for the leader for 20 s, milliseconds. */
+/** In milliseconds. It is less than the 20 s for which a partitioned member searches for the leader. */
 const SOONER_MS = 15_000;
 
 let cluster: TestCluster;
@@ -26,7 +26,7 @@ function itemsOf(member: TestMember): Repository<Item> {
   return member.get<Repository<Item>>(getRepositoryToken(Item));
 }
 
-/** Another leader than `before`, which its own side of the network knows. */
+/** Waits for a leader other than `before`. */
 async function leaderOtherThan(before: TestMember): Promise<TestMember> {
   let leader = before;
   await cluster.until(async () => {
@@ -36,7 +36,7 @@ async function leaderOtherThan(before: TestMember): Promise<TestMember> {
   return leader;
 }
 
-/** Writes, again where a request had gone to the leader that was lost, whose answer nobody knows. */
+/** Writes an item. It retries, because a request to the lost leader fails with an unknown outcome. */
 async function write(member: TestMember, name: string): Promise<void> {
   await cluster.until(async () => {
     await itemsOf(member).save({ name });
@@ -44,8 +44,8 @@ async function write(member: TestMember, name: string): Promise<void> {
   }, LIMIT_MS);
 }
 
-describe('a cluster with a network of its own', () => {
-  it('says who leads without waiting for a member that is cut off', async () => {
+describe('a cluster with a simulated network', () => {
+  it('finds the leader without waiting for a partitioned member', async () => {
     const leader = await cluster.leader();
     const others = cluster.members.filter((member) => member !== leader);
     cluster.partition([others[0]?.number ?? 0], [leader.number, others[1]?.number ?? 0]);
@@ -55,7 +55,7 @@ describe('a cluster with a network of its own', () => {
     cluster.heal();
   });
 
-  it('goes on without a leader that is cut off, which follows again after the healing', async () => {
+  it('fails over from a partitioned leader, which catches up after the partition heals', async () => {
     const cutOff = await cluster.leader();
     const others = cluster.members.map(({ number }) => number).filter((n) => n !== cutOff.number);
     cluster.partition([cutOff.number], others);
@@ -71,7 +71,7 @@ describe('a cluster with a network of its own', () => {
     );
   });
 
-  it('goes on without a leader that stands still, which catches up when it goes on', async () => {
+  it('fails over from a paused leader, which catches up after it resumes', async () => {
     const paused = await cluster.leader();
     const reader = cluster.running.find((member) => member !== paused);
     if (reader === undefined) throw new Error('there is no other member');
@@ -79,7 +79,7 @@ describe('a cluster with a network of its own', () => {
     cluster.pause(paused.number);
     expect(paused.state).toBe('paused');
     expect(cluster.running).not.toContain(paused);
-    // It is on its way to the leader that stands still, and has time until the test ends.
+    // This read goes to the paused leader, with a deadline beyond the end of the test.
     const read = reader
       .get<DqliteDataSource>(getDataSourceToken())
       .withOptions({ deadlineMs: 600_000 }, () => itemsOf(reader).count());
@@ -99,27 +99,27 @@ describe('a cluster with a network of its own', () => {
     cluster.slow(leader.number, { delayMs: 40 });
     const began = performance.now();
     await itemsOf(leader).save({ name: 'paper' });
-    // The leader sends an entry, and a follower its confirmation.
+    // One delay for the leader's entry, and one for the follower's acknowledgment.
     expect(performance.now() - began).toBeGreaterThan(80);
     cluster.heal();
     expect(await leader.get(ClusterState).isLeader(AbortSignal.timeout(LIMIT_MS))).toBe(true);
   });
 
-  it('refuses what makes no sense', () => {
+  it('rejects invalid arguments', () => {
     expect(() => cluster.partition([1, 4])).toThrow('There is no member 4 to separate');
     expect(() => cluster.partition([1, 2], [2, 3])).toThrow('one group of a partition only');
     expect(() => cluster.slow(1, { delayMs: -1 })).toThrow('milliseconds from 0');
   });
 
-  it('can be closed while a member is paused and another is cut off', () => {
+  it('can be closed while one member is paused and another is partitioned', () => {
     cluster.pause(1);
     cluster.partition([2], [3]);
     expect(cluster.running).toHaveLength(2);
   });
 });
 
-describe('a cluster without one', () => {
-  it('says what to do', async () => {
+describe('a cluster without a simulated network', () => {
+  it('explains how to enable faults', async () => {
     await using plain = await TestCluster.create(ItemsAppModule, { members: 1, form: false });
     expect(() => plain.partition([1])).toThrow('make the cluster with { network: true }');
     expect(() => plain.pause(1)).toThrow('make the cluster with { network: true }');

@@ -1,4 +1,4 @@
-/** Makes the members of a cluster, in this process or in processes of their own. */
+/** Creates the members of a cluster, in this process or in separate processes. */
 import { AddressBook } from '../address-book.js';
 import type { TestDaemonArgs } from '../module/index.js';
 import type { TestNetwork } from '../network/index.js';
@@ -9,18 +9,22 @@ import { ProcessMember, type ModuleFile } from './process/index.js';
 import type { ProcessClusterOptions, TestClusterOptions } from './test-cluster-options.js';
 import { TestMember } from './test-member.js';
 
-/** Makes one member. @param network between the members; none: they dial each other directly */
+/**
+ * Creates one member.
+ *
+ * @param network the proxies between the members. Without it, members connect to each other directly.
+ */
 export type MemberMaker<M extends ClusterMember> = (
   plan: MemberPlan,
   network: TestNetwork | undefined,
 ) => M;
 
-/** Time between two rounds of heartbeats, milliseconds: failures are noticed within a second or two. */
+/** The heartbeat interval, in milliseconds. With it, failures are detected within a second or two. */
 const HEARTBEAT_INTERVAL_MS = 500;
-/** Expected latency, milliseconds: what a machine under load still keeps up with. */
+/** The expected network latency, in milliseconds. A machine under load can still keep up with it. */
 const NETWORK_LATENCY_MS = 100;
 
-/** Makes members that share this process. */
+/** A factory for members that run in this process. */
 export function membersHere(
   module: MemberModule,
   options: TestClusterOptions,
@@ -46,7 +50,7 @@ export function membersHere(
   };
 }
 
-/** Makes members that have processes of their own. */
+/** A factory for members that run in separate processes. */
 export function membersInProcesses(
   application: ModuleFile,
   options: ProcessClusterOptions,
@@ -65,7 +69,7 @@ export function membersInProcesses(
   };
 }
 
-/** Those of one start. */
+/** The daemon settings for one start of a member. */
 function settingsOf(
   plan: MemberPlan,
   {

@@ -1,4 +1,4 @@
-/** How clusters are made, and what they leave behind. */
+/** Creating test clusters and cleaning up after them. */
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -15,14 +15,14 @@ afterEach(async () => {
   for (const directory of kept.splice(0)) await rm(directory, { recursive: true, force: true });
 });
 
-/** Leaves out the note on standard error that a failure makes. */
+/** Captures the notice that a failure prints to standard error. */
 function silence(): () => string {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   return () => write.mock.calls.map(([text]) => String(text)).join('');
 }
 
 describe('a module for each member', () => {
-  it('is made by a function, with settings for each', async () => {
+  it('is created by a function, with separate settings for each member', async () => {
     await using cluster = await TestCluster.create(
       ({ name }) => {
         @Module({ imports: [MicroclusterModule.forRoot({ version: '1', apiExtensions: [name] })] })
@@ -36,7 +36,7 @@ describe('a module for each member', () => {
     expect(states.map((state) => state.hasExtension('n2'))).toEqual([false, true]);
   });
 
-  it('may have its guards overridden', async () => {
+  it('can have its guards overridden', async () => {
     await using cluster = await TestCluster.create(ItemsAppModule, {
       members: 1,
       override: (builder) => builder.overrideGuard(KeyGuard).useValue({ canActivate: () => true }),
@@ -47,7 +47,7 @@ describe('a module for each member', () => {
 });
 
 describe('a cluster that is not formed', () => {
-  it('has uninitialised members, which can be bootstrapped and joined by hand', async () => {
+  it('has uninitialized members, which can be bootstrapped and joined manually', async () => {
     await using cluster = await TestCluster.create(ItemsAppModule, { members: 2, form: false });
     const status = () => cluster.members.map((m) => m.get(ClusterState).databaseStatus.open);
     expect(status()).toEqual([false, false]);
@@ -57,7 +57,7 @@ describe('a cluster that is not formed', () => {
   });
 });
 
-describe('a client that asks for a shutdown', () => {
+describe('a shutdown request from a client', () => {
   it('stops the member', async () => {
     await using cluster = await TestCluster.create(ItemsAppModule, { members: 1 });
     await cluster.member(1).client.shutdown();
@@ -68,7 +68,7 @@ describe('a client that asks for a shutdown', () => {
 });
 
 describe('logs and state', () => {
-  it('are removed when all went well', async () => {
+  it('are removed if the test passes', async () => {
     const directory = await TestCluster.use(
       ItemsAppModule,
       { members: 1, form: false },
@@ -80,7 +80,7 @@ describe('logs and state', () => {
     expect(existsSync(directory)).toBe(false);
   });
 
-  it('are kept, and shown, when the test fails', async () => {
+  it('are kept and included in the error if the test fails', async () => {
     const noted = silence();
     const failing = TestCluster.use(ItemsAppModule, { members: 1 }, async (cluster) => {
       kept.push(cluster.directory);
@@ -95,7 +95,7 @@ describe('logs and state', () => {
     expect(existsSync(path.join(directory, 'n1', 'daemon.yaml'))).toBe(true);
   });
 
-  it('are kept when a condition does not come true, whose reason is shown', async () => {
+  it('are kept if a condition times out, and the error includes its last failure', async () => {
     silence();
     const cluster = await TestCluster.create(ItemsAppModule, { members: 1, form: false });
     kept.push(cluster.directory);

@@ -1,4 +1,4 @@
-/** The application of a member, made in the process that this runs in. */
+/** Creates the application of a member in the current process. */
 import type { INestApplication, LoggerService } from '@nestjs/common';
 import { stopRequests, type Routes } from '@microcluster/nest/testing-seam';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -9,26 +9,25 @@ import type { MemberPlan } from './cluster-member.js';
 import type { ConfigureApplication, MemberOverride } from './process/index.js';
 import { resolveModule, type MemberModule } from './member-modules.js';
 
-/** What an application is made of. */
 export interface ApplicationDeps {
   readonly plan: MemberPlan;
   readonly module: MemberModule;
   readonly logger: LoggerService;
   readonly addresses: AddressSource;
   readonly daemon: TestDaemonArgs;
-  /** Where it dials the others. Default: at their addresses. */
+  /** The addresses at which it connects to other members. Default: their real addresses. */
   readonly routes?: Routes | undefined;
-  /** Called with the builder before the application is made. */
+  /** Called with the builder before the application is created. */
   readonly override?: MemberOverride | undefined;
-  /** Called with the application before it is initialised. */
+  /** Called with the application before it is initialized. */
   readonly configure?: ConfigureApplication | undefined;
 }
 
 /**
  * Starts the application of a member.
  *
- * @param onStopRequest called when a client has asked the member to shut down; it must close the application
- * @throws whatever the application throws; nothing of it runs then
+ * @param onStopRequest called when a client requests a shutdown. It must close the application.
+ * @throws any error from the application, which is closed first
  */
 export async function startApplication(
   deps: ApplicationDeps,

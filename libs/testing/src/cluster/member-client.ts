@@ -1,12 +1,12 @@
-/** The client of a member, which outlives its application. */
+/** A member's client, which stays usable across restarts of its application. */
 import path from 'node:path';
 import { MicroclusterClient } from '@microcluster/nest/client';
 import type { MemberPlan } from './cluster-member.js';
 
-/** How long a call may take, milliseconds. */
+/** The request timeout, in milliseconds. */
 const CALL_LIMIT_MS = 30_000;
 
-/** A client of the member's control socket, to be closed by the caller. */
+/** Creates a client of the member's control socket. The caller must close it. */
 export function clientOf({ stateDir }: MemberPlan): MicroclusterClient {
   return new MicroclusterClient({
     socketPath: path.join(stateDir, 'control.socket'),

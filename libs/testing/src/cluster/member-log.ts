@@ -1,22 +1,22 @@
-/** What one member logs: a file in the cluster's directory, of which errors show the end. */
+/** A member's log file in the cluster's directory. Errors include its last lines. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { currentDate } from '@microcluster/dqlite/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { MemberPlan } from './cluster-member.js';
 
-/** Where a member logs. */
+/** The path of a member's log file. */
 export function logFileOf({ stateDir }: Pick<MemberPlan, 'stateDir'>): string {
   return `${stateDir}.log`;
 }
 
-/** The last `count` lines of a log; the empty text when nothing was logged. */
+/** The last `count` lines of a log, or an empty string if nothing was logged. */
 export function endOfLog(file: string, count: number): string {
   if (!existsSync(file)) return '';
   return readFileSync(file, 'utf8').trimEnd().split('\n').slice(-count).join('\n');
 }
 
-/** Writes every line at once, so that the file is complete whatever happens to the process. */
+/** Writes each line synchronously, so that the file is complete even if the process is killed. */
 export class MemberLog implements LoggerService {
   constructor(readonly file: string) {}
 

@@ -1,8 +1,8 @@
-/** What the members run: one module for all, or one made for each. */
+/** The root module that members run, either shared or created for each member. */
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { MemberPlan } from './cluster-member.js';
 
-/** A root module for every member, or a function that makes one for each. */
+/** A root module for all members, or a function that creates one for each member. */
 export type MemberModule =
   | Type
   | DynamicModule
@@ -18,7 +18,7 @@ export async function resolveModule(
 
 type Maker = Extract<MemberModule, (member: MemberPlan) => unknown>;
 
-/** A class is a function, too, but must not be called. */
+/** A class is also a function, but it must not be called. */
 function isMaker(module: MemberModule): module is Maker {
   return typeof module === 'function' && !/^class\b/.test(Function.prototype.toString.call(module));
 }

@@ -59,7 +59,7 @@ it.each([
 ] as const)('no callback runs in a finished request on $engine', async ({ engine, members }) => {
   await using cluster = await TestCluster.create(TracedModule, { members, daemon: { engine } });
   const { client } = cluster.member(members);
-  // Each of these starts something that lasts: connections, a listener, a timer, the database process.
+  // Each of these starts something long-lived: connections, a listener, a timer or the database process.
   await Promise.all([1, 2, 3].map(() => client.request('GET', '/1.0/items')));
   await client.request('PATCH', '/core/1.0/daemon/config', {
     query: { restart: 'true' },

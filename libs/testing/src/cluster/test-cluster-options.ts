@@ -1,52 +1,58 @@
-/** What a test may choose about its cluster. */
+/** The options of a test cluster. */
 import type { TestDaemonArgs } from '../module/index.js';
 import type { MemberPlan } from './cluster-member.js';
 import type { ConfigureApplication, MemberOverride, ProcessDaemonArgs } from './process/index.js';
 
-/** How a cluster is made, wherever its members run. */
+/** The options that apply wherever the members run. */
 export interface ClusterOptions {
-  /** How many members. Default 3, the fewest of which one may be lost. */
+  /** The number of members. Default 3, the smallest cluster that tolerates the loss of any one member. */
   readonly members?: number;
   /**
-   * Put a proxy between each two members, without which `partition` and `slow` do not work, nor `pause` of
-   * members that share the process of the test. Default `false`: members dial each other directly.
+   * Puts a proxy between each pair of members. `partition` and `slow` require it, and so does `pause` for members in
+   * the test's process. Default `false`: members connect to each other directly.
    */
   readonly network?: boolean;
-  /** Form the cluster: the first member bootstraps, the others join it. Default `true`. */
+  /** Forms the cluster: the first member bootstraps it and the others join. Default `true`. */
   readonly form?: boolean;
-  /** What the hooks of bootstrap and join are told. Default: nothing. */
+  /** The configuration that is passed to the bootstrap and join hooks. Default: empty. */
   readonly config?: Readonly<Record<string, string>>;
   /**
-   * Time between two rounds of heartbeats and role checks, milliseconds, 100 to 3,600,000. Default 500.
-   * Shorter notices sooner and makes a busy machine busier; longer is nearer to production, which has 10,000.
+   * The interval between heartbeats and role checks, in milliseconds, from 100 to 3,600,000. Default 500. A shorter
+   * interval detects failures sooner but adds load. A longer one is closer to the production default of 10,000.
    */
   readonly heartbeatIntervalMs?: number;
-  /** How long the formed cluster may take to settle, milliseconds. Default 120,000. */
+  /** The timeout for the new cluster to become healthy, in milliseconds. Default 120,000. */
   readonly limitMs?: number;
 }
 
-/** How a cluster is made whose members share the process of the test. */
+/** The options of a cluster whose members run in the test's process. */
 export interface TestClusterOptions extends ClusterOptions {
-  /** Settings of each member, or of this one, that win over those of the application and of the cluster. */
+  /**
+   * Settings for all members, or a function that returns them for each. They override the application's and the
+   * cluster's settings.
+   */
   readonly daemon?: TestDaemonArgs | ((member: MemberPlan) => TestDaemonArgs);
-  /** Called with the builder of each application, for overrides of guards and providers. */
+  /** Called with the builder of each application, to override guards and providers. */
   readonly override?: MemberOverride;
-  /** Called with each application before it is initialised: the `configure` of `runDaemon`. */
+  /** Called with each application before it is initialized, like the `configure` option of `runDaemon`. */
   readonly configure?: ConfigureApplication;
 }
 
-/** How a cluster is made whose members have processes of their own. */
+/** The options of a cluster whose members run in separate processes. */
 export interface ProcessClusterOptions extends ClusterOptions {
-  /** Settings of each member, or of this one, that win over those of the application and of the cluster. */
+  /**
+   * Settings for all members, or a function that returns them for each. They override the application's and the
+   * cluster's settings.
+   */
   readonly daemon?: ProcessDaemonArgs | ((member: MemberPlan) => ProcessDaemonArgs);
-  /** Environment variables of the processes, besides those of the test. Default: none. */
+  /** Environment variables to add to those that the processes inherit from the test. Default: none. */
   readonly env?: Readonly<Record<string, string>>;
   /** Arguments for Node, such as `['--import', '@swc-node/register/esm-register']`. Default: none. */
   readonly execArgv?: readonly string[];
 }
 
-/** How a cluster ends. */
+/** The options for closing a cluster. */
 export interface CloseOptions {
-  /** Keeps logs and state, and says where. Default: whether something has failed before. */
+  /** Keeps the logs and state, and prints their location. Default: true if something has already failed. */
   readonly failed?: boolean;
 }

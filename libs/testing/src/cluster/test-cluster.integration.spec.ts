@@ -1,4 +1,4 @@
-/** A cluster of three members in this process: formed, written to, and losing members. */
+/** A cluster of three members in this process: forming, replication and failover. */
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { Repository } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -20,7 +20,7 @@ function itemsOf(number: number): Repository<Item> {
 }
 
 describe('a test cluster', () => {
-  it('has members of its own names, addresses and directories', async () => {
+  it('gives each member its own name, address and directory', async () => {
     const members = await cluster.member(1).client.clusterMembers();
     expect(members.map(({ name, address }) => ({ name, address }))).toEqual(
       cluster.members.map(({ name, address }) => ({ name, address })),
@@ -29,7 +29,7 @@ describe('a test cluster', () => {
     expect(() => cluster.member(4)).toThrow('There is no member 4; the cluster has 3');
   });
 
-  it('ran the hooks of the application', () => {
+  it("runs the application's hooks", () => {
     expect(cluster.member(1).get(Diary).entries).toEqual([
       'bootstrapped north',
       'n2 joined',
@@ -46,7 +46,7 @@ describe('a test cluster', () => {
     expect(answer.json()).toMatchObject({ metadata: [{ name: 'pen' }] });
   });
 
-  it('finds another leader after a kill, and the killed member comes back', async () => {
+  it('elects another leader after a kill, and restarts the killed member', async () => {
     const killed = await cluster.leader();
     await cluster.kill(killed.number);
     expect(killed.state).toBe('killed');
@@ -59,7 +59,7 @@ describe('a test cluster', () => {
     expect(await itemsOf(killed.number).countBy({ name: 'ink' })).toBe(1);
   });
 
-  it('hands leadership over when the leader stops', async () => {
+  it('transfers leadership when the leader stops', async () => {
     const stopped = await cluster.leader();
     await cluster.stop(stopped.number);
     expect(stopped.state).toBe('stopped');

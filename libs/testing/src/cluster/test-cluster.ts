@@ -1,4 +1,4 @@
-/** A cluster of real members in one process or in several, for the tests of an application. */
+/** A cluster of real members, in one process or several, for testing an application. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { TestNetwork, type Slowness } from '../network/index.js';
 import { holdRealImmediates } from '../real-immediates.js';
@@ -19,20 +19,20 @@ import type {
 } from './test-cluster-options.js';
 import type { TestMember } from './test-member.js';
 
-/** Default limit of waiting, milliseconds. */
+/** The default timeout of a wait, in milliseconds. */
 const LIMIT_MS = 60_000;
 const FORM_LIMIT_MS = 120_000;
-/** One bootstrap or join on a busy machine, milliseconds. */
+/** The timeout of one bootstrap or join, in milliseconds. It allows for a busy machine. */
 const INITIALISE_LIMIT_MS = 120_000;
 
-/** What is done with a cluster. */
+/** A test that runs against a cluster. */
 type ClusterTest<M extends ClusterMember, T> = (cluster: TestCluster<M>) => Promise<T>;
 
 /**
- * Members `n1`, `n2`, ..., each with its own Nest application, state directory, listeners on loopback and
- * database process. Members are counted from 1.
+ * A cluster of members named `n1`, `n2` and so on. Each has its own Nest application, state directory, loopback
+ * listeners and database process. Members are numbered from 1.
  *
- * @typeParam M what the members are: `TestMember` in the process of the test, `ProcessMember` in their own
+ * @typeParam M `TestMember` for members in the test's process, or `ProcessMember` for members in separate processes
  * @example
  * await using cluster = await TestCluster.create(AppModule, { members: 3 });
  * const leader = await cluster.leader();
@@ -56,11 +56,12 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 
   /**
-   * Starts the members and forms the cluster. Resolves when every member is online and up to three vote.
+   * Starts the members and forms the cluster. Resolves when every member is online and there are three voters, or one
+   * voter in a cluster of fewer than three.
    *
-   * @param application the root module, or a function that makes one for each member: all of them run in this
-   *   process. Named by its file, `{ file, export }`, it runs in one process for each member
-   * @throws Error with the end of the members' logs, which are kept, when that does not work
+   * @param application the root module, or a function that creates one for each member. All members then run in this
+   * process. Pass `{ file, export }` to run each member in a separate process.
+   * @throws Error with the end of each member's log if the cluster cannot be formed. The logs are kept.
    */
   static create(application: MemberModule, options?: TestClusterOptions): Promise<TestCluster>;
   static create(
@@ -82,7 +83,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   ): Promise<TestCluster<Member>> {
     const { members: count = 3, form = true, config = {}, limitMs = FORM_LIMIT_MS } = options;
     if (!Number.isInteger(count) || count < 1) {
-      throw new TypeError(`A cluster has a whole number of members from 1, not ${count}`);
+      throw new TypeError(`The number of members must be an integer of at least 1, not ${count}`);
     }
     const directory = await makeTemporaryDirectory();
     const plans = await Promise.all(
@@ -108,8 +109,8 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 
   /**
-   * Runs `test` with a cluster and closes it; when `test` fails, logs and state are kept and its error says
-   * where.
+   * Creates a cluster, runs `test` and closes the cluster. If `test` fails, the logs and state are kept, and the error
+   * gives their location.
    */
   static use<T>(
     application: MemberModule,
@@ -144,7 +145,11 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     }
   }
 
-  /** The n-th member, counted from 1. @throws RangeError when there is none */
+  /**
+   * The member with this number, counted from 1.
+   *
+   * @throws RangeError if there is no such member
+   */
   member(number: number): M {
     const member = this.members[number - 1];
     if (member === undefined) {
@@ -153,17 +158,21 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     return member;
   }
 
-  /** The members whose application runs. */
+  /** The members that are running. */
   get running(): readonly M[] {
     return this.members.filter((member) => member.state === 'running');
   }
 
-  /** The member that leads the database; waits for an election. @param limitMs milliseconds, default 60,000 */
+  /**
+   * The database leader. Waits for an election if necessary.
+   *
+   * @param limitMs the timeout in milliseconds. Default 60,000.
+   */
   async leader(limitMs = LIMIT_MS): Promise<M> {
     const found = new AbortController();
     const signal = AbortSignal.any([found.signal, timeLimit(limitMs)]);
     let leader: M | undefined;
-    // Each for itself: one that is cut off takes long to say that it does not know.
+    // Poll each member independently, because a partitioned member takes a long time to respond.
     const asked = this.members.map((member) =>
       eventually('a leader', limitMs, async () => {
         if (leader === undefined && member.state === 'running') {
@@ -181,10 +190,10 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 
   /**
-   * Waits until `condition` holds; a condition that throws does not hold yet.
+   * Waits until `condition` returns true. A condition that throws counts as false.
    *
-   * @param limitMs when to give up, milliseconds; default 60,000
-   * @throws Error with what the condition threw last and the end of the members' logs
+   * @param limitMs the timeout in milliseconds. Default 60,000.
+   * @throws Error with the condition's last error and the end of each member's log
    */
   async until(
     condition: (cluster: TestCluster<M>) => boolean | Promise<boolean>,
@@ -197,14 +206,18 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     );
   }
 
-  /** Makes a started member the first of a new cluster. Only for clusters that were not formed. */
+  /** Bootstraps a new cluster on a started member. Use it only with `form: false`. */
   async bootstrap(number: number): Promise<void> {
     const { name, address, client } = this.member(number);
     const control = { bootstrap: true, join_token: '', name, address, config: this.config };
     await client.control(control, { timeoutMs: INITIALISE_LIMIT_MS });
   }
 
-  /** Joins a started member to the cluster of member `through`. @param through default 1 */
+  /**
+   * Joins a started member to the cluster.
+   *
+   * @param through the member that issues the join token. Default 1.
+   */
   async join(number: number, through = 1): Promise<void> {
     const { name, address, client } = this.member(number);
     const token = await this.member(through).client.issueToken({ name, expire_after: 0n });
@@ -212,58 +225,62 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     await client.control(control, { timeoutMs: INITIALISE_LIMIT_MS });
   }
 
-  /** Closes a member's application as a signal would: it hands leadership over and its hooks run. */
+  /** Shuts a member down gracefully, as SIGTERM would. It transfers leadership and runs its hooks. */
   async stop(number: number): Promise<void> {
     await this.member(number).stop();
   }
 
-  /** Starts a stopped or killed member again, in its directory. Resolves when its database is open. */
+  /** Restarts a stopped or killed member in its state directory. Resolves when its database is open. */
   async start(number: number): Promise<void> {
     await this.member(number).start();
   }
 
   /**
-   * Ends a member without a hand-over. With a process of its own, everything of it gets SIGKILL. One that
-   * shares this process loses its database process, which is killed, and its connections, which are cut; its
-   * application is then closed, which runs the shutdown hooks of the user's providers.
+   * Kills a member without a leadership transfer.
+   *
+   * A member in a separate process gets SIGKILL for its whole process group. For a member in this process, the database
+   * process is killed and all connections are destroyed. Its application is then closed, which runs the shutdown hooks
+   * of your providers.
    */
   async kill(number: number): Promise<void> {
     await this.member(number).kill();
   }
 
   /**
-   * Freezes a member; what it is sent waits for {@link resume}. With a process of its own, everything of it
-   * gets SIGSTOP. Of one that shares this process, the database process does, and nothing passes between the
-   * member and the others any more, for which it needs `network: true`; its application goes on, cut off.
+   * Freezes a member. Data sent to it is held until {@link resume}.
+   *
+   * A member in a separate process gets SIGSTOP for its whole process group. For a member in this process, the database
+   * process gets SIGSTOP and the member is disconnected from the others, which requires `network: true`. Its
+   * application continues to run.
    */
   pause(number: number): void {
     this.faults.pause(this.member(number));
   }
 
-  /** Lets a paused member go on. Idempotent. */
+  /** Resumes a paused member. Idempotent. */
   resume(number: number): void {
     this.faults.resume(this.member(number));
   }
 
   /**
-   * Cuts the network between groups of members: `partition([1], [2, 3])`. Packets are held, as on a network
-   * that loses them: nobody is told. A member in no group reaches nobody.
+   * Partitions the network into groups of members, as in `partition([1], [2, 3])`. Data between groups is held and no
+   * connection is closed, as on a network that drops packets. A member that is in no group is isolated.
    */
   partition(...groups: readonly (readonly number[])[]): void {
     this.faults.partition(groups);
   }
 
-  /** Ends partition and slowness; what was held arrives. Idempotent. */
+  /** Ends all partitions and delays, and delivers the data that was held. Idempotent. */
   heal(): void {
     this.faults.heal();
   }
 
-  /** Delays everything that a member sends to others and receives from them. `{ delayMs: 0 }` ends it. */
+  /** Delays all traffic between a member and the others. Pass `{ delayMs: 0 }` to remove the delay. */
   slow(number: number, slowness: Slowness): void {
     this.faults.slow(this.member(number), slowness);
   }
 
-  /** Ends all members and removes logs and state, unless something has failed. Idempotent. */
+  /** Kills all members. Removes the logs and state unless something has failed. Idempotent. */
   close(options: CloseOptions = {}): Promise<void> {
     if (options.failed === true) this.files.keep();
     this.closing ??= this.end().finally(this.releaseImmediates);
@@ -298,7 +315,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     }
   }
 
-  /** Has a failure of `waiting` explained. */
+  /** Adds the members' logs to the error if `waiting` rejects. */
   private async watched<T>(waiting: Promise<T>): Promise<T> {
     try {
       return await waiting;
@@ -308,7 +325,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 }
 
-/** The source of a condition, as the best name it has. */
+/** The source code of a condition, shortened for an error message. */
 function inOneLine(condition: { toString(): string }): string {
   const text = condition.toString().replaceAll(/\s+/g, ' ');
   return text.length > 120 ? `${text.slice(0, 120)}…` : text;

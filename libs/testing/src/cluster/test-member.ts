@@ -1,4 +1,4 @@
-/** A member in the process of the test: its application, and what is left of it when that is stopped or killed. */
+/** A member that runs in the test's process. The object outlives each run of its application. */
 import type { Abstract, INestApplication, LoggerService, Type } from '@nestjs/common';
 import { ClusterState } from '@microcluster/nest';
 import type { MicroclusterClient } from '@microcluster/nest/client';
@@ -9,13 +9,13 @@ import type { ClusterMember, MemberPlan, MemberState } from './cluster-member.js
 import { clientOf } from './member-client.js';
 import { endOfLog, logFileOf, MemberLog } from './member-log.js';
 
-/** Makes and starts a member's application; called again for each start. */
+/** Creates and starts a member's application. It is called for each start. */
 export type ApplicationStart = (
   logger: LoggerService,
   onStopRequest: () => void,
 ) => Promise<INestApplication>;
 
-/** Its application can be looked into, and shares memory and event loop with the test. */
+/** A member that shares memory and the event loop with the test, so the test can inspect its application. */
 export class TestMember implements ClusterMember {
   readonly number: number;
   readonly name: string;
@@ -44,7 +44,9 @@ export class TestMember implements ClusterMember {
   }
 
   /**
-   * Its application. @throws Error while it is stopped or killed
+   * The member's application.
+   *
+   * @throws Error while the member is stopped or killed
    */
   get app(): INestApplication {
     if (this.application === undefined) {
@@ -55,17 +57,17 @@ export class TestMember implements ClusterMember {
     return this.application;
   }
 
-  /** Process id of its database process; `undefined` while there is none. */
+  /** The ID of its database process, or `undefined` if none is running. */
   get databaseProcess(): number | undefined {
     return this.application === undefined ? undefined : databaseProcessOf(this.application);
   }
 
-  /** A provider of its application, wherever it is declared. */
+  /** Returns a provider from any module of its application. */
   get<T>(token: Type<T> | Abstract<T> | string | symbol): T {
     return this.app.get<T>(token, { strict: false });
   }
 
-  /** Exercises one of its routes without a socket; see {@link inject}. */
+  /** Sends a request to one of its routes without a socket. See {@link inject}. */
   inject(request: InjectRequest): Promise<LightMyRequestResponse> {
     return inject(this.app, request);
   }
@@ -81,13 +83,13 @@ export class TestMember implements ClusterMember {
   async start(): Promise<void> {
     if (this.application !== undefined) throw new Error(`Member ${this.name} is already running`);
     this.application = await this.startApplication(this.log, () => {
-      // As a process would end that a client has asked to shut down.
-      this.stop().catch((error: unknown) => this.log.error('stop on request failed', error));
+      // A real daemon would exit on a client's shutdown request.
+      this.stop().catch((error: unknown) => this.log.error('the requested shutdown failed', error));
     });
     this.current = 'running';
   }
 
-  /** Stops its database process where it is. */
+  /** Freezes its database process. */
   pause(): void {
     if (this.current !== 'running') throw new Error(`Member ${this.name} is ${this.current}`);
     this.signalDatabase('SIGSTOP');

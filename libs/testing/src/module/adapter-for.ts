@@ -1,11 +1,11 @@
-/** Tests of an application that was served by Fastify alone go on naming its adapter; this is what they get for it. */
+/** Lets tests that were written for plain Nest on Fastify continue to pass a `FastifyAdapter`. */
 import type { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { TestingModule } from '@nestjs/testing';
 import { MicroclusterAdapter, type MicroclusterAdapterOptions } from '@microcluster/nest';
 import { DAEMON_ARGS_ADJUSTMENT, fastifyOptionsOf } from '@microcluster/nest/testing-seam';
 import { forwardAdapter } from '../compat/forward-adapter.js';
 
-/** Options that belong to the server of the given Fastify, or to its parts, and not to another one. */
+/** Options that belong to the original instance's server, logger or router, and cannot be copied as they are. */
 const OF_ITS_SERVER = [
   'frameworkErrors',
   'http2',
@@ -16,7 +16,7 @@ const OF_ITS_SERVER = [
   'serverFactory',
 ];
 
-/** Options of its router, which Fastify also keeps beside the others. */
+/** Router options, which Fastify also stores at the top level. */
 const OF_ROUTER = [
   'allowUnsafeRegex',
   'caseSensitive',
@@ -29,8 +29,8 @@ const OF_ROUTER = [
 ];
 
 /**
- * The adapter with which a testing module is served: the given one, which becomes one of a daemon with the options that it
- * has. A module without a daemon has it as it is, as with Nest's own `Test`.
+ * Returns the adapter for a testing module. A plain `FastifyAdapter` is turned into a `MicroclusterAdapter` with the
+ * same options. If the module has no daemon, the adapter is used unchanged, as with Nest's `Test`.
  */
 export function adapterFor(module: TestingModule, given?: FastifyAdapter): FastifyAdapter {
   if (given instanceof MicroclusterAdapter) return given;

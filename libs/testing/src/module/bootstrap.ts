@@ -1,22 +1,22 @@
-/** Makes the application under test the first member of a cluster while it starts. */
+/** Bootstraps a cluster on the application under test during startup. */
 import type { OnApplicationBootstrap } from '@nestjs/common';
 import type { HttpAdapterHost } from '@nestjs/core';
 import { MicroclusterAdapter } from '@microcluster/nest';
 import type { AddressSource } from '../address-book.js';
 
-/** How the application is bootstrapped. */
+/** The options for bootstrapping. */
 export interface BootstrapRequest {
   /** Member name. Default `n1`. */
   readonly name?: string;
-  /** `ip:port` of its Core API. Default: a free one on loopback. */
+  /** The `ip:port` of its Core API. Default: a free loopback address. */
   readonly address?: string;
-  /** What the hooks `preInit` and `postBootstrap` are told. Default: nothing. */
+  /** The configuration that is passed to the `preInit` and `postBootstrap` hooks. Default: empty. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
 /**
- * A provider of the test's root module, which Nest starts after everything that it imports: the daemon then
- * runs, uninitialised.
+ * A provider of the test's root module. Nest runs its hook after those of all imported modules, when the daemon is
+ * running but not yet initialized.
  */
 export class BootstrapOnStart implements OnApplicationBootstrap {
   constructor(
@@ -25,7 +25,7 @@ export class BootstrapOnStart implements OnApplicationBootstrap {
     private readonly addresses: AddressSource,
   ) {}
 
-  /** @throws Error with the daemon's own words when it cannot be bootstrapped */
+  /** @throws Error with the daemon's response if bootstrapping fails */
   async onApplicationBootstrap(): Promise<void> {
     const { name = 'n1', config = {} } = this.request;
     const address = this.request.address ?? (await this.addresses.addressOf('core'));

@@ -1,4 +1,4 @@
-/** The tests that an application brings along when it moves in: written for Nest on Fastify, and unaware of clusters. */
+/** Existing tests of a migrated application, which were written for Nest on Fastify and are unaware of clusters. */
 import { once } from 'node:events';
 import websocket from '@fastify/websocket';
 import { Controller, Get, Ip, Module, Post } from '@nestjs/common';
@@ -53,7 +53,7 @@ describe('an ordinary application under test', () => {
     await app.close();
   });
 
-  it('answers injected requests', async () => {
+  it('responds to injected requests', async () => {
     await app.init();
     await app.getHttpAdapter().getInstance().ready();
     const answer = await app.inject({ method: 'GET', url: '/' });
@@ -66,20 +66,20 @@ describe('an ordinary application under test', () => {
     });
   });
 
-  it('listens where its test wants it to', async () => {
+  it('listens on the address that the test chooses', async () => {
     await app.listen(0, '127.0.0.1');
     const answer = await fetch(`${await app.getUrl()}/api/cats`, { method: 'POST' });
     expect([answer.status, await answer.json()]).toEqual([201, { id: 1 }]);
   });
 
-  it('keeps what its test has told Fastify', async () => {
+  it('keeps the Fastify options that the test passes', async () => {
     await app.init();
     const headers = { 'x-forwarded-for': '192.0.2.1' };
     expect((await app.inject({ url: '/api/who/', headers })).body).toBe('192.0.2.1');
   });
 });
 
-it('the adapter that its test has made, and the Fastify of it, are those of the application', async () => {
+it('the application uses the adapter that the test created, and its Fastify instance', async () => {
   const module = await Test.createTestingModule({ imports: [AppModule] }, { bootstrap: true });
   const adapter = new FastifyAdapter();
   const fastify = adapter.getInstance();
@@ -104,7 +104,7 @@ it('the adapter that its test has made, and the Fastify of it, are those of the 
   }
 });
 
-describe('the WebSockets of a plugin under test', () => {
+describe("a plugin's WebSockets under test", () => {
   it.each(['on the server of the application', 'injected'])('%s', async (how) => {
     const module = await Test.createTestingModule({ imports: [AppModule] }, { bootstrap: true });
     const app = (await module.compile()).createNestApplication<NestFastifyApplication>();
@@ -127,7 +127,7 @@ describe('the WebSockets of a plugin under test', () => {
   });
 });
 
-it('what its test has told Fastify of its routes and its server holds', async () => {
+it("the test's Fastify options for routes and for the server apply", async () => {
   const module = await Test.createTestingModule({ imports: [AppModule] }, { bootstrap: true });
   const app = (await module.compile()).createNestApplication<NestFastifyApplication>(
     new FastifyAdapter({ exposeHeadRoutes: false, maxRequestsPerSocket: 7 }),
@@ -147,7 +147,7 @@ async function opened(url: string): Promise<WebSocket> {
   return client;
 }
 
-it('a module of it is tested without a daemon, as with Nest', async () => {
+it('a module without a daemon is tested as in plain Nest', async () => {
   const module = await Test.createTestingModule({ controllers: [AppController] }).compile();
   const app = module.createNestApplication<NestFastifyApplication>(new FastifyAdapter());
   await app.init();

@@ -1,4 +1,4 @@
-/** The logger of a daemon under test, unless the test brings its own: errors only, as in every Nest test. */
+/** The default logger of a daemon under test. It logs only errors, like the logger of Nest's testing module. */
 import { ConsoleLogger, type LoggerService } from '@nestjs/common';
 
 export function quietLogger(): LoggerService {

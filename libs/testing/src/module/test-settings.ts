@@ -1,28 +1,29 @@
-/** Turns the settings of an application into those of a test: nothing that is in use, nothing that lasts. */
+/** Adapts an application's settings for a test, so that the test uses no real address and leaves no files behind. */
 import type { LoggerService } from '@nestjs/common';
 import type { DaemonArgs, DynamicDaemonArgs, EngineName, ServerArgs } from '@microcluster/nest';
 import type { DaemonArgsAdjustment, Routes } from '@microcluster/nest/testing-seam';
 import type { AddressSource } from '../address-book.js';
 
-/** Settings that a test may choose; those it does not choose are the application's, or replaced by the test's. */
+/** The settings that a test can override. All others come from the application or from the test defaults. */
 export type TestDaemonArgs = Partial<Omit<DynamicDaemonArgs, 'stateDir'>>;
 
-/** What replaces the settings of the application. */
+/** The values that replace the application's settings. */
 export interface TestSettings {
   readonly stateDir: string;
   readonly engine: EngineName;
   readonly logger: LoggerService;
-  /** Where free addresses for its listeners come from. */
+  /** The source of free addresses for its listeners. */
   readonly addresses: AddressSource;
-  /** Wins over everything above, but the directory. */
+  /** Overrides all other settings, except for the state directory. */
   readonly daemon: TestDaemonArgs;
-  /** Where it dials other members. Default: at their addresses. */
+  /** The addresses at which it connects to other members. Default: their real addresses. */
   readonly routes?: Routes;
 }
 
 /**
- * The adjustment that makes a test of an application: its own directory, engine and logger; every address
- * that it would listen on replaced by a free one on loopback; no group that may not exist here.
+ * Returns the adjustment that prepares an application for a test. It replaces the state directory, engine and logger,
+ * and moves every listen address to a free loopback address. It also removes the socket group, which may not exist on
+ * this machine.
  */
 export function adjustmentFor(settings: TestSettings): DaemonArgsAdjustment {
   const { stateDir, engine, logger, addresses, daemon, routes } = settings;

@@ -1,4 +1,4 @@
-/** An application tested without a cluster, as everywhere in Nest. */
+/** Testing an application without a cluster, as usual in Nest. */
 import { existsSync } from 'node:fs';
 import type { INestApplication } from '@nestjs/common';
 import { getRepositoryToken } from '@nestjs/typeorm';
@@ -24,7 +24,7 @@ afterEach(async () => {
 });
 
 describe('a testing module', () => {
-  it('starts as a daemon that waits for its initialisation, in a directory of its own', async () => {
+  it('starts as an uninitialized daemon in a temporary directory', async () => {
     const state = (await start()).get(ClusterState);
     expect(state.databaseStatus).toEqual({
       open: false,
@@ -50,7 +50,7 @@ describe('a testing module', () => {
     expect(existsSync(root)).toBe(false);
   });
 
-  it('has a database also where a test initialises it without making an application', async () => {
+  it('has a database even if the test initializes the module without creating an application', async () => {
     const module = await Test.createTestingModule(
       { imports: [ItemsAppModule] },
       { bootstrap: true },
@@ -93,7 +93,7 @@ describe('a testing module', () => {
     expect(lines).toContainEqual({ event: 'life-cycle', from: 'starting', to: 'ready' });
   });
 
-  it('says why it cannot be bootstrapped', async () => {
+  it('reports why it cannot be bootstrapped', async () => {
     await expect(start({ bootstrap: { name: 'not a name' } })).rejects.toThrow(
       /could not be bootstrapped as not a name at 127\.0\.0\.1:\d+: .*not a name/,
     );
@@ -109,7 +109,7 @@ describe('a testing module', () => {
     );
   });
 
-  it('makes applications of modules whose settings come from a factory, too', async () => {
+  it('supports modules whose settings come from a factory', async () => {
     const module = await Test.createTestingModule(
       {
         imports: [

@@ -1,4 +1,4 @@
-/** `Test` as Nest has it, for applications that import `MicroclusterModule`. */
+/** A replacement for Nest's `Test`, for applications that import `MicroclusterModule`. */
 import type { LoggerService, ModuleMetadata } from '@nestjs/common';
 import type { TestingModuleOptions } from '@nestjs/testing';
 import { AddressBook } from '../address-book.js';
@@ -9,24 +9,24 @@ import { quietLogger } from './quiet-logger.js';
 import { adjustmentFor, type TestDaemonArgs } from './test-settings.js';
 import { ClusterTestingModuleBuilder } from './testing-module-builder.js';
 
-/** What a test may choose besides what Nest offers. */
+/** Nest's testing module options, plus those for the daemon. */
 export interface TestingOptions extends TestingModuleOptions {
   /**
-   * Makes the application the first member of a cluster in `app.init()`, so that its database is open.
-   * Default `false`: it is a daemon that waits for bootstrap or join.
+   * Bootstraps a one-member cluster during `app.init()`, so that the database is open. Default `false`: the daemon
+   * waits for a bootstrap or join.
    */
   readonly bootstrap?: boolean | BootstrapRequest;
-  /** Settings that win over those of the application and of the testing module. */
+  /** Settings that override the application's settings and the test defaults. */
   readonly daemon?: TestDaemonArgs;
-  /** Where the daemon logs. Default: errors to the console. */
+  /** The daemon's logger. Default: errors are logged to the console. */
   readonly logger?: LoggerService;
-  /** Called with the application before it is initialised: the `configure` of `runDaemon`. */
+  /** Called with the application before it is initialized, like the `configure` option of `runDaemon`. */
   readonly configure?: ConfigureApplication;
 }
 
 /**
- * Makes testing modules: import it from here instead of `@nestjs/testing`, and everything else is as usual.
- * The daemon runs on the embedded engine in a temporary directory, which goes when the application is closed.
+ * Creates testing modules. Import it instead of `Test` from `@nestjs/testing`, and use it in the same way. The daemon
+ * runs on the embedded engine in a temporary directory, which is removed when the application closes.
  *
  * @example
  * const module = await Test.createTestingModule({ imports: [AppModule] }, { bootstrap: true })

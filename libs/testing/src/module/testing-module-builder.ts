@@ -1,4 +1,4 @@
-/** Nest's builder of testing modules, for applications that import `MicroclusterModule`. */
+/** Extends Nest's testing module builder for applications that import `MicroclusterModule`. */
 import type { INestApplication, ModuleMetadata, NestApplicationOptions } from '@nestjs/common';
 import { HttpAdapterHost, MetadataScanner } from '@nestjs/core';
 import { DAEMON_ARGS_ADJUSTMENT, type DaemonArgsAdjustment } from '@microcluster/nest/testing-seam';
@@ -11,31 +11,31 @@ import { holdRealImmediates } from '../real-immediates.js';
 import { adapterFor, hasDaemon } from './adapter-for.js';
 import { BootstrapOnStart, type BootstrapRequest } from './bootstrap.js';
 
-/** What the builder adds to Nest's. */
+/** The builder's additions to Nest's options. */
 export interface BuilderDeps {
-  /** Prepares the surroundings of one compiled module. */
+  /** Prepares the environment of one compiled module. */
   readonly prepare: () => Promise<Surroundings>;
-  /** Asks for a member instead of an uninitialised daemon. */
+  /** Bootstraps a cluster instead of leaving the daemon uninitialized. */
   readonly bootstrap?: BootstrapRequest;
-  /** Where free addresses come from. */
+  /** The source of free addresses. */
   readonly addresses: AddressSource;
   readonly nest?: TestingModuleOptions;
-  /** Called with an application before it is initialised. */
+  /** Called with an application before it is initialized. */
   readonly configure?: ConfigureApplication;
 }
 
-/** What a compiled module runs in. */
+/** The environment that a compiled module runs in. */
 export interface Surroundings {
   readonly adjustment: DaemonArgsAdjustment;
-  /** Called once the module, or the application made from it, is closed, and when it cannot be compiled. */
+  /** Called when the module or its application closes, and if compilation fails. */
   readonly dispose: () => Promise<void>;
 }
 
 type CompileOptions = Parameters<TestingModuleBuilder['compile']>[0];
 
 /**
- * Compiles a testing module whose daemon runs in surroundings of its own. Every override of Nest's builder
- * works; `createNestApplication()` makes an application with a `MicroclusterAdapter`.
+ * Compiles a testing module whose daemon runs in an isolated environment. All overrides of Nest's builder work.
+ * `createNestApplication()` creates an application with a `MicroclusterAdapter`.
  */
 export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
   private readonly prepare: BuilderDeps['prepare'];
@@ -47,7 +47,7 @@ export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
     this.configure = deps.configure;
   }
 
-  /** @throws whatever the application's providers throw; nothing is left behind then */
+  /** @throws any error from the application's providers, after cleaning up */
   override async compile(options?: CompileOptions): Promise<TestingModule> {
     const surroundings = await this.prepare();
     const releaseImmediates = holdRealImmediates();

@@ -1,27 +1,34 @@
-/** How the network between two members behaves now. */
+/** The current condition of the link between two members. */
 import { EventEmitter, once } from 'node:events';
 import { performance, sleep as wait } from '@microcluster/dqlite/timers';
 
-/** How slow a link is. */
+/** The latency of a link. */
 export interface Slowness {
-  /** Added to the way of every byte, in each direction, milliseconds from 0. */
+  /** The delay added in each direction, in milliseconds. At least 0. */
   readonly delayMs: number;
-  /** Up to this much more, at random, milliseconds. Bytes of one connection keep their order. Default 0. */
+  /** The maximum random extra delay, in milliseconds. Data on one connection stays in order. Default 0. */
   readonly jitterMs?: number;
 }
 
-/** Says when bytes may pass. What may not pass is held, as TCP would send it again when the network is back. */
+/**
+ * Decides when data may pass. Blocked data is held and not dropped, because TCP would retransmit it once the network
+ * recovers.
+ */
 export class LinkState {
   private readonly events = new EventEmitter().setMaxListeners(0);
   private readonly holders = new Set<string>();
   private slowness: Required<Slowness> = { delayMs: 0, jitterMs: 0 };
 
-  /** Lets nothing pass any more. @param holder who holds it: all of them have to release it */
+  /**
+   * Blocks the link.
+   *
+   * @param holder the reason for the block. The link stays blocked until all holders have released it.
+   */
   hold(holder: string): void {
     this.holders.add(holder);
   }
 
-  /** Lets pass what was held, and everything after it. */
+  /** Removes one block. When the last one is removed, the held data is delivered. */
   release(holder: string): void {
     this.holders.delete(holder);
     if (this.holders.size === 0) this.events.emit('release');
@@ -31,13 +38,17 @@ export class LinkState {
     this.slowness = { delayMs, jitterMs };
   }
 
-  /** When what arrives now comes out, by `performance.now()`. */
+  /** The time at which data that arrives now is due, on the `performance.now()` clock. */
   dueTime(): number {
     const { delayMs, jitterMs } = this.slowness;
     return performance.now() + delayMs + Math.random() * jitterMs;
   }
 
-  /** Resolves at `due`, later while the link is held. @throws Error when `signal` is aborted */
+  /**
+   * Resolves at `due`, or later if the link is blocked.
+   *
+   * @throws Error if `signal` aborts
+   */
   async passage(due: number, signal: AbortSignal): Promise<void> {
     const left = due - performance.now();
     if (left > 0) await wait(left, undefined, { signal });

@@ -1,14 +1,14 @@
-/** A TCP proxy on loopback: the network from one member to another. */
+/** A loopback TCP proxy that simulates the network from one member to another. */
 import { once, setMaxListeners } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { Transform, type TransformCallback } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { LinkState } from './link-state.js';
 
-/** Bytes that are on their way in one direction of one connection, at most. */
+/** The maximum number of bytes in flight in one direction of a connection. */
 const IN_FLIGHT_BYTES = 1024 * 1024;
 
-/** Accepts connections of one member, and carries their bytes to another as its state says. */
+/** Accepts one member's connections, and forwards their data to another member according to the link's state. */
 export class Link {
   readonly state = new LinkState();
   private readonly ended = new AbortController();
@@ -17,12 +17,12 @@ export class Link {
 
   private constructor(private readonly target: { readonly host: string; readonly port: number }) {
     this.server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
-    // One listener for each connection that waits.
+    // Each waiting connection adds an abort listener.
     setMaxListeners(0, this.ended.signal);
     this.server.on('connection', (socket) => void this.carry(socket));
   }
 
-  /** @param address `ip:port` where the other member listens, now or later */
+  /** @param address the `ip:port` on which the other member listens or will listen */
   static async to(address: string): Promise<Link> {
     const at = address.lastIndexOf(':');
     const link = new Link({ host: address.slice(0, at), port: Number(address.slice(at + 1)) });
@@ -31,7 +31,7 @@ export class Link {
     return link;
   }
 
-  /** `ip:port` where the member is reached through this link. */
+  /** The `ip:port` to connect to in order to reach the member through this link. */
   get address(): string {
     const bound = this.server.address();
     if (bound === null || typeof bound === 'string') throw new Error('The link is closed');
@@ -58,7 +58,7 @@ export class Link {
         pipeline(far, new Passage(this.state), near),
       ]);
     } catch {
-      // One side has gone; so has the connection.
+      // One side has disconnected, which ends the connection.
     } finally {
       near.destroy();
     }
@@ -71,7 +71,7 @@ export class Link {
   }
 }
 
-/** One direction of a connection: hands bytes on when they are due, in order. */
+/** One direction of a connection. It forwards data in order, when it is due. */
 class Passage extends Transform {
   private readonly gone = new AbortController();
   private last: Promise<void> = Promise.resolve();
@@ -84,7 +84,7 @@ class Passage extends Transform {
   override _transform(chunk: Buffer, _encoding: BufferEncoding, done: TransformCallback): void {
     this.inFlight += chunk.length;
     this.last = this.handOn(chunk, this.last, this.state.dueTime());
-    // A failure is reported where it is waited for: by the next chunk that waits, or at the end.
+    // The error is reported by the next chunk that awaits this promise, or when the stream ends.
     this.last.catch(() => undefined);
     if (this.inFlight < IN_FLIGHT_BYTES) done();
     else void reported(this.last, done);
@@ -111,7 +111,7 @@ class Passage extends Transform {
   }
 }
 
-/** Tells a stream how an operation ended. */
+/** Passes the result of `operation` to a stream callback. */
 async function reported(operation: Promise<void>, done: TransformCallback): Promise<void> {
   const failure = await operation.then(
     () => null,

@@ -1,10 +1,10 @@
-/** A network of proxies: carries bytes, holds them while it is cut, and delays them. */
+/** The proxy network forwards data, holds it during a partition, and delays it. */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TestNetwork } from './index.js';
 
-/** Answers every connection with what it reads. */
+/** Servers that echo what they receive. */
 let echoes: Server[];
 let network: TestNetwork;
 const open: Socket[] = [];
@@ -29,7 +29,7 @@ function addressOf(server: Server): string {
   return `127.0.0.1:${bound.port}`;
 }
 
-/** A connection of one member to another. */
+/** Opens a connection from one member to another. */
 function dial(from: number, to: number): Socket {
   const server = echoes[to - 1];
   const route = server && network.routesOf(from)[addressOf(server)];
@@ -46,7 +46,7 @@ async function echo(socket: Socket, text: string): Promise<string> {
   return String(answer);
 }
 
-/** Whether nothing arrives while another member's bytes go there and back. */
+/** Whether `socket` receives nothing while `other` completes several round trips. */
 async function isSilent(socket: Socket, other: Socket): Promise<boolean> {
   let heard = false;
   const listen = () => {
@@ -60,14 +60,14 @@ async function isSilent(socket: Socket, other: Socket): Promise<boolean> {
 }
 
 describe('a network', () => {
-  it('has a route from each member to each other', () => {
+  it('has a route for each ordered pair of members', () => {
     const addresses = echoes.map(addressOf);
     expect(Object.keys(network.routesOf(2))).toEqual([addresses[0], addresses[2]]);
     const all = [1, 2, 3].flatMap((member) => Object.values(network.routesOf(member)));
     expect(new Set(all).size).toBe(6);
   });
 
-  it('carries bytes, and the end of them', async () => {
+  it('forwards data and the end of the stream', async () => {
     const socket = dial(1, 2);
     expect(await echo(socket, 'hello')).toBe('hello');
     socket.end();
@@ -75,7 +75,7 @@ describe('a network', () => {
     expect(socket.readableEnded).toBe(true);
   });
 
-  it('holds what a partition cuts, old connections and new, and lets it pass after the healing', async () => {
+  it('holds data on existing and new connections during a partition, and delivers it after healing', async () => {
     const [cut, kept] = [dial(1, 2), dial(2, 3)];
     await echo(cut, 'before');
     await echo(kept, 'before');
@@ -88,7 +88,7 @@ describe('a network', () => {
     expect(await answers).toEqual([['?'], ['?']]);
   });
 
-  it('keeps a paused member apart when a partition heals', async () => {
+  it('keeps a paused member disconnected when a partition heals', async () => {
     const [paused, kept] = [dial(1, 2), dial(2, 3)];
     await echo(paused, 'before');
     network.disconnect(1);
@@ -115,7 +115,7 @@ describe('a network', () => {
     expect(received).toBe('0123456789');
   });
 
-  it('ends a connection whose other side refuses it', async () => {
+  it('closes a connection if the target refuses it', async () => {
     const gone = echoes[1];
     if (gone === undefined) throw new Error('there is no second server');
     const closed = once(gone, 'close');

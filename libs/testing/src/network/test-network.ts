@@ -1,8 +1,8 @@
-/** The network between the members of a cluster: a link for each of them to each other. */
+/** The network of a cluster, with one link for each ordered pair of members. */
 import { Link } from './link.js';
 import type { Slowness } from './link-state.js';
 
-/** By member number, counted from 1. */
+/** Member numbers, counted from 1. */
 type Group = readonly number[];
 
 interface Wire {
@@ -11,7 +11,7 @@ interface Wire {
   readonly link: Link;
 }
 
-/** Who holds a link that a partition cuts. */
+/** The holder name with which a partition blocks a link. */
 const PARTITION = 'partition';
 
 export class TestNetwork {
@@ -20,7 +20,7 @@ export class TestNetwork {
     private readonly wires: readonly Wire[],
   ) {}
 
-  /** @param addresses of the members, in their order */
+  /** @param addresses the members' addresses, in order */
   static async between(addresses: readonly string[]): Promise<TestNetwork> {
     const pairs = addresses.flatMap((_, from) =>
       addresses.flatMap((address, to) => (from === to ? [] : [{ from, to, address }])),
@@ -35,7 +35,7 @@ export class TestNetwork {
     return new TestNetwork(addresses, wires);
   }
 
-  /** Where a member has to dial the others, by their address. */
+  /** Maps each other member's address to the proxy address that `member` must connect to. */
   routesOf(member: number): Record<string, string> {
     const own = this.wires.filter(({ from }) => from === member);
     return Object.fromEntries(
@@ -43,7 +43,7 @@ export class TestNetwork {
     );
   }
 
-  /** Cuts the links between members of different groups; who is in none stays connected with nobody. */
+  /** Blocks the links between members of different groups. A member that is in no group is isolated. */
   partition(groups: readonly Group[]): void {
     const groupOf = (member: number) => groups.findIndex((group) => group.includes(member));
     for (const { from, to, link } of this.wires) {
@@ -53,7 +53,7 @@ export class TestNetwork {
     }
   }
 
-  /** Ends partition and slowness; a paused member stays paused. */
+  /** Ends all partitions and delays. A paused member stays disconnected. */
   heal(): void {
     for (const { link } of this.wires) {
       link.state.slow({ delayMs: 0 });
@@ -61,12 +61,12 @@ export class TestNetwork {
     }
   }
 
-  /** Makes every link from and to a member slow. */
+  /** Adds latency to every link from and to a member. */
   slow(member: number, slowness: Slowness): void {
     for (const { link } of this.around(member)) link.state.slow(slowness);
   }
 
-  /** Lets nothing from or to a member pass until {@link connect}. */
+  /** Blocks every link from and to a member until {@link connect} is called. */
   disconnect(member: number): void {
     for (const { link } of this.around(member)) link.state.hold(`pause of ${member}`);
   }

@@ -1,22 +1,22 @@
-/** The access handlers of a route: the last say on who may call it (protocol.md, "Order of checks"). */
+/** Access handlers, the last access check of a route (protocol.md, "Order of checks"). */
 import { UseGuards, type CanActivate, type ExecutionContext, type Type } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { callerOf } from './parameter-decorators.js';
 import type { RequestContext } from './request-context.js';
 
-/** Decides about a request from who calls; `false` is answered 403, what it throws as any exception. */
+/** Decides whether the caller may make a request. Return `false` for a 403 response, or throw any exception. */
 export type AccessCheck = (
   caller: RequestContext,
   request: FastifyRequest,
 ) => boolean | Promise<boolean>;
 
 /**
- * Asks further questions before the method, or all methods of the class, are called: after the checks of
- * listener, availability and trust, and before `?target=`, pipes and handler. All of them must agree, those of the
- * class first. On routes with `@AllowUntrusted()` they decide about strangers too.
+ * Adds access checks to a method, or to all methods of a class. They run after the listener, availability and trust
+ * checks, and before `?target=` forwarding, pipes and the handler. All of them must pass, and those on the class run
+ * first. On routes with `@AllowUntrusted()`, they also run for untrusted callers.
  *
- * @param handlers functions, or guards of Nest, which may inject what they need
+ * @param handlers functions, or Nest guards, which can inject dependencies
  * @example
  * \@AccessHandler((caller) => caller.listener === 'unix' || caller.peer?.name === 'c1')
  */

@@ -1,4 +1,4 @@
-/** The metadata that the access decorators leave on controllers and methods, and what it adds up to. */
+/** The metadata that access decorators attach to controllers and methods, and the access rule that results from it. */
 import 'reflect-metadata';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { AccessRule } from './access-rule.js';
@@ -8,19 +8,19 @@ import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from './listener-name
 const PLACEMENT = Symbol.for('@microcluster/nest/placement');
 const FLAGS = Symbol.for('@microcluster/nest/access-flags');
 
-/** Where a controller is served. */
+/** The listeners that serve a controller. */
 export interface Placement {
-  /** On the Core API listener, instead of a listener of its own. */
+  /** Serve it on the Core API listener, instead of on an additional server. */
   readonly coreApi?: boolean;
-  /** Also before this member is initialised. */
+  /** Also serve it before this member is initialized. */
   readonly preInit?: boolean;
-  /** Also on the control socket; needs `coreApi`. */
+  /** Also serve it on the control socket. Requires `coreApi`. */
   readonly serveUnix?: boolean;
   /** Names of additional servers. */
   readonly servers?: readonly string[];
 }
 
-/** What a method, or all methods of a class, allow beyond the default. */
+/** Exceptions to the default access rule, for a method or for all methods of a class. */
 export interface AccessFlags {
   readonly allowUntrusted?: boolean;
   readonly allowedBeforeInit?: boolean;
@@ -29,19 +29,19 @@ export interface AccessFlags {
   readonly rawResponse?: boolean;
 }
 
-/** Adds `addition` to the placement written on a class. */
+/** Merges `addition` into the placement of a class. */
 export function addPlacement(target: object, addition: Placement): void {
   identifyController(target);
   Reflect.defineMetadata(PLACEMENT, mergePlacements(placementOn(target), addition), target);
 }
 
-/** The placement that the decorators of a class add up to. */
+/** The combined placement from all decorators of a class. */
 export function placementOn(target: object): Placement {
   const value: Placement | undefined = Reflect.getMetadata(PLACEMENT, target);
   return value ?? {};
 }
 
-/** Both placements together: what either allows. */
+/** The union of two placements. */
 export function mergePlacements(first: Placement, second: Placement): Placement {
   const servers = new Set([...(first.servers ?? []), ...(second.servers ?? [])]);
   return {
@@ -52,13 +52,13 @@ export function mergePlacements(first: Placement, second: Placement): Placement 
   };
 }
 
-/** Adds `addition` to the flags written on a class or a method. */
+/** Merges `addition` into the flags of a class or a method. */
 export function addFlags(target: object, addition: AccessFlags): void {
   const before: AccessFlags | undefined = Reflect.getOwnMetadata(FLAGS, target);
   Reflect.defineMetadata(FLAGS, { ...before, ...addition }, target);
 }
 
-/** The flags of a method of a class: what either of them allows. */
+/** The union of a method's flags and its controller's flags. */
 export function flagsOn(controller: object | undefined, method: object): AccessFlags {
   const ofClass: AccessFlags | undefined =
     controller === undefined ? undefined : Reflect.getMetadata(FLAGS, controller);
@@ -67,10 +67,10 @@ export function flagsOn(controller: object | undefined, method: object): AccessF
 }
 
 /**
- * The listeners that a placement means.
+ * The names of the listeners that a placement selects.
  *
- * @param controller name of the class, for the error
- * @throws MicroclusterError `PLACEMENT_CONTRADICTION` when the settings exclude each other
+ * @param controller the class name, for the error message
+ * @throws MicroclusterError `PLACEMENT_CONTRADICTION` if the settings are mutually exclusive
  */
 export function listenersOf(controller: string, placement: Placement): readonly string[] {
   const { coreApi = false, preInit = false, serveUnix = false, servers = [] } = placement;

@@ -1,22 +1,22 @@
-/** Who may call a route, where and when. */
+/** Describes which callers may use a route, on which listeners, and in which daemon states. */
 
 /** The access rule of one route. */
 export interface AccessRule {
-  /** Listeners that serve the route; on all others it does not exist. */
+  /** The listeners that serve the route. It does not exist on any other. */
   readonly listeners: readonly string[];
-  /** Answer also while the database is closed. */
+  /** Also serve it while the database is closed. */
   readonly allowedBeforeInit: boolean;
-  /** Answer also while the database waits for an upgrade, but not while it is closed otherwise. */
+  /** Also serve it while the database is waiting for an upgrade, but not while it is closed for another reason. */
   readonly allowedWhileWaiting?: boolean;
-  /** Answer also while the daemon is stopping. */
+  /** Also serve it while the daemon is shutting down. */
   readonly allowedDuringShutdown: boolean;
-  /** Answer also callers that are not members of the cluster. */
+  /** Also serve it to callers that are not cluster members. */
   readonly allowUntrusted: boolean;
-  /** Pass a request with `?target=` on to that member (protocol.md, "Forwarding"). */
+  /** Forward a request with `?target=` to that member (protocol.md, "Forwarding"). */
   readonly proxyTarget: boolean;
 }
 
-/** The strictest rule: served nowhere. */
+/** The strictest rule: no listener serves the route. */
 export const CLOSED_RULE: AccessRule = {
   listeners: [],
   allowedBeforeInit: false,

@@ -1,4 +1,4 @@
-/** Says for a handler, or for all of a controller, how fresh its reads are. */
+/** Sets the read consistency of a handler, or of all handlers of a controller. */
 import {
   UseInterceptors,
   type CallHandler,
@@ -9,11 +9,11 @@ import { withSqlOptions, type Consistency as Level } from '@microcluster/dqlite'
 import { Observable } from 'rxjs';
 
 /**
- * Runs the handler's statements and transactions at this level of consistency; those of guards are not affected.
+ * Runs the handler's statements and transactions at this consistency level. Statements in guards are not affected.
  *
- * @param level `linearizable`: reads see everything that was acknowledged before they began, at the price of a commit
- * through Raft for each statement outside of a transaction and for each transaction. `leader`, the default of handlers
- * without this decorator: a leader that was cut off may answer with what it knew, until it notices.
+ * @param level With `linearizable`, a read sees every write that was acknowledged before the read began. This costs one
+ * Raft commit for each transaction, and for each statement outside a transaction. With `leader`, the default, a
+ * partitioned leader may serve stale reads until it detects the partition.
  *
  * @example
  * @Get(':id') @Consistency('linearizable') find(@Param('id') id: string) { return this.items.findOneBy({ id }); }
@@ -22,12 +22,12 @@ export function Consistency(level: Level): ClassDecorator & MethodDecorator {
   return UseInterceptors(new ConsistencyInterceptor(level));
 }
 
-/** Carries the level to the statements of a handler, through its asynchronous context. */
+/** Passes the level to the handler's statements through the async context. */
 class ConsistencyInterceptor implements NestInterceptor {
   constructor(private readonly consistency: Level) {}
 
   intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    // The handler is called when somebody subscribes, so that is what has to happen within the context.
+    // Nest calls the handler on subscription, so the subscription must happen inside the context.
     return new Observable((subscriber) => {
       void withSqlOptions({ consistency: this.consistency }, () => {
         const handling = next.handle().subscribe(subscriber);

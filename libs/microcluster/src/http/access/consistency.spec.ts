@@ -1,4 +1,4 @@
-/** The level of a handler reaches the engine through a repository that knows nothing of it. */
+/** A handler's consistency level reaches the engine through a repository that is unaware of it. */
 import { Controller, Get, Injectable, Module } from '@nestjs/common';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
@@ -6,7 +6,7 @@ import { DqliteDataSource, SqliteEngine, type SqlCallOptions } from '@microclust
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { Consistency } from './consistency.decorator.js';
 
-/** The levels at which the engine was asked to run something. */
+/** The consistency level of each statement that the engine ran. */
 const asked: SqlCallOptions['consistency'][] = [];
 
 class NotingEngine extends SqliteEngine {
@@ -78,7 +78,7 @@ it.each([
   expect(asked).toEqual([level]);
 });
 
-it('requests at the same time keep their own level', async () => {
+it('concurrent requests each keep their own level', async () => {
   await Promise.all(
     ['/fresh', '/plain', '/fresh'].map((url) => app.inject({ method: 'GET', url })),
   );

@@ -1,9 +1,9 @@
-/** Lets the adapter learn which controller and method a route that Nest registers belongs to. */
+/** Lets the adapter find the controller and method of each route that Nest registers. */
 import { extendRouteConfig, ownRouteHandlers } from '../../compat/nest/route-metadata.js';
 
 const ORIGIN = Symbol.for('@microcluster/nest/route-origin');
 
-/** The controller class of a route and its method. */
+/** The controller class and method of a route. */
 export class RouteOrigin {
   constructor(
     readonly controller: object,
@@ -12,9 +12,9 @@ export class RouteOrigin {
 }
 
 /**
- * Notes the class in the route configuration of each of its handlers, which Nest passes on to Fastify.
+ * Records the class in the route configuration of each of its handlers, which Nest passes to Fastify.
  *
- * A handler inherited from a base class gets a copy of its own, as the base may be served elsewhere.
+ * An inherited handler is copied to the class first, because the base class may be served on other listeners.
  */
 export function identifyController(controller: object): void {
   const prototype: unknown = Reflect.get(controller, 'prototype');
@@ -24,7 +24,7 @@ export function identifyController(controller: object): void {
   }
 }
 
-/** Where the route with this configuration comes from; `undefined` when nobody placed its controller. */
+/** The origin of the route with this configuration, or `undefined` if its controller has no placement. */
 export function routeOriginIn(config: object | undefined): RouteOrigin | undefined {
   const origin: unknown = config === undefined ? undefined : Reflect.get(config, ORIGIN);
   return origin instanceof RouteOrigin ? origin : undefined;

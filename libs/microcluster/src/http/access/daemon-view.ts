@@ -1,36 +1,36 @@
-/** What the access decision needs to know about the daemon; the daemon provides it. */
+/** The daemon state that access checks depend on. */
 import type { ErrorReason } from '../../errors/reasons.js';
 
-/** A member of the cluster as the trust store knows it. */
+/** A cluster member in the trust store. */
 export interface TrustedPeer {
   readonly name: string;
   readonly address: string;
 }
 
-/** The state of the database as requests meet it. */
+/** The state of the database, as far as requests are concerned. */
 export interface DatabaseView {
   readonly open: boolean;
-  /** Whether it is open for the daemon itself: true also while it waits for an upgrade. Default: as `open`. */
+  /** Whether the daemon itself can run transactions. Also true while it is waiting for an upgrade. Default: `open`. */
   readonly transactions?: boolean;
-  /** The status text (protocol.md, "Database states") that says why it is not open. */
+  /** The status message that says why the database is not open (protocol.md, "Database states"). */
   readonly text: string;
-  /** Why, for programs, where they can act on it. */
+  /** A machine-readable reason, if a client can act on it. */
   readonly reason?: ErrorReason;
 }
 
-/** The daemon as the listeners see it. Every method is called for each request and must be cheap. */
+/** The daemon state that listeners read. These methods are called for every request and must be cheap. */
 export interface DaemonView {
-  /** Whether the daemon has begun to stop. */
+  /** Whether the daemon has started to shut down. */
   isShuttingDown(): boolean;
-  /** What requests may expect of the database. */
+  /** Whether the database is available to requests. */
   databaseStatus(): DatabaseView;
-  /** This daemon's own `ip:port`; empty before initialisation. */
+  /** This daemon's `ip:port`. Empty before initialization. */
   address(): string;
-  /** The member whose certificate has this fingerprint (lower-case hex SHA-256 of the DER), if trusted. */
+  /** The trusted member whose certificate has this fingerprint (lowercase hex SHA-256 of the DER), if any. */
   trustedMember(fingerprint: string): TrustedPeer | undefined;
-  /** Whether the pre-init listener currently trusts everybody (protocol.md, "Trust"). */
+  /** Whether the pre-init listener currently trusts every caller (protocol.md, "Trust"). */
   preInitTrustsEverybody(): boolean;
-  /** Calls `handle` in the asynchronous context that the handlers of a request need. Default: in the current one. */
+  /** Calls `handle` in the async context that request handlers need. Default: the current context. */
   runRequest?(response: { readonly writableEnded: boolean }, handle: () => void): void;
 }
 
@@ -40,7 +40,7 @@ export interface DaemonViews {
   application: DaemonView;
 }
 
-/** What is true until a daemon is attached: nothing is open, nobody is trusted. */
+/** The state before a daemon is attached: the database is closed and no member is trusted. */
 export const DETACHED_VIEW: DaemonView = {
   isShuttingDown: () => false,
   databaseStatus: () => ({

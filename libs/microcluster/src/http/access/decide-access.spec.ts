@@ -1,4 +1,4 @@
-/** The access decision, row by row (protocol.md, "Order of checks"). */
+/** The access decision as a table (protocol.md, "Order of checks"). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CLOSED_RULE } from './access-rule.js';
@@ -112,12 +112,12 @@ const rows: readonly Row[] = [
 ];
 
 describe('decideAccess', () => {
-  it.each(rows)('answers $what', ({ input, answer }) => {
+  it.each(rows)('decides for $what', ({ input, answer }) => {
     const decision = decideAccess({ ...calm, ...input });
     expect(decision.allow ? 'allow' : [decision.status, decision.text]).toEqual(answer);
   });
 
-  it('never lets a stranger past a rule that does not allow strangers', () => {
+  it('never allows an untrusted caller unless the rule does', () => {
     fc.assert(
       fc.property(
         fc.record({

@@ -1,27 +1,27 @@
-/** The one decision about whether a request may reach its handler, and if not, what it is answered. */
+/** Decides whether a request may reach its handler and, if not, which error it gets. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { AccessRule } from './access-rule.js';
 import type { DatabaseView } from './daemon-view.js';
 
-/** Everything that the decision depends on. */
+/** All inputs of the decision. */
 export interface AccessInput {
-  /** Name of the listener that the request came in on. */
+  /** The name of the listener that received the request. */
   readonly listener: string;
-  /** HTTP method, upper case. */
+  /** The HTTP method, in uppercase. */
   readonly method: string;
   /** Whether the path has a handler for this method. */
   readonly hasHandler: boolean;
-  /** The rule of the route; of another method of the same path where this one has no handler. */
+  /** The route's access rule. If the method has no handler, the rule of another method on the same path. */
   readonly rule: AccessRule;
   readonly isShuttingDown: boolean;
   readonly database: DatabaseView;
   /** Whether the caller is trusted (`decideTrust`). */
   readonly trusted: boolean;
-  /** For the path of the database tunnel a stranger is refused before the handler is missed. */
+  /** Check trust before reporting a missing handler. Set for the path of the database tunnel. */
   readonly trustBeforeHandler?: boolean;
 }
 
-/** The outcome: go on, or answer with `error`. */
+/** The result: continue, or respond with `error`. */
 export type AccessDecision =
   | { readonly allow: true; readonly trusted: boolean }
   | {
@@ -40,7 +40,7 @@ export const ENDPOINT_METHODS: ReadonlySet<string> = new Set([
   'PATCH',
 ]);
 
-/** Makes the checks in their order (protocol.md, "Order of checks"); the first that fails answers. */
+/** Runs the checks in order (protocol.md, "Order of checks"). The first check that fails determines the response. */
 export function decideAccess(input: AccessInput): AccessDecision {
   const { rule, database } = input;
   if (!rule.listeners.includes(input.listener)) {

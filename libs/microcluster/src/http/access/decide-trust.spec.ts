@@ -1,4 +1,4 @@
-/** Who is trusted, by protocol.md, "Trust". */
+/** The trust decision (protocol.md, "Trust"). */
 import { describe, expect, it } from 'vitest';
 import { decideTrust, type TrustInput } from './decide-trust.js';
 
@@ -65,18 +65,18 @@ describe('decideTrust', () => {
     expect(decideTrust({ ...member, ...changes }).trusted).toBe(trusted);
   });
 
-  it('does not look at the address that a caller without a certificate has called', () => {
+  it('does not check the Host header of a caller without a certificate', () => {
     const stranger: TrustInput = {
       ...member,
       certificate: undefined,
       get ownAddresses(): string[] {
-        throw new Error('asked for the addresses');
+        throw new Error('the addresses were read');
       },
     };
     expect(decideTrust(stranger).trusted).toBe(false);
   });
 
-  it('says which member it is', () => {
+  it('identifies the calling member', () => {
     expect(decideTrust(member).peer).toEqual({
       name: 'c2',
       address: '10.0.0.2:8443',

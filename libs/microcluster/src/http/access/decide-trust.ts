@@ -1,22 +1,22 @@
-/** Whether the caller of a request is trusted, by where it came in, its certificate and its Host header. */
+/** Decides whether a caller is trusted, from the listener, the client certificate and the Host header. */
 import { Address } from '../../protocol/address.js';
 import type { TrustedPeer } from './daemon-view.js';
 import { PRE_INIT_LISTENER, UNIX_LISTENER } from './listener-names.js';
 
-/** What a TLS peer showed. */
+/** The certificate that a TLS client presented. */
 export interface PresentedCertificate {
-  /** Lower-case hex SHA-256 of the DER. */
+  /** Lowercase hex SHA-256 of the DER. */
   readonly fingerprint: string;
   readonly notBefore: Date;
   readonly notAfter: Date;
 }
 
-/** Everything that trust depends on. */
+/** All inputs of the decision. */
 export interface TrustInput {
   readonly listener: string;
-  /** The Host header; `undefined` when the request has none. */
+  /** The Host header, or `undefined` if the request has none. */
   readonly host: string | undefined;
-  /** Addresses by which this daemon may be called on that listener. */
+  /** The addresses that are valid in the Host header on this listener. */
   readonly ownAddresses: readonly string[];
   readonly certificate: PresentedCertificate | undefined;
   readonly now: Date;
@@ -24,7 +24,7 @@ export interface TrustInput {
   readonly trustedMember: (fingerprint: string) => TrustedPeer | undefined;
 }
 
-/** Trusted or not, and which member it is when it is one. */
+/** Whether the caller is trusted and, if it is a member, which one. */
 export interface TrustDecision {
   readonly trusted: boolean;
   readonly peer?: TrustedPeer & { readonly fingerprint: string };
@@ -33,19 +33,19 @@ export interface TrustDecision {
 const STRANGER: TrustDecision = { trusted: false };
 
 /**
- * Decides by protocol.md, "Trust". Before initialisation the pre-init listener trusts everybody, and no other
- * listener of the network does.
+ * Implements the rules of protocol.md, "Trust". Before initialization, the pre-init listener trusts every caller. No
+ * other network listener does.
  */
 export function decideTrust(input: TrustInput): TrustDecision {
   if (input.listener === UNIX_LISTENER) return { trusted: true };
   if (input.listener === PRE_INIT_LISTENER && input.preInitTrustsEverybody)
     return { trusted: true };
   const { certificate } = input;
-  // Most strangers show none, and may call by any name: their Host header is not even parsed.
+  // Most untrusted callers present no certificate and may use any host name, so their Host header is not parsed.
   if (certificate === undefined) return STRANGER;
   if (!isOwnHost(input.host, input.ownAddresses)) return STRANGER;
   const { now } = input;
-  // Asked this way round, since a date that was not understood compares as false.
+  // Written as a positive test because every comparison with an invalid date is false.
   const isValid = now >= certificate.notBefore && now <= certificate.notAfter;
   if (!isValid) return STRANGER;
   const member = input.trustedMember(certificate.fingerprint);
@@ -56,7 +56,7 @@ export function decideTrust(input: TrustInput): TrustDecision {
   };
 }
 
-/** Whether `host` names one of `ownAddresses`, whatever the spelling of an IPv6 address; zones do not count. */
+/** Whether `host` is one of `ownAddresses`. The spelling and zone of an IPv6 address are ignored. */
 function isOwnHost(host: string | undefined, ownAddresses: readonly string[]): boolean {
   if (host === undefined || host === '') return false;
   const wanted = Address.tryParse(host)?.toHostHeader();

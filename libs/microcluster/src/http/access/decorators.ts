@@ -1,4 +1,4 @@
-/** Decorators that say where a controller is served and who may call it. */
+/** Decorators that select the listeners of a controller and the callers that may use it. */
 import { UseInterceptors, applyDecorators } from '@nestjs/common';
 import { addFlags, addPlacement, type AccessFlags } from './access-metadata.js';
 import { ProxyTargetInterceptor } from './proxy-target.interceptor.js';
@@ -10,14 +10,14 @@ export function CoreApi(): ClassDecorator {
   };
 }
 
-/** Serves the controller also before this member is bootstrapped or has joined a cluster. */
+/** Also serves the controller before this member has bootstrapped or joined a cluster. */
 export function PreInit(): ClassDecorator {
   return (target) => {
     addPlacement(target, { preInit: true });
   };
 }
 
-/** Serves the controller also on the local control socket, where every caller is trusted. */
+/** Also serves the controller on the local control socket, where every caller is trusted. */
 export function ServeUnix(): ClassDecorator {
   return (target) => {
     addPlacement(target, { serveUnix: true });
@@ -25,7 +25,7 @@ export function ServeUnix(): ClassDecorator {
 }
 
 /**
- * Serves the controller on the additional server of that name.
+ * Serves the controller on the named additional server.
  *
  * @param name a key of `DaemonArgs.servers`
  */
@@ -35,31 +35,34 @@ export function Server(name: string): ClassDecorator {
   };
 }
 
-/** Lets callers without a trusted certificate call the method, or all methods of the class. */
+/** Allows callers without a trusted certificate to call the method, or all methods of the class. */
 export function AllowUntrusted(): ClassDecorator & MethodDecorator {
   return flag({ allowUntrusted: true });
 }
 
-/** Answers also while the database is closed: before initialisation, while starting or waiting. */
+/**
+ * Also serves the route while the database is closed: before initialization, while starting, and while waiting for an
+ * upgrade.
+ */
 export function AllowedBeforeInit(): ClassDecorator & MethodDecorator {
   return flag({ allowedBeforeInit: true });
 }
 
-/** Answers also while the daemon is stopping. */
+/** Also serves the route while the daemon is shutting down. */
 export function AllowedDuringShutdown(): ClassDecorator & MethodDecorator {
   return flag({ allowedDuringShutdown: true });
 }
 
 /**
- * Passes a trusted request with `?target=<member>` on to that member (protocol.md, "Forwarding"), to the same
- * path of its Core API listener. The controller's guards run here, its pipes and handler there. On a gateway, the whole
- * connection is passed on.
+ * Forwards a trusted request with `?target=<member>` to the same path on that member's Core API listener (protocol.md,
+ * "Forwarding"). The controller's guards run on this member before forwarding. Its pipes and handler run on the target.
+ * On a gateway, the whole connection is forwarded.
  */
 export function ProxyTarget(): ClassDecorator & MethodDecorator {
   return applyDecorators(flag({ proxyTarget: true }), UseInterceptors(ProxyTargetInterceptor));
 }
 
-/** Sends what the handler returns as any Nest application would, without the Core API's envelope. */
+/** Sends the handler's result as plain Nest would, without the Core API's response envelope. */
 export function RawResponse(): ClassDecorator & MethodDecorator {
   return flag({ rawResponse: true });
 }

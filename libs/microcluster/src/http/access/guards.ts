@@ -1,4 +1,4 @@
-/** The access decision as Nest guards, for users to compose with and to replace in tests. */
+/** The access checks as Nest guards, which applications can combine with their own guards and override in tests. */
 import { Inject, Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import type { FastifyRequest } from 'fastify';
@@ -17,12 +17,12 @@ function isRuleSource(adapter: unknown): adapter is RuleSource {
   return typeof adapter === 'object' && adapter !== null && 'ruleFor' in adapter;
 }
 
-/** What the three guards share: the full decision, of which each lets only its own question fail. */
+/** The base of the three guards. Each runs the full access decision, with inputs that let only its own check fail. */
 @Injectable()
 abstract class AccessGuard implements CanActivate {
   constructor(@Inject(HttpAdapterHost) private readonly host: HttpAdapterHost) {}
 
-  /** @throws MicroclusterError with the status and text of the check that failed */
+  /** @throws MicroclusterError with the status and message of the check that failed */
   canActivate(context: ExecutionContext): boolean {
     const request: FastifyRequest = context.switchToHttp().getRequest();
     const adapter: unknown = this.host.httpAdapter;
@@ -44,11 +44,11 @@ abstract class AccessGuard implements CanActivate {
     return true;
   }
 
-  /** Takes the questions that are not this guard's out of the input. */
+  /** Changes the input so that the checks of the other guards pass. */
   protected abstract narrow(input: AccessInput): AccessInput;
 }
 
-/** Lets a request pass only on a listener that serves the route (404 otherwise). */
+/** Rejects a request with 404 unless its listener serves the route. */
 @Injectable()
 export class ListenerGuard extends AccessGuard {
   protected narrow(input: AccessInput): AccessInput {
@@ -61,7 +61,7 @@ export class ListenerGuard extends AccessGuard {
   }
 }
 
-/** Lets a request pass only while the daemon is up and its database open (503 otherwise). */
+/** Rejects a request with 503 unless the daemon is running and its database is open. */
 @Injectable()
 export class InitializedGuard extends AccessGuard {
   protected narrow(input: AccessInput): AccessInput {
@@ -73,7 +73,7 @@ export class InitializedGuard extends AccessGuard {
   }
 }
 
-/** Lets only trusted callers pass (403 otherwise). */
+/** Rejects a request with 403 unless the caller is trusted. */
 @Injectable()
 export class TrustGuard extends AccessGuard {
   protected narrow(input: AccessInput): AccessInput {

@@ -1,8 +1,11 @@
-/** Names of the listeners that every daemon has; additional servers bring their own (protocol.md, "Listeners"). */
+/**
+ * The names of the built-in listeners. An additional server's listener has the server's name (protocol.md,
+ * "Listeners").
+ */
 
-/** The control socket. Requests of `app.inject` count as coming from it. */
+/** The control socket. Requests from `app.inject()` count as arriving on it. */
 export const UNIX_LISTENER = 'unix';
 /** The listener at the member's address. */
 export const CORE_LISTENER = 'core';
-/** The network listener that exists only before initialisation. */
+/** The network listener that exists only before initialization. */
 export const PRE_INIT_LISTENER = 'pre-init';

@@ -1,10 +1,11 @@
-/** Decorators that give a handler's parameters what is known about the request. */
+/** Parameter decorators that inject the request context into a handler. */
 import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { requestContext, type RequestContext } from './request-context.js';
 
 /**
- * Who calls, over which listener; for guards, interceptors and other things that have an execution context.
+ * Returns the caller and the listener of a request. Use it in guards, interceptors and anything else that has an
+ * execution context.
  *
  * @example
  * canActivate(context: ExecutionContext) { return callerOf(context).peer?.name === 'c1'; }
@@ -14,21 +15,24 @@ export function callerOf(context: ExecutionContext): RequestContext {
 }
 
 /**
- * The member that calls: `RequestPeer | undefined`. It is `undefined` for everybody else, also on the control
- * socket, where callers are trusted but are no members (protocol.md, "Trust").
+ * Injects the calling member, as `RequestPeer | undefined`. It is `undefined` for all other callers. This includes
+ * callers on the control socket, which are trusted but are not members (protocol.md, "Trust").
  */
 export const Peer = createParamDecorator(
   (_data: unknown, context: ExecutionContext) => callerOf(context).peer,
 );
 
-/** The name of the listener that the request came in on: `unix`, `core`, `pre-init` or an additional server's. */
+/**
+ * Injects the name of the listener that received the request: `unix`, `core`, `pre-init` or the name of an additional
+ * server.
+ */
 export const Listener = createParamDecorator(
   (_data: unknown, context: ExecutionContext) => callerOf(context).listener,
 );
 
 /**
- * Whether a trusted caller marked the request as fanned out already, so that it must not be passed on to
- * further members (protocol.md, "Notifications").
+ * Injects whether a trusted caller marked the request as a notification. A notification has already been fanned out and
+ * must not be forwarded to further members (protocol.md, "Notifications").
  */
 export const IsNotification = createParamDecorator(
   (_data: unknown, context: ExecutionContext) => callerOf(context).isNotification,

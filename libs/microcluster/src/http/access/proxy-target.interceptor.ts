@@ -1,4 +1,7 @@
-/** Passes trusted requests with `?target=` on to another member, after the user's guards and before the pipes. */
+/**
+ * Forwards trusted requests with `?target=` to another member. It runs after the application's guards and before its
+ * pipes.
+ */
 import type { IncomingMessage } from 'node:http';
 import {
   Inject,
@@ -12,7 +15,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { from, mergeMap, of, type Observable } from 'rxjs';
 import { requestContext } from './request-context.js';
 
-/** Sends one request to the member called `target`; `undefined` when that is this member. */
+/** Forwards one request to the member named `target`. Resolves with `undefined` if that is this member. */
 export type ForwardToTarget = (
   target: string,
   request: FastifyRequest,
@@ -25,12 +28,12 @@ export const FORWARD_TO_TARGET = Symbol.for('@microcluster/nest:forward-to-targe
 
 const bodies = new WeakMap<IncomingMessage, Buffer>();
 
-/** Keeps the bytes of a body that may have to be passed on as they are. */
+/** Stores the raw body of a request, so that it can be forwarded unchanged. */
 export function keepBody(request: IncomingMessage, body: Buffer): void {
   bodies.set(request, body);
 }
 
-/** The member that a request names; empty when it names none. */
+/** The member named in a request's `?target=`, or an empty string. */
 export function targetOf(request: IncomingMessage): string {
   const [, query = ''] = (request.url ?? '').split('?', 2);
   return new URLSearchParams(query).get('target') ?? '';
@@ -43,7 +46,7 @@ export class ProxyTargetInterceptor implements NestInterceptor {
   ) {}
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    // The messages of a gateway: its connections are passed on before there are any.
+    // Gateway messages are never forwarded individually. The connection is forwarded before the first message.
     if (context.getType() !== 'http') return next.handle();
     const http = context.switchToHttp();
     const request = http.getRequest<FastifyRequest>();

@@ -1,50 +1,53 @@
-/** What is known about a request before any handler sees it: where it came in and who sent it. */
+/** The request context: the listener that received a request and the caller that sent it. */
 import { IncomingMessage } from 'node:http';
 import type { TrustedPeer } from './daemon-view.js';
 
-/** The calling member, when the caller is one. */
+/** A cluster member that has sent a request. */
 export interface RequestPeer extends TrustedPeer {
-  /** Lower-case hex SHA-256 of its certificate's DER. */
+  /** Lowercase hex SHA-256 of its certificate's DER. */
   readonly fingerprint: string;
 }
 
-/** The facts about one request on which access, proxying and fan-out depend. */
+/** The properties of a request that access checks, forwarding and fan-out depend on. */
 export interface RequestContext {
-  /** Name of the listener that the request came in on. */
+  /** The name of the listener that received the request. */
   readonly listener: string;
   readonly trusted: boolean;
   /** A trusted peer marked the request as already fanned out (protocol.md, "Notifications"). */
   readonly isNotification: boolean;
   readonly peer?: RequestPeer;
-  /** Certificate (PEM) that the caller showed, trusted or not. */
+  /** The PEM certificate that the caller presented, whether or not it is trusted. */
   readonly peerCertificate?: string;
 }
 
-/** User-Agent of a request that must not be fanned out again. */
+/** The User-Agent that marks a request as a notification, which must not be fanned out again. */
 export const NOTIFIER_USER_AGENT = 'lxd-cluster-notifier';
 
-/** A request that carries its context. A map beside would cost a microsecond, and the garbage collector as much. */
+/**
+ * A request that stores its own context. A `WeakMap` would cost a microsecond per request, and as much again in garbage
+ * collection.
+ */
 export class RequestWithContext extends IncomingMessage {
   context: RequestContext | undefined;
 }
 
-/** Of requests that no listener of ours has parsed. */
+/** The contexts of requests that no listener has parsed, such as injected ones. */
 const contexts = new WeakMap<IncomingMessage, RequestContext>();
 
-/** What a request that came in by no listener of ours is worth: nothing. */
+/** The context of a request that has no listener. It grants nothing. */
 const UNKNOWN_ORIGIN: RequestContext = { listener: '', trusted: false, isNotification: false };
 
-/** Records the context of a request; the listeners do, once per request. */
+/** Stores the context of a request. The dispatch calls it once per request. */
 export function setRequestContext(request: IncomingMessage, context: RequestContext): void {
   if (request instanceof RequestWithContext) request.context = context;
   else contexts.set(request, context);
 }
 
 /**
- * The context of a request.
+ * Returns the context of a request.
  *
- * @param request Node's request, or anything with it in `raw` (a Fastify request)
- * @returns a context that trusts nobody when the request came in by no listener
+ * @param request Node's request, or a Fastify request
+ * @returns an untrusted context if the request did not arrive on a listener
  */
 export function requestContext(
   request: IncomingMessage | { readonly raw: IncomingMessage },

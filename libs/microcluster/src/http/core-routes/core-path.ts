@@ -1,9 +1,9 @@
-/** A path of the Core API with `{name}` variables, matched on the path as it was sent. */
+/** A Core API path pattern with `{name}` parameters. It is matched against the raw request path. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
 const VARIABLE = /^\{([A-Za-z]\w*)\}$/;
 
-/** One declared path. Literal parts must be equal byte for byte; variable ones take any non-empty part. */
+/** Literal segments must match byte for byte. A parameter matches any non-empty segment. */
 export class CorePath {
   private readonly parts: readonly string[];
 
@@ -11,12 +11,12 @@ export class CorePath {
     this.parts = pattern.split('/');
   }
 
-  /** How many variable parts it has. */
+  /** The number of parameters. */
   get variables(): number {
     return this.parts.filter((part) => VARIABLE.test(part)).length;
   }
 
-  /** Whether both match the same paths. */
+  /** Whether both patterns match the same paths. */
   isSameAs(other: CorePath): boolean {
     return (
       this.parts.length === other.parts.length &&
@@ -28,10 +28,10 @@ export class CorePath {
   }
 
   /**
-   * The variables' values, percent-decoded.
+   * Returns the percent-decoded parameter values.
    *
-   * @returns `undefined` when the path does not match
-   * @throws MicroclusterError `MALFORMED_URL` when a value is not percent-encoded text
+   * @returns `undefined` if the path does not match
+   * @throws MicroclusterError `MALFORMED_URL` if a value has invalid percent-encoding
    */
   match(path: string): Readonly<Record<string, string>> | undefined {
     const sent = path.split('/');

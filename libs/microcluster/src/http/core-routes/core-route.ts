@@ -1,4 +1,4 @@
-/** Endpoints of the Core API as decorated methods: what they declare and what they are called with. */
+/** Declares Core API endpoints as decorated methods. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import 'reflect-metadata';
@@ -10,82 +10,85 @@ import type { RequestContext } from '../access/request-context.js';
 /** Methods that an endpoint may have (protocol.md, "Order of checks"). */
 export type EndpointMethod = 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH';
 
-/** What a handler of the Core API is called with. */
+/** The request that a Core API handler receives. */
 export interface CoreRequest {
   readonly method: string;
-  /** As sent, percent-encoded. */
+  /** The raw, percent-encoded path. */
   readonly path: string;
-  /** Values of the `{name}` parts of the path, percent-decoded. */
+  /** The percent-decoded values of the path's `{name}` parameters. */
   readonly params: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** The parsed JSON body; integers beyond 2^53 are `bigint`. `undefined` when there was none. */
+  /** The parsed JSON body, or `undefined` if there is none. Integers beyond 2^53 are `bigint`. */
   readonly body: unknown;
-  /** The body's bytes; empty when there was none. */
+  /** The raw body. Empty if there is none. */
   readonly rawBody: Buffer;
-  /** The body as it comes, for an endpoint that has asked for it; nothing else of the body is there then. */
+  /** The body as a stream, if the endpoint sets `streamsBody`. `body` and `rawBody` are then empty. */
   readonly bodyStream: Readable | undefined;
   readonly context: RequestContext;
-  /** Aborted when the client goes away before it was answered. */
+  /** Aborts if the client disconnects before it receives the response. */
   readonly signal: AbortSignal;
-  /** Aborted when the listener that the request came in on begins to close: an endless answer ends then. */
+  /** Aborts when the request's listener starts to close. A streaming response must end at that point. */
   readonly draining: AbortSignal;
   /**
-   * Runs `action` once, after the answer has been handed to the operating system or the client has gone
-   * away: for what would otherwise cut the connection that it is answered on, such as a reset.
+   * Runs `action` once, after the response has been flushed to the operating system or the client has disconnected. Use
+   * it for work that would otherwise close the request's own connection, such as a reset.
    */
   afterReply(action: () => void | Promise<void>): void;
 }
 
-/** What the OpenAPI document says of an endpoint. */
+/** The description of an endpoint in the OpenAPI document. */
 export interface CoreRouteDoc {
-  /** One sentence without a full stop. */
+  /** One sentence, without a final period. */
   readonly summary: string;
-  /** The schema that parses the body; missing: there is none. */
+  /** The schema of the request body. Omit it if the endpoint takes no body. */
   readonly body?: z.ZodType;
-  /** The schema that encodes the metadata of the answer; missing: nothing is returned. */
+  /** The schema of the response's metadata. Omit it if the endpoint returns nothing. */
   readonly reply?: z.ZodType;
-  /** What each parameter of the query means. */
+  /** A description of each query parameter. */
   readonly query?: Readonly<Record<string, string>>;
-  /** The answer has no envelope but this Content-Type; empty: it has no body. */
+  /** The Content-Type of a response without the envelope. An empty string means that the response has no body. */
   readonly rawType?: string;
 }
 
-/** Settings of an endpoint; all default to the strictest. */
+/** The options of an endpoint. Each defaults to its strictest value. */
 export interface CoreRouteOptions {
-  /** Listeners that serve it. Default by its prefix (protocol.md, "Listeners"). */
+  /** The listeners that serve it. The default depends on the path prefix (protocol.md, "Listeners"). */
   readonly listeners?: readonly string[];
-  /** Answer also while the database is closed. Default `false`. */
+  /** Also serve it while the database is closed. Default `false`. */
   readonly allowedBeforeInit?: boolean;
-  /** Answer also while the database waits for an upgrade. Default `false`. */
+  /** Also serve it while the database is waiting for an upgrade. Default `false`. */
   readonly allowedWhileWaiting?: boolean;
-  /** Answer also while the daemon is stopping. Default `false`. */
+  /** Also serve it while the daemon is shutting down. Default `false`. */
   readonly allowedDuringShutdown?: boolean;
-  /** Answer also callers that are not trusted. Default `false`. */
+  /** Also serve it to untrusted callers. Default `false`. */
   readonly allowUntrusted?: boolean;
-  /** Pass trusted requests with `?target=` on to that member. Default `false`. */
+  /** Forward trusted requests with `?target=` to that member. Default `false`. */
   readonly proxyTarget?: boolean;
-  /** Refuse strangers before a missing handler is noticed (the database path). Default `false`. */
+  /** Check trust before reporting a missing handler, as the database path requires. Default `false`. */
   readonly trustBeforeHandler?: boolean;
-  /** Largest body, bytes. Default 4 MiB. Larger ones are answered 413. */
+  /** The maximum body size in bytes. A larger body gets a 413 response. Default 4 MiB. */
   readonly maxBodyBytes?: number;
   readonly doc?: CoreRouteDoc;
-  /** Hand the body to the handler as a stream, whatever its size. Default `false`. */
+  /** Pass the body to the handler as a stream, without a size limit. Default `false`. */
   readonly streamsBody?: boolean;
-  /** Answer when the daemon has drained: a drain of the control socket does not wait for it. Default `false`. */
+  /**
+   * The handler responds only after the daemon has drained, so draining the control socket must not wait for it.
+   * Default `false`.
+   */
   readonly outlastsDrain?: boolean;
 }
 
 /**
- * Serves one endpoint. The result becomes the metadata of a success envelope; `undefined` becomes `{}`, and
- * a `RawReply` is sent as it is.
+ * Handles one endpoint. The result becomes the metadata of a success envelope, and `undefined` becomes `{}`. A
+ * `RawReply` is sent unchanged.
  */
 export type CoreHandler = (request: CoreRequest) => unknown;
 
 /** A declared endpoint. */
 export interface CoreRouteDefinition {
   readonly method: EndpointMethod;
-  /** With `{name}` for a variable part, such as `/core/1.0/tokens/{name}`. */
+  /** The path pattern, with `{name}` for a parameter, such as `/core/1.0/tokens/{name}`. */
   readonly path: string;
   readonly rule: AccessRule;
   readonly trustBeforeHandler: boolean;
@@ -107,8 +110,8 @@ interface DeclaredRoute {
 }
 
 /**
- * Declares a method of a provider as an endpoint of the Core API. Such endpoints are served outside of the
- * user's Nest routes: no global guard, pipe, interceptor, filter, middleware or prefix reaches them.
+ * Declares a provider's method as a Core API endpoint. These endpoints are served outside Nest's router, so no global
+ * guard, pipe, interceptor, filter, middleware or prefix applies to them.
  *
  * @internal
  */
@@ -123,7 +126,7 @@ export function CoreRoute(method: EndpointMethod, path: string, options: CoreRou
   };
 }
 
-/** The endpoints that the decorated methods of `provider` serve. */
+/** The endpoints that `provider` declares with `@CoreRoute()`. */
 export function coreRoutesOf(provider: object): readonly CoreRouteDefinition[] {
   return declaredOn(Object.getPrototypeOf(provider)).map(({ key, method, path, options }) =>
     defineCoreRoute(method, path, options, (request) => {
@@ -137,7 +140,7 @@ export function coreRoutesOf(provider: object): readonly CoreRouteDefinition[] {
   );
 }
 
-/** Completes a declaration with the defaults. */
+/** Creates an endpoint definition, filling in the default options. */
 export function defineCoreRoute(
   method: EndpointMethod,
   path: string,
@@ -164,7 +167,10 @@ export function defineCoreRoute(
   };
 }
 
-/** protocol.md, "Listeners": control on the socket, internal also among members, 1.0 everywhere. */
+/**
+ * Control endpoints are served only on the control socket, internal ones also on the Core API listener, and all others
+ * also on the pre-init listener (protocol.md, "Listeners").
+ */
 function defaultListeners(path: string): readonly string[] {
   if (path.startsWith('/core/control')) return [UNIX_LISTENER];
   if (path.startsWith('/core/internal')) return [UNIX_LISTENER, CORE_LISTENER];
@@ -176,12 +182,12 @@ function declaredOn(prototype: object): readonly DeclaredRoute[] {
   return routes ?? [];
 }
 
-/** Sent as it is, by returning it from a handler. */
+/** Return it from a handler to send a response without the envelope. */
 export class RawReply {
   /**
-   * @param status HTTP status
-   * @param body bytes or text to send, or a stream that is destroyed when the client goes away
-   * @param headers header fields; without a Content-Type, none is sent
+   * @param status the HTTP status
+   * @param body the body. A stream is destroyed if the client disconnects.
+   * @param headers the response headers. No Content-Type is added by default.
    */
   constructor(
     readonly status: number,
@@ -190,5 +196,5 @@ export class RawReply {
   ) {}
 }
 
-/** 200 with an empty body, as `PATCH /core/internal/database` answers (protocol.md, "Endpoints"). */
+/** A 200 response with an empty body, as `PATCH /core/internal/database` returns (protocol.md, "Endpoints"). */
 export const EMPTY_REPLY = new RawReply(200);

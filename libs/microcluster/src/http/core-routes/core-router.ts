@@ -1,4 +1,4 @@
-/** Finds the endpoint of a Core API request, decides about access, and runs its handler. */
+/** Finds the endpoint of a Core API request, checks access, and runs the handler. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { Logger } from '@nestjs/common';
@@ -18,13 +18,13 @@ import { CorePath } from './core-path.js';
 import { type CoreRequest, type CoreRouteDefinition, RawReply } from './core-route.js';
 import { parseRequestBody, readBody } from './request-body.js';
 
-/** Passes a request with `?target=` on to another member; `undefined` when it is for this one. */
+/** Forwards a request with `?target=` to another member. Resolves with `undefined` if the target is this member. */
 export type ProxyRequest = (
   target: string,
   request: CoreRequest,
 ) => Promise<{ readonly metadata: unknown } | undefined>;
 
-/** All methods of one path. */
+/** The routes of one path, by method. */
 interface Endpoint {
   readonly path: CorePath;
   readonly routes: Map<string, CoreRouteDefinition>;
@@ -36,11 +36,11 @@ interface Found {
   readonly params: Readonly<Record<string, string>>;
 }
 
-/** The routes of the Core API. They are matched on the path as it was sent (protocol.md, "Paths"). */
+/** The Core API's router. It matches the raw request path, without normalizing it (protocol.md, "Paths"). */
 export class CoreRouter {
   private readonly endpoints: Endpoint[] = [];
   private readonly logger = new Logger('CoreApi');
-  /** Set by the daemon, which knows the members. */
+  /** Set by the daemon, which knows the members' addresses. */
   proxy: ProxyRequest | undefined;
 
   /** The endpoints that a listener serves. */
@@ -50,14 +50,14 @@ export class CoreRouter {
       .filter(({ rule }) => rule.listeners.includes(listener));
   }
 
-  /** @throws MicroclusterError `ROUTE_CONFLICT` when the method and path are taken */
+  /** @throws MicroclusterError `ROUTE_CONFLICT` if a route with this method and path already exists */
   add(route: CoreRouteDefinition): void {
     const path = new CorePath(route.path);
     let endpoint = this.endpoints.find((known) => known.path.isSameAs(path));
     if (endpoint === undefined) {
       endpoint = { path, routes: new Map() };
       this.endpoints.push(endpoint);
-      // A literal part is stronger than a variable one.
+      // A literal segment takes precedence over a parameter.
       this.endpoints.sort((a, b) => a.path.variables - b.path.variables);
     }
     if (endpoint.routes.has(route.method)) {
@@ -73,9 +73,9 @@ export class CoreRouter {
   }
 
   /**
-   * Decides whether the request may reach a handler, without running it.
+   * Checks whether a request may reach its handler, without running the handler.
    *
-   * @throws MicroclusterError with the status and text of the first check that failed
+   * @throws MicroclusterError with the status and message of the first check that failed
    */
   admit(
     method: string,
@@ -102,7 +102,7 @@ export class CoreRouter {
     if (!decision.allow) throw decision.error;
   }
 
-  /** Answers the request; never rejects. */
+  /** Handles the request and sends the response. The promise never rejects. */
   async handle(
     request: IncomingMessage,
     response: ServerResponse,
@@ -197,7 +197,7 @@ export class CoreRouter {
         await action();
       } catch (error) {
         this.logger.error(
-          `What was to be done after a reply failed: ${errorMessage(error)}`,
+          `An action scheduled to run after the response failed: ${errorMessage(error)}`,
           error instanceof Error ? error.stack : undefined,
         );
       }
@@ -205,18 +205,18 @@ export class CoreRouter {
   }
 }
 
-/** A signal that aborts when the connection ends before the response has. */
+/** A signal that aborts if the connection closes before the response is complete. */
 function clientGone(response: ServerResponse): AbortSignal {
   const controller = new AbortController();
   response.once('close', () => {
     if (!response.writableFinished) {
-      controller.abort(new Error('The client went away before it was answered'));
+      controller.abort(new Error('The client disconnected before it received the response'));
     }
   });
   return controller.signal;
 }
 
-/** Settles once the response was flushed or its connection is gone. */
+/** Resolves once the response has been flushed or its connection has closed. */
 function replied(response: ServerResponse): Promise<void> {
   if (response.writableFinished || response.destroyed || response.closed) return Promise.resolve();
   return new Promise((resolve) => {
@@ -236,7 +236,8 @@ async function sendRaw(response: ServerResponse, reply: RawReply): Promise<void>
   try {
     await pipeline(reply.body, response);
   } catch (error) {
-    // A client that leaves an answer half read is no fault of ours; the body is destroyed by now.
+    // The client disconnected in the middle of the response. That is not a server error, and the stream is already
+    // destroyed.
     if (!isPrematureClose(error)) throw error;
   }
 }

@@ -1,25 +1,25 @@
-/** Endpoints of the Core API that take over the connection: protocol upgrades other than the tunnel. */
+/** The Core API's WebSocket endpoints. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { RequestContext } from '../access/request-context.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 
-/** An upgrade that passed every check of a GET request with the same path. */
+/** An upgrade that has passed all access checks of a GET request to the same path. */
 export interface CoreUpgrade {
   readonly request: IncomingMessage;
   readonly socket: Duplex;
-  /** Bytes that were read already and come first. */
+  /** Bytes that have already been read from the socket. */
   readonly head: Buffer;
   readonly query: URLSearchParams;
   readonly context: RequestContext;
-  /** Aborted when the listener that the request came in on begins to close. */
+  /** Aborts when the request's listener starts to close. */
   readonly draining: AbortSignal;
 }
 
-/** Takes over the socket, unless it throws: then the request is answered with the error. */
+/** Takes ownership of the socket. If it throws, the client receives the error as an HTTP response. */
 export type OnCoreUpgrade = (upgrade: CoreUpgrade) => void;
 
-/** The endpoints that speak WebSocket, by path. */
+/** The WebSocket handlers, by path. */
 export class CoreUpgrades {
   private readonly handlers = new Map<string, OnCoreUpgrade>();
 
@@ -27,7 +27,7 @@ export class CoreUpgrades {
     this.handlers.set(path, handler);
   }
 
-  /** What takes over this request; `undefined` when it is answered like any other. */
+  /** The handler for this upgrade, or `undefined` if it should be served as an ordinary request. */
   find(request: IncomingMessage, target: RequestTarget): OnCoreUpgrade | undefined {
     const isWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
     return request.method === 'GET' && isWebSocket ? this.handlers.get(target.path) : undefined;

@@ -3,17 +3,17 @@ import { jsonTextOf } from './json-text.js';
 
 const nested = (depth: number) => `{"a":${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}}`;
 
-describe('the text of a JSON body', () => {
+describe('decoding a JSON body', () => {
   it.each([
     ['nested as deep as is allowed', nested(500)],
     ['wide', `[${Array(1_000).fill('[[]]').join(',')}]`],
     ['with brackets in its texts', JSON.stringify(['['.repeat(1_000), `\\"${'{'.repeat(1_000)}`])],
-  ])('is taken when it is %s', (_what, text) => {
+  ])('accepts JSON that is %s', (_what, text) => {
     expect(jsonTextOf(Buffer.from(text))).toBe(text);
   });
 
   it.each([nested(501), '['.repeat(100_000), '{"a":'.repeat(501)])(
-    'is refused when it is nested deeper, whether it is JSON or not',
+    'rejects deeper nesting, even if the body is not valid JSON',
     (text) => {
       expect(() => jsonTextOf(Buffer.from(text))).toThrow(
         'it has more than 500 arrays and objects in each other; send flatter JSON',
@@ -21,7 +21,7 @@ describe('the text of a JSON body', () => {
     },
   );
 
-  it('is refused when a character would be lost', () => {
+  it('rejects a body if decoding would lose a character', () => {
     expect(() => jsonTextOf(Buffer.from('"Grüße"', 'latin1'))).toThrow('it is not UTF-8 (line 1)');
   });
 });

@@ -1,4 +1,4 @@
-/** The text of a JSON body, checked before a parser spends time on it or loses some of it. */
+/** Checks a JSON body before it is parsed, so that parsing is neither slow nor lossy. */
 import { BadRequestException } from '@nestjs/common';
 import type { FastifyBodyParser } from 'fastify';
 import { errorMessage } from '../../errors/causes.js';
@@ -6,23 +6,26 @@ import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { isNestedDeeper } from '../../protocol/json.js';
 import { decodeWithoutLoss } from '../../protocol/operator-input/decode-text.js';
 
-/** How deep arrays and objects may be in each other. Parsing what is nested deeper takes many times as long as its size suggests. */
+/**
+ * The maximum nesting depth of arrays and objects. Deeper JSON takes many times longer to parse than its size suggests.
+ */
 const DEEPEST = 500;
 
 /**
- * Decodes a body that is to be parsed as JSON.
+ * Decodes a JSON body to a string.
  *
- * @throws InvalidValueError with a reason that begins with 'it': a character would be lost, or it is nested too deep
+ * @throws InvalidValueError if decoding would lose a character or the JSON is nested too deeply. The message starts
+ * with "it".
  */
 export function jsonTextOf(body: Uint8Array): string {
   const text = decodeWithoutLoss(body, 'it');
   if (!isNestedDeeper(text, DEEPEST)) return text;
   throw new InvalidValueError(
-    `it has more than ${DEEPEST} arrays and objects in each other; send flatter JSON`,
+    `it is nested more than ${DEEPEST} levels deep; send flatter JSON`,
   );
 }
 
-/** The parser of the application's JSON bodies with the same check before it. */
+/** Adds the same checks to the parser of the application's JSON bodies. */
 export function checkedJsonParser(parser: FastifyBodyParser<string>): FastifyBodyParser<Buffer> {
   return (request, body, done) => {
     let text: string;

@@ -1,4 +1,6 @@
-/** Reading the body of a Core API request: bounded, JSON whatever its Content-Type says. */
+/**
+ * Reads the body of a Core API request. It is limited in size, and is parsed as JSON regardless of its Content-Type.
+ */
 import type { IncomingMessage } from 'node:http';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -8,8 +10,8 @@ import { jsonTextOf } from './json-text.js';
 /**
  * Reads the whole body.
  *
- * @param limit most bytes to accept
- * @throws MicroclusterError `BODY_TOO_LARGE` (413), or `MALFORMED_BODY` (400) when the client breaks off
+ * @param limit the maximum size in bytes
+ * @throws MicroclusterError `BODY_TOO_LARGE` (413), or `MALFORMED_BODY` (400) if the client disconnects
  */
 export async function readBody(request: IncomingMessage, limit: number): Promise<Buffer> {
   const announced = Number(request.headers['content-length'] ?? 0);
@@ -35,7 +37,7 @@ export async function readBody(request: IncomingMessage, limit: number): Promise
     };
     const onBroken = () => {
       settle();
-      reject(new MicroclusterError('MALFORMED_BODY', { reason: 'the client broke off' }));
+      reject(new MicroclusterError('MALFORMED_BODY', { reason: 'the client disconnected' }));
     };
     request.on('data', onData).on('end', onEnd).on('error', onBroken).on('close', onBroken);
   });
@@ -45,7 +47,7 @@ export async function readBody(request: IncomingMessage, limit: number): Promise
  * Parses a body as JSON.
  *
  * @returns `undefined` for an empty body
- * @throws MicroclusterError `MALFORMED_BODY` (400) that says what is wrong with it
+ * @throws MicroclusterError `MALFORMED_BODY` (400) with the reason
  */
 export function parseRequestBody(body: Buffer): unknown {
   if (body.length === 0) return undefined;

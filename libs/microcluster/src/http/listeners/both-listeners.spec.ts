@@ -1,4 +1,4 @@
-/** One application behind the control socket and TLS, from the first byte to the last. */
+/** One application on the control socket and on TLS, tested with raw bytes. */
 import { Body, Controller, Get, HttpCode, Param, Post } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -87,7 +87,7 @@ const tls = async (text: string, pair?: { certificate: string; privateKey: strin
   );
 
 describe('one application on the control socket and on TLS', () => {
-  it('answers the Core API on the socket in exactly the envelope', async () => {
+  it('serves the Core API on the control socket with the exact envelope', async () => {
     const answer = await unix(requestText('GET', '/core/1.0'));
     expect(answer.status).toBe(200);
     expect(answer.headers['content-type']).toBe('application/json');
@@ -96,7 +96,7 @@ describe('one application on the control socket and on TLS', () => {
     );
   });
 
-  it('recognises a trusted member by its certificate and the Host header', async () => {
+  it('recognizes a trusted member by its certificate and the Host header', async () => {
     const host = { Host: `127.0.0.1:${port}` };
     const text = requestText('GET', '/core/1.0', host);
     expect((await tls(text, daemon.memberPair)).body).toContain('"trusted":true,"peer":"c2"');
@@ -106,7 +106,7 @@ describe('one application on the control socket and on TLS', () => {
     expect((await tls(elsewhere, daemon.memberPair)).body).toContain('"trusted":false');
   });
 
-  it('keeps the control prefix off the network', async () => {
+  it('does not serve control endpoints on the network', async () => {
     const text = requestText('POST', '/core/control/tokens', {}, '{"a":1}');
     expect((await unix(text)).body).toContain('"metadata":{"a":1}');
     const denied = await tls(text, daemon.memberPair);
@@ -116,7 +116,7 @@ describe('one application on the control socket and on TLS', () => {
     );
   });
 
-  it('answers the controllers of the user in the envelope, 200 unless they ask for another status', async () => {
+  it('wraps controller responses in the envelope, with status 200 unless the handler sets another', async () => {
     expect((await unix(requestText('GET', '/1.0/items'))).body).toContain('"metadata":["<a>"]');
     expect((await unix(requestText('GET', '/1.0/items/7'))).body).toContain('{"id":"7"}');
     const json = { 'Content-Type': 'application/json' };
@@ -129,7 +129,7 @@ describe('one application on the control socket and on TLS', () => {
     expect(made.body).toContain('"status_code":201');
   });
 
-  it('refuses strangers before it reads their body', async () => {
+  it('rejects untrusted callers before reading their body', async () => {
     const text = requestText('POST', '/1.0/items', { 'Content-Type': 'application/json' }, '{');
     const refused = await tls(text);
     expect(refused.status).toBe(403);

@@ -1,4 +1,4 @@
-/** The connections of one listener: which are in use, and how they end. */
+/** Tracks the connections of one listener, and drains them when it closes. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -6,38 +6,37 @@ import { clearTimeout, performance, setImmediate, setTimeout } from '@microclust
 import { isEndless, isWebSocketOfApplication, outlastsDrain } from './outlasting-requests.js';
 import { RoutedRequest } from './request-observer.js';
 
-/** The frame with which a server ends a WebSocket because it goes away (RFC 6455, 5.5.1 and 7.4.1: status 1001). */
+/** The WebSocket close frame with status 1001, "going away" (RFC 6455, 5.5.1 and 7.4.1). */
 const GOING_AWAY = Buffer.from([0x88, 0x02, 0x03, 0xe9]);
 
 /**
- * How old a connection without any request may be to be spared for a moment by a drain, milliseconds: its first
- * request may be on its way.
+ * A drain keeps an unused connection open until it is this old, in milliseconds. Its first request may be in transit.
  */
 const FIRST_REQUEST_MS = 5_000;
 
 interface Connection {
-  /** The accepted TCP or unix socket. */
+  /** The accepted TCP or Unix socket. */
   readonly raw: Socket;
-  /** Requests that are being answered. */
+  /** The responses in progress. */
   readonly responses: Set<ServerResponse>;
-  /** Taken over by a protocol other than HTTP. */
+  /** Whether the connection has switched to a protocol other than HTTP. */
   upgraded: boolean;
-  /** Carries a WebSocket of the application's; those of the framework end by themselves. */
+  /** Set if the connection carries one of the application's WebSockets. The framework's WebSockets close themselves. */
   webSocket?: Duplex;
-  /** Whether a request has come. */
+  /** Whether the connection has received a request. */
   used: boolean;
-  /** When it was accepted, milliseconds of a monotonic clock. */
+  /** When it was accepted, in milliseconds on a monotonic clock. */
   readonly since: number;
 }
 
-/** Every accepted socket until it closes. Nothing else knows them all: Node forgets upgraded ones. */
+/** Holds every accepted socket until it closes. Node's own list omits upgraded sockets. */
 export class Connections {
   private readonly all = new Map<Socket, Connection>();
   private readonly byStream = new WeakMap<Duplex, Connection>();
   private draining = false;
-  /** Ends the waiting of a drain; `undefined` while none waits. */
+  /** Ends the wait of a drain. `undefined` if no drain is waiting. */
   private stopWaiting: (() => void) | undefined;
-  /** When that happens at the latest, milliseconds of a monotonic clock. */
+  /** The deadline of that wait, in milliseconds on a monotonic clock. */
   private deadline = Infinity;
   private deadlineTimer: NodeJS.Timeout | undefined;
 
@@ -61,7 +60,7 @@ export class Connections {
     });
   }
 
-  /** Notes that `stream` (TLS) carries the requests of `raw`. */
+  /** Records that the TLS socket `stream` carries the requests of `raw`. */
   wrap(raw: Socket, stream: Duplex): void {
     const connection = this.all.get(raw);
     if (connection !== undefined) this.byStream.set(stream, connection);
@@ -74,28 +73,32 @@ export class Connections {
   }
 
   /**
-   * Notes a request, until its response is over.
+   * Tracks a request until its response is complete.
    *
-   * @returns the accepted socket that it came on; `undefined` when it is none of this listener's
+   * @returns the request's accepted socket, or `undefined` if it does not belong to this listener
    */
   begin(request: IncomingMessage, response: ServerResponse): Socket | undefined {
     const connection = this.byStream.get(request.socket);
     if (connection === undefined) return undefined;
     connection.used = true;
     connection.responses.add(response);
-    // Node tells it once of every response, right after 'finish' where there is one.
+    // Node emits `close` once for every response, right after `finish` if the response completed.
     response.on('close', () => {
       connection.responses.delete(response);
       if (request instanceof RoutedRequest) request.onceOver?.();
       if (this.draining && connection.responses.size === 0 && !connection.upgraded) {
-        // The client was told to close, or had its headers before the draining began.
+        // The response either had `Connection: close`, or sent its headers before the drain began.
         endSoon(connection.raw);
       }
     });
     return connection.raw;
   }
 
-  /** Notes that the stream of a request no longer carries HTTP. @returns as {@link begin} */
+  /**
+   * Records that a connection no longer carries HTTP.
+   *
+   * @returns the same as {@link begin}
+   */
   upgrade(request: IncomingMessage, stream: Duplex): Socket | undefined {
     const connection = this.byStream.get(stream);
     if (connection === undefined) return undefined;
@@ -105,11 +108,12 @@ export class Connections {
   }
 
   /**
-   * Lets requests in flight finish, and ends everything else: a connection that is new as soon as its first
-   * request has had time to come. Then cuts what is left. {@link shortenDrain} may make it quicker meanwhile.
+   * Lets in-flight requests finish and closes all other connections. A new connection first gets time to send its first
+   * request. Connections that are still open at the deadline are destroyed. {@link shortenDrain} can move the deadline
+   * earlier.
    *
-   * @param deadlineMs how long to wait, milliseconds; 0 cuts at once
-   * @returns how many connections had to be cut
+   * @param deadlineMs how long to wait, in milliseconds. With 0, all connections are destroyed immediately.
+   * @returns the number of connections that were destroyed
    */
   async drain(deadlineMs: number): Promise<number> {
     this.draining = true;
@@ -121,7 +125,7 @@ export class Connections {
       }
       for (const response of connection.responses) {
         if (!response.headersSent) response.setHeader('Connection', 'close');
-        // The client connects again, to another member if need be.
+        // The client will reconnect, to another member if necessary.
         else if (isEndless(response)) response.socket?.destroySoon();
       }
     }
@@ -131,7 +135,7 @@ export class Connections {
     return cut;
   }
 
-  /** Makes a drain that is under way end within `deadlineMs` from now, milliseconds; a longer limit changes nothing. */
+  /** Makes a drain in progress end within `deadlineMs` milliseconds. It never extends the deadline. */
   shortenDrain(deadlineMs: number): void {
     const deadline = performance.now() + deadlineMs;
     if (this.stopWaiting === undefined || deadline >= this.deadline) return;
@@ -142,11 +146,11 @@ export class Connections {
   }
 
   /**
-   * Lets the requests that are in flight now finish, and cuts those that take longer. Later ones are not waited
-   * for, nor those that outlast a drain or have no end of their own.
+   * Waits for the requests that are in flight now, and destroys the connections of any that exceed the timeout. It does
+   * not wait for later requests, for event streams, or for requests that are exempt from draining.
    *
-   * @param limitMs how long to wait, milliseconds; 0 neither waits nor cuts
-   * @returns how many connections had to be cut
+   * @param timeoutMs how long to wait, in milliseconds. With 0, it does nothing.
+   * @returns the number of connections that were destroyed
    */
   async settle(limitMs: number): Promise<number> {
     const unfinished = this.awaitedRequests();
@@ -168,7 +172,7 @@ export class Connections {
     return late.size;
   }
 
-  /** Requests in flight that a drain waits for, with the sockets that they came on. */
+  /** The in-flight responses that a drain waits for, with their sockets. */
   private awaitedRequests(): Map<ServerResponse, Socket> {
     const awaited = new Map<ServerResponse, Socket>();
     for (const { raw, responses } of this.all.values()) {
@@ -190,7 +194,7 @@ export class Connections {
   }
 }
 
-/** Ends a connection without a request under way, at once unless it is new. */
+/** Closes an idle connection. A new connection first gets time to send its first request. */
 function endUnlessUsed(connection: Connection): void {
   const { raw, used, since } = connection;
   const patienceMs = used ? 0 : since + FIRST_REQUEST_MS - performance.now();
@@ -204,7 +208,7 @@ function endUnlessUsed(connection: Connection): void {
   raw.once('close', () => clearTimeout(timer));
 }
 
-/** Ends after what was written has been sent. */
+/** Closes the socket after its pending writes have been flushed. */
 function endSoon(socket: Socket): void {
   setImmediate(() => {
     if (!socket.destroyed) socket.destroySoon();

@@ -1,4 +1,7 @@
-/** The HTTP side of a listener: Node's parser and its limits, fed with connections that we accept ourselves. */
+/**
+ * The HTTP server of a cluster listener. It parses requests and enforces limits on connections that the listener
+ * accepts.
+ */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { enforceTimeouts } from '../../compat/node/http-server.js';
@@ -10,15 +13,15 @@ import type { ListenerLimits } from './listener-limits.js';
 import type { ApplicationServer } from './public-front.js';
 import { UpgradableRequest } from './upgradable-request.js';
 
-/** What becomes of requests. */
+/** Receives the requests of a listener. */
 export interface RequestSink {
   dispatch(request: IncomingMessage, response: ServerResponse): void;
   dispatchUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
 }
 
-/** The adapter, as listeners see it. */
+/** The part of the adapter that listeners use. */
 export interface RequestTaker extends RequestSink {
-  /** What public listeners pass their requests to. */
+  /** The server whose settings public listeners copy. */
   readonly application: ApplicationServer;
 }
 
@@ -32,7 +35,7 @@ export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Serv
       keepAliveTimeout: limits.keepAliveTimeoutMs,
       maxHeaderSize: limits.maxHeaderBytes,
       connectionsCheckingInterval: limits.checkIntervalMs,
-      // Node's own answer to a request without it has no body.
+      // Node's own response to a missing Host header has no body.
       requireHostHeader: false,
     },
     (request, response) => {
@@ -56,25 +59,25 @@ export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Serv
 }
 
 const NO_HOST =
-  'The request has no Host header, which HTTP/1.1 demands; send the address that is called';
+  "The request has no Host header, which HTTP/1.1 requires. Send the server's address in the Host header";
 const UNKNOWN_EXPECTATION =
-  'The request expects what this server does not know; send "Expect: 100-continue", or no Expect header';
+  'The request has an unsupported Expect header. Send "Expect: 100-continue", or omit the header';
 
-/** Whether the request lacks what HTTP/1.1 demands of it (RFC 9112, 3.2). */
+/** Whether the request lacks the Host header that HTTP/1.1 requires (RFC 9112, 3.2). */
 function isWithoutHost(request: IncomingMessage): boolean {
   return request.httpVersion === '1.1' && request.headers.host === undefined;
 }
 
-/** Answers a request that is never dispatched, and ends its connection. */
+/** Rejects a request without dispatching it, and closes its connection. */
 function refuseRequest(response: ServerResponse, status: number, reason: string): void {
   response.setHeader('Connection', 'close');
   respondWithError(response, new MicroclusterError('BAD_REQUEST', { reason }, { status }));
 }
 
-/** A request line whose method Node's parser does not know. */
+/** Matches a request line, to extract a method that Node's parser does not recognize. */
 const REQUEST_LINE = /^([!#$%&'*+\-.^_`|~\w]{1,64}) \S+ HTTP\/1\.[01]\r?\n/;
 
-/** Answers bytes that are no request, or one that takes too long. */
+/** Responds to a request that is malformed or has timed out. */
 function refuse(error: Error & { code?: string; rawPacket?: Buffer }, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
@@ -98,7 +101,7 @@ function refusal(
 ): readonly [number, string, string] {
   const method = REQUEST_LINE.exec(received?.toString('latin1') ?? '')?.[1];
   if (code === 'HPE_INVALID_METHOD' && method !== undefined) {
-    // The path no longer matters: whatever it is, the answer is a 404 (protocol.md, "Order of checks").
+    // An unknown method gets a 404 on every path (protocol.md, "Order of checks").
     return [404, 'Not Found', `Method '${method}' not found`];
   }
   switch (code) {

@@ -1,4 +1,4 @@
-/** Listening on sockets that somebody else opened. */
+/** Listening on sockets from socket activation. */
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -33,7 +33,7 @@ function inherited(name: string, address: string): InheritedSocket {
   return { name, address, descriptor: socket.descriptor };
 }
 
-/** A daemon whose listeners may use `sockets`. */
+/** Creates a daemon that has inherited `sockets`. */
 async function start(...sockets: InheritedSocket[]): Promise<TestDaemon> {
   daemon = await TestDaemon.create(
     {},
@@ -42,7 +42,9 @@ async function start(...sockets: InheritedSocket[]): Promise<TestDaemon> {
   return daemon;
 }
 
-/** Whether a connection is taken and then closed for sending no request: by a listener, not by a queue. */
+/**
+ * Whether a listener accepts a connection and then rejects its invalid request. A connection in the backlog would hang.
+ */
 function isServed(where: { path: string } | { port: number }): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(where, () => socket.end('nonsense\r\n\r\n'));
@@ -56,7 +58,7 @@ function isServed(where: { path: string } | { port: number }): Promise<boolean> 
 }
 
 describe('the control socket', () => {
-  it('is the inherited one, with the mode that it has, and stays when it is closed', async () => {
+  it('uses the inherited socket, keeps its mode, and does not remove it on close', async () => {
     const file = path.join(directory, 'control.socket');
     const { listeners } = await start(inherited('control', file));
     const { ino, mode } = await stat(file);
@@ -68,7 +70,7 @@ describe('the control socket', () => {
     expect(await stat(file)).toMatchObject({ ino });
   });
 
-  it('is opened as usual where the inherited one has another path, which is said', async () => {
+  it('opens normally and logs a warning if the inherited socket has another path', async () => {
     const other = path.join(directory, 'other.socket');
     const file = path.join(directory, 'control.socket');
     const { listeners } = await start(inherited('control', other));
@@ -82,7 +84,7 @@ describe('the control socket', () => {
 
 describe('a network listener', () => {
   it.each(['core', 'microd.socket'])(
-    'opens on the inherited socket called %s at its address, again and again',
+    'opens repeatedly on the inherited socket named %s',
     async (name) => {
       const address = await freeAddress();
       const port = Number(address.slice(address.indexOf(':') + 1));
@@ -98,10 +100,10 @@ describe('a network listener', () => {
     },
   );
 
-  it('takes the socket with its name, where two are bound to its address', () => {
+  it('prefers the socket with its name if two match its address', () => {
     const file = path.join(directory, 'socket');
     const twice = inherited('other', file);
-    // A descriptor that cannot be duplicated tells which one was taken.
+    // The error from an invalid descriptor reveals which socket was chosen.
     const named = { ...twice, name: 'core', descriptor: -1 };
     const sockets = new InheritedSockets([twice, named], logger);
     expect(() => sockets.descriptorFor('core', () => true)).toThrow('-1');
@@ -110,20 +112,20 @@ describe('a network listener', () => {
 });
 
 describe('the environment', () => {
-  it('is for the process that it names', () => {
+  it('is ignored if LISTEN_PID names another process', () => {
     const environment = { LISTEN_PID: '1', LISTEN_FDS: '1', LISTEN_FDNAMES: 'core' };
     expect(inheritSockets(logger, environment, 2).has(() => true)).toBe(false);
     expect(environment).toHaveProperty('LISTEN_FDS');
   });
 
-  it.each(['', 'many', '-1', '0'])('passes on nothing with LISTEN_FDS=%s', (LISTEN_FDS) => {
+  it.each(['', 'many', '-1', '0'])('yields no sockets with LISTEN_FDS=%s', (LISTEN_FDS) => {
     const environment = { LISTEN_PID: '2', LISTEN_FDS };
     expect(inheritSockets(logger, environment, 2).has(() => true)).toBe(false);
     expect(environment).toEqual({});
   });
 
-  it('may pass on what is no listening socket, which is said and left alone', () => {
-    // Whatever descriptor 3 of this process is, nobody listens on it.
+  it('logs and skips a descriptor that is not a listening socket', () => {
+    // Descriptor 3 of this process is not a listening socket.
     const environment = { LISTEN_PID: '2', LISTEN_FDS: '1', LISTEN_FDNAMES: 'core' };
     expect(inheritSockets(logger, environment, 2).has(() => true)).toBe(false);
     expect(events).toEqual([{ event: 'inherited-socket-unusable', name: 'core', descriptor: 3 }]);

@@ -1,4 +1,4 @@
-/** Listening sockets that a service manager opened for this process (sd_listen_fds(3), socket activation). */
+/** Socket activation: listening sockets that a service manager has opened for this process. See sd_listen_fds(3). */
 import type { LoggerService } from '@nestjs/common';
 import {
   duplicateDescriptor,
@@ -6,22 +6,22 @@ import {
   setCloseOnExec,
 } from '@microcluster/dqlite/internal';
 
-/** The first descriptor that is passed on. */
+/** The first inherited file descriptor. */
 const FIRST_DESCRIPTOR = 3;
 const VARIABLES = ['LISTEN_PID', 'LISTEN_FDS', 'LISTEN_FDNAMES'];
 
-/** One of them. */
+/** One inherited listening socket. */
 export interface InheritedSocket {
-  /** `FileDescriptorName=` of the socket unit, by default the name of the unit. */
+  /** The `FileDescriptorName=` of the socket unit, which defaults to the unit's name. */
   readonly name: string;
-  /** `ip:port`, or the path of a unix socket. */
+  /** `ip:port`, or the path of a Unix socket. */
   readonly address: string;
   readonly descriptor: number;
 }
 
 /**
- * Kept open for as long as the process lives: a listener gets a duplicate, so that it can be closed (by a
- * reset of this member) and opened again, although the service manager holds the address.
+ * The inherited sockets stay open for the life of the process. Each listener gets a duplicate descriptor. It can
+ * therefore close and reopen, for example on a reset, although the service manager holds the address.
  */
 export class InheritedSockets {
   constructor(
@@ -29,17 +29,18 @@ export class InheritedSockets {
     private readonly logger: Pick<LoggerService, 'warn'>,
   ) {}
 
-  /** Whether one of them is bound to the address that is meant. */
+  /** Whether the address of any inherited socket matches. */
   has(isMeant: (address: string) => boolean): boolean {
     return this.sockets.some(({ address }) => isMeant(address));
   }
 
   /**
-   * A descriptor for the listener called `name` (`control`, `core`, `pre-init`, `metrics` or an additional server), to
-   * be closed by the caller: of the socket with this name, or else of any that is bound to its address.
+   * Returns a descriptor for a listener, which the caller must close. Among the sockets with a matching address, it
+   * prefers the socket with the listener's name.
    *
-   * @param isMeant whether a bound address is that of the listener
-   * @returns undefined when none was inherited for it; one with its name and another address is said
+   * @param name `control`, `core`, `pre-init`, `metrics` or the name of an additional server
+   * @param matches whether a bound address is the listener's address
+   * @returns `undefined` if no socket matches. A socket with this name but a different address is then logged.
    */
   descriptorFor(name: string, isMeant: (address: string) => boolean): number | undefined {
     const bound = this.sockets.filter(({ address }) => isMeant(address));
@@ -53,8 +54,8 @@ export class InheritedSockets {
 }
 
 /**
- * Takes over what the environment says was passed to this process, and says it no longer, so that programs
- * that this one starts do not take it for theirs.
+ * Takes over the sockets that the environment variables describe. It removes the variables, so that child processes do
+ * not claim the sockets too.
  */
 export function inheritSockets(
   logger: Pick<LoggerService, 'log' | 'warn'>,

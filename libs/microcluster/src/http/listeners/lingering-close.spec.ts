@@ -1,4 +1,4 @@
-/** A client that sends a large body gets the answer to it, however early the answer comes. */
+/** A client that sends a large body receives the response, however early the server sends it. */
 import { Body, Controller, Post } from '@nestjs/common';
 import { request as httpRequest, type ClientRequest, type RequestOptions } from 'node:http';
 import { request as httpsRequest } from 'node:https';
@@ -47,7 +47,7 @@ async function send(open: (options: RequestOptions) => ClientRequest, path: stri
   const answered = once(outgoing, 'response');
   outgoing.end(BODY);
   const [incoming] = await answered;
-  // What is still to be sent may fail when the test ends and closes its listeners.
+  // Pending writes may fail when the test ends and closes its listeners.
   outgoing.on('error', () => undefined);
   return { status: Number(incoming.statusCode), body: await text(incoming) };
 }
@@ -56,7 +56,7 @@ const overUnix = (options: RequestOptions) =>
 const overTls = (options: RequestOptions) =>
   httpsRequest({ ...options, host: '127.0.0.1', port, rejectUnauthorized: false });
 
-describe('a body that nobody reads to its end', () => {
+describe('a body that the server does not read completely', () => {
   it.each([
     ['too large for the Core API, over the socket', overUnix, '/core/1.0/sink', 413],
     ['of a stranger, over TLS', overTls, '/core/1.0/sink', 403],
@@ -64,7 +64,7 @@ describe('a body that nobody reads to its end', () => {
     ["of a stranger for a user's route, over TLS", overTls, '/sink', 403],
     ['for no route, over TLS', overTls, '/core/nothing', 404],
   ])('%s', async (_, open, path, status) => {
-    // Whether the answer gets lost is a race between two ends.
+    // Losing the response is a race, so try several times.
     for (let attempt = 0; attempt < 5; attempt += 1) {
       const answer = await send(open, path);
       expect(answer.status).toBe(status);
@@ -72,7 +72,7 @@ describe('a body that nobody reads to its end', () => {
     }
   });
 
-  it('is cut when it does not end', async () => {
+  it('is cut off if it never ends', async () => {
     const socket = await dialPlain({ path: daemon.socketPath });
     const head =
       'POST /core/1.0/sink HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n';

@@ -1,20 +1,20 @@
-/** Ends a connection so that a client which is still sending its body gets the answer (RFC 9112, 9.6). */
+/** Closes a connection so that a client that is still sending its body can read the response (RFC 9112, 9.6). */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import { interceptClose } from '../../compat/node/http-server.js';
 
-/** How long a client may go on sending after its answer, milliseconds. */
+/** How long a client may continue to send after the response, in milliseconds. */
 const LINGER_MS = 10_000;
-/** How much it may send meanwhile, bytes. */
+/** How many bytes it may send in that time. */
 const LINGER_BYTES = 16 * 1024 * 1024;
-/** How long a client that has sent everything has to close the connection itself, milliseconds. */
+/** How long a client that has finished sending has to close the connection, in milliseconds. */
 const GRACE_MS = 1_000;
 
 /**
- * Makes the end of `request`'s connection a lingering one. Closing a socket with unread bytes resets it, and a
- * reset takes back an answer that the client has not read yet: clients often read only after they have sent all.
+ * Makes the connection of `request` linger when it closes. Closing a socket with unread data sends a TCP reset, which
+ * discards a response that the client has not read yet. Many clients read only after they have sent the whole body.
  */
 export function lingerOnClose(request: IncomingMessage): void {
   const { socket, headers } = request;
@@ -28,12 +28,12 @@ export function lingerOnClose(request: IncomingMessage): void {
 }
 
 /**
- * Writes the last answer of a connection whose bytes could not be read as a request, and ends it in the same way.
+ * Sends the final response on a connection whose data could not be parsed, and then lingers in the same way.
  *
- * @param socket that Node's parser has reported an error of
+ * @param socket a socket for which Node's parser has reported an error
  */
 export function endLingering(socket: Duplex, answer: string): void {
-  // The parser would report whatever still comes as one more error.
+  // The parser would report each further chunk as another error.
   socket.removeAllListeners('data');
   readAway(socket, socket);
   socket.end(answer);
@@ -44,7 +44,7 @@ function linger(request: IncomingMessage, socket: Socket): void {
   socket.end();
 }
 
-/** Reads what `source` still brings, within limits, and then cuts `socket`. */
+/** Discards the rest of `source`, up to the time and size limits, and then destroys `socket`. */
 function readAway(source: Readable, socket: Duplex): void {
   let received = 0;
   const cut = () => {

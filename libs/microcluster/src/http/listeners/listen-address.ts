@@ -1,4 +1,4 @@
-/** The address of a listener: read, and found to be free before anything is opened there. */
+/** Parses a listen address, and checks that it is free before a listener opens on it. */
 import { connect, createServer, type ListenOptions, type NetConnectOpts } from 'node:net';
 import { errorMessage } from '../../errors/causes.js';
 import { explain, findSystemProblem } from '../../errors/hints.js';
@@ -6,7 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { Address, DEFAULT_PORT } from '../../protocol/address.js';
 
-/** Longest wait for an answer, milliseconds; a local address answers at once. */
+/** The connection timeout of a probe, in milliseconds. A local address responds immediately. */
 const PROBE_TIMEOUT_MS = 2_000;
 
 /** @throws MicroclusterError `INVALID_LISTEN_ADDRESS` */
@@ -19,8 +19,8 @@ export function parseAddress(text: string): Address {
 }
 
 /**
- * @throws MicroclusterError `LISTENER_ALREADY_RUNNING` when something accepts connections there; `LISTEN_FAILED` when the
- *   IP is not this machine's: another one may accept them
+ * @throws MicroclusterError `LISTENER_ALREADY_RUNNING` if the address accepts connections, or `LISTEN_FAILED` if the IP
+ * does not belong to this machine. That check comes first, because another machine might accept the connection.
  */
 export async function refuseAccepting(address: Address): Promise<void> {
   await tryListening({ host: address.host, port: 0 }).catch((cause: unknown) => {
@@ -49,7 +49,11 @@ export function isAccepting(options: NetConnectOpts): Promise<boolean> {
   });
 }
 
-/** Binds the address and lets go of it again. @throws the system's error when it cannot be bound */
+/**
+ * Binds the address and releases it again.
+ *
+ * @throws the system error if the address cannot be bound
+ */
 export async function tryListening(where: ListenOptions): Promise<void> {
   const server = createServer();
   await new Promise<void>((resolve, reject) => {
@@ -61,7 +65,7 @@ export async function tryListening(where: ListenOptions): Promise<void> {
   });
 }
 
-/** The error for an address that the system does not give. */
+/** The error for an address that cannot be bound. */
 export function listenFailed(cause: unknown): MicroclusterError {
   const problem = findSystemProblem('listen', cause);
   const reason = errorMessage(cause) + (problem === undefined ? '' : `; ${explain(problem)}`);

@@ -1,19 +1,19 @@
-/** Which listener a connection or an injected request came in on. */
+/** Records which listener received a connection or an injected request. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { RequestWithContext, type RequestPeer } from '../access/request-context.js';
 
-/** One open listener, as requests see it. */
+/** The properties of a listener that request handling depends on. */
 export interface ListenerIdentity {
   readonly name: string;
-  /** `ip:port` it is bound to, or the path of a unix socket; empty until then. */
+  /** The bound `ip:port`, or the path of a Unix socket. Empty until the listener is bound. */
   address: string;
-  /** Whether its connections are TLS. */
+  /** Whether its connections use TLS. */
   readonly isTls: boolean;
-  /** Aborts once the listener has stopped accepting: replies then tell the client to close. */
+  /** Aborts when the listener stops accepting connections. Responses then include `Connection: close`. */
   readonly draining: AbortSignal;
-  /** Whether it serves the whole application to everybody, as Nest would without the framework. */
+  /** Whether it is a public server, which serves the application to any client as plain Nest would. */
   readonly isPublic?: boolean;
   /** Whether the request was injected or sent by a test, and only counts as arriving on this listener. */
   readonly isSimulated?: boolean;
@@ -28,7 +28,7 @@ export interface AssumedCaller {
   readonly peer?: RequestPeer;
 }
 
-/** What requests that never crossed a socket count as. */
+/** The default listener of injected requests. */
 export const INJECTED: ListenerIdentity = {
   name: UNIX_LISTENER,
   address: '',
@@ -37,27 +37,27 @@ export const INJECTED: ListenerIdentity = {
   draining: new AbortController().signal,
 };
 
-/** A request that knows its listener, which is asked for several times. */
+/** A request that caches its listener, which is looked up several times per request. */
 export class ListenerRequest extends RequestWithContext {
   listener: ListenerIdentity | undefined;
 }
 
 const bySocket = new WeakMap<Duplex, ListenerIdentity>();
-/** Of requests that no listener of ours has parsed. */
+/** The listeners of requests that no listener has parsed, such as injected ones. */
 const byRequest = new WeakMap<IncomingMessage, ListenerIdentity>();
 
-/** Marks every request that will come in on `socket`. */
+/** Assigns a listener to all requests that will arrive on `socket`. */
 export function markSocket(socket: Duplex, identity: ListenerIdentity): void {
   bySocket.set(socket, identity);
 }
 
-/** Marks one request that has no socket of ours. */
+/** Assigns a listener to one request that did not arrive on a listener's socket. */
 export function markRequest(request: IncomingMessage, identity: ListenerIdentity): void {
   if (request instanceof ListenerRequest) request.listener = identity;
   else byRequest.set(request, identity);
 }
 
-/** The listener of a request; `undefined` when it came in by none of ours. */
+/** The listener of a request, or `undefined` if it has none. */
 export function listenerOf(request: IncomingMessage): ListenerIdentity | undefined {
   if (request instanceof ListenerRequest) {
     return (request.listener ??= bySocket.get(request.socket));

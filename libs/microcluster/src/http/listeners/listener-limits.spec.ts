@@ -1,4 +1,4 @@
-/** How long and how much a client may send, on every kind of listener; each limit is waited for on all of them at once. */
+/** Timeouts and size limits on every kind of listener. Each timeout is awaited on all listeners concurrently. */
 import type { Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreRoute } from '../core-routes/core-route.js';
@@ -19,7 +19,7 @@ class Endpoints {
   }
 }
 
-/** Limits that a busy machine does not come near. */
+/** Timeouts that even a busy machine does not reach. */
 const PATIENT = {
   headersTimeoutMs: 120_000,
   requestTimeoutMs: 120_000,
@@ -28,7 +28,7 @@ const PATIENT = {
   handshakeTimeoutMs: 120_000,
   checkIntervalMs: 50,
 };
-/** One limit at a time is short, or the wrong one may cut a client that is only slow. */
+/** Only one timeout is short at a time. Otherwise the wrong one might disconnect a client that is merely slow. */
 const SHORT_MS = 300;
 
 const SERVERS = ['core', 'pre-init', 'an-additional-server'] as const;
@@ -37,7 +37,7 @@ const LISTENERS = ['unix', ...SERVERS] as const;
 interface Case {
   readonly what: string;
   readonly limits: Partial<typeof PATIENT>;
-  /** Abuses a connection, and says what the listener did about it. */
+  /** Misuses a connection, and returns how the listener reacted. */
   readonly abuse: (socket: Socket) => Promise<unknown>;
   readonly outcome: unknown;
 }
@@ -95,7 +95,7 @@ const CASES: readonly Case[] = [
       const answer = await exchange(socket, requestText('GET', '/core/1.0', { Connection: '' }));
       return { answer, isEnded: socket.readableEnded };
     },
-    // An additional server has no such endpoint, and says so.
+    // An additional server does not have this endpoint and responds with 404.
     outcome: { answer: expect.stringMatching(/^HTTP\/1\.1 (200|404) /), isEnded: true },
   },
   {

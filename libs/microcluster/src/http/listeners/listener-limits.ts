@@ -1,23 +1,26 @@
-/** Limits on what connections may cost a listener. */
+/** Limits on the resources that connections may use on a cluster listener. */
 import { MAX_UNTRUSTED_CONNECTIONS } from '../../settings/parse-daemon-args.js';
 
-/** All times in milliseconds. */
+/** All timeouts are in milliseconds. */
 export interface ListenerLimits {
-  /** Until a complete ClientHello came. Default 5,000. */
+  /** Time to receive a complete ClientHello. Default 5,000. */
   readonly clientHelloTimeoutMs: number;
-  /** From the ClientHello to the end of the TLS handshake. Default 10,000. */
+  /** Time from the ClientHello to the end of the TLS handshake. Default 10,000. */
   readonly handshakeTimeoutMs: number;
-  /** From the connection, or the first byte of a further request, to the end of its headers. Default 15,000. */
+  /**
+   * Time to receive the headers, from the start of the connection or from the first byte of a later request. Default
+   * 15,000.
+   */
   readonly headersTimeoutMs: number;
-  /** From the first byte of a request to the last of its body. Default 300,000. */
+  /** Time from the first byte of a request to the last byte of its body. Default 300,000. */
   readonly requestTimeoutMs: number;
-  /** How long a connection may idle between requests. Default 60,000. */
+  /** How long a connection may be idle between requests. Default 60,000. */
   readonly keepAliveTimeoutMs: number;
-  /** Largest header section, bytes. Default 65,536. */
+  /** The maximum size of the headers, in bytes. Default 65,536. */
   readonly maxHeaderBytes: number;
-  /** How often the limits are checked. Default 1,000. */
+  /** How often the timeouts are checked. Default 1,000. */
   readonly checkIntervalMs: number;
-  /** Most connections over TLS whose callers are no members, at least 1. Default 1,024. */
+  /** The maximum number of TLS connections from clients that are not members. At least 1. Default 1,024. */
   readonly maxUntrustedConnections: number;
 }
 

@@ -1,4 +1,4 @@
-/** Opening, closing and abusing real listeners. */
+/** Opening, closing and misusing real listeners. */
 import { once } from 'node:events';
 import { chmod, stat, writeFile } from 'node:fs/promises';
 import { createServer as createPlainServer, type Socket } from 'node:net';
@@ -54,7 +54,7 @@ class Endpoints {
   }
 }
 
-/** Limits that a busy machine does not come near. */
+/** Timeouts that even a busy machine does not reach. */
 const PATIENT = {
   headersTimeoutMs: 120_000,
   requestTimeoutMs: 120_000,
@@ -63,7 +63,7 @@ const PATIENT = {
   handshakeTimeoutMs: 120_000,
   checkIntervalMs: 50,
 };
-/** One limit at a time is short, or the wrong one may cut a client that is only slow. */
+/** Only one timeout is short at a time. Otherwise the wrong one might disconnect a client that is merely slow. */
 const SHORT_MS = 300;
 
 let daemon: TestDaemon;
@@ -91,12 +91,12 @@ const keepAlive = requestText('GET', '/core/1.0', { Connection: '' });
 const slow = requestText('GET', '/core/1.0/slow', { Connection: '' });
 
 describe('the control socket', () => {
-  it('is open to its owner and group alone', async () => {
+  it('is accessible only to its owner and group', async () => {
     await daemon.openUnix();
     expect((await stat(daemon.socketPath)).mode & 0o777).toBe(0o660);
   });
 
-  it('belongs to the group that was asked for', async () => {
+  it('belongs to the requested group', async () => {
     await daemon.listeners.openUnix({
       path: daemon.socketPath,
       group: String(process.getgid?.() ?? 0),
@@ -104,14 +104,14 @@ describe('the control socket', () => {
     expect((await stat(daemon.socketPath)).gid).toBe(process.getgid?.());
   });
 
-  it('refuses an unknown group and leaves no socket behind', async () => {
+  it('rejects an unknown group and leaves no socket behind', async () => {
     await expect(
       daemon.listeners.openUnix({ path: daemon.socketPath, group: 'no-such-group' }),
     ).rejects.toMatchObject({ code: 'SOCKET_GROUP_UNKNOWN' });
     await expect(stat(daemon.socketPath)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('refuses to take over a socket that answers', async () => {
+  it('does not take over a socket that is in use', async () => {
     await daemon.openUnix();
     const other = await TestDaemon.create({});
     await expect(other.listeners.openUnix({ path: daemon.socketPath })).rejects.toThrow(
@@ -127,7 +127,7 @@ describe('the control socket', () => {
     const dead = createPlainServer();
     dead.listen(daemon.socketPath);
     await once(dead, 'listening');
-    // What remains after a crash is the file without anybody behind it.
+    // A crash leaves the socket file without a process that listens on it.
     const copy = `${daemon.socketPath}.kept`;
     const { link } = await import('node:fs/promises');
     await link(daemon.socketPath, copy);
@@ -140,13 +140,13 @@ describe('the control socket', () => {
     ).toBe(200);
   });
 
-  it('never deletes a file that is no socket', async () => {
+  it('never deletes a file that is not a socket', async () => {
     await writeFile(daemon.socketPath, 'precious');
     await expect(daemon.openUnix()).rejects.toThrow(/exists and is not a socket/);
     expect((await stat(daemon.socketPath)).size).toBe(8);
   });
 
-  it('says why it cannot be opened', async () => {
+  it('reports why it cannot be opened', async () => {
     const missing = path.join(daemon.directory, 'missing', 'control.socket');
     await expect(daemon.listeners.openUnix({ path: missing })).rejects.toMatchObject({
       code: 'SOCKET_LISTEN_FAILED',
@@ -154,7 +154,7 @@ describe('the control socket', () => {
     expect(daemon.listeners.has('unix')).toBe(false);
   });
 
-  it('is gone after it was closed', async () => {
+  it('is removed when it closes', async () => {
     await daemon.openUnix();
     await daemon.listeners.close('unix');
     await expect(stat(daemon.socketPath)).rejects.toMatchObject({ code: 'ENOENT' });
@@ -163,7 +163,7 @@ describe('the control socket', () => {
 });
 
 describe('a network listener', () => {
-  it('speaks TLS 1.3 alone and asks for a certificate without verifying it', async () => {
+  it('accepts only TLS 1.3 and requests a client certificate without verifying it', async () => {
     const port = await daemon.openTls('core');
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     expect(socket.getProtocol()).toBe('TLSv1.3');
@@ -184,7 +184,7 @@ describe('a network listener', () => {
     expect(parseAnswer(await exchange(foreign, ok)).status).toBe(200);
   });
 
-  it('speaks HTTP/1.1 with a client that offers no protocol, http/1.1, or both', async () => {
+  it('uses HTTP/1.1 with a client that offers no ALPN protocol, http/1.1, or both h2 and http/1.1', async () => {
     const port = await daemon.openTls('core');
     for (const ALPNProtocols of [undefined, ['http/1.1'], ['h2', 'http/1.1']]) {
       const socket = await dialSecure({
@@ -197,7 +197,7 @@ describe('a network listener', () => {
     }
   });
 
-  it('refuses an address where something answers', async () => {
+  it('rejects an address that is in use', async () => {
     const port = await daemon.openTls('core');
     await expect(daemon.openTls('other', `127.0.0.1:${port}`)).rejects.toThrow(
       `"tcp" listener with address "127.0.0.1:${port}" is already running`,
@@ -208,14 +208,14 @@ describe('a network listener', () => {
     await expect(daemon.openTls('core')).rejects.toMatchObject({ code: 'LISTENER_NAME_TAKEN' });
   });
 
-  it('does not take a machine that answers at an address for a listener here', async () => {
-    // Nobody is called: the system gives no socket for it.
+  it("does not mistake another machine's address for a local listener", async () => {
+    // No connection is attempted, because binding the address fails first.
     await expect(refuseAccepting(Address.parse('203.0.113.1:1'))).rejects.toMatchObject({
       code: 'LISTEN_FAILED',
     });
   });
 
-  it('refuses what is no address, one that is not ours, and a broken key pair', async () => {
+  it('rejects an invalid address, a non-local address and an invalid key pair', async () => {
     await expect(daemon.openTls('a', 'localhost:1')).rejects.toMatchObject({
       code: 'INVALID_LISTEN_ADDRESS',
     });
@@ -232,7 +232,7 @@ describe('a network listener', () => {
     expect(daemon.listeners.has('a')).toBe(false);
   });
 
-  it('swaps its certificate without dropping connections, and keeps it when the new one is bad', async () => {
+  it('rotates its certificate without dropping connections, and keeps it if the new one is invalid', async () => {
     const port = await daemon.openTls('core');
     const first = await dialSecure({ port, host: '127.0.0.1' });
     const shown = first.getPeerX509Certificate()?.fingerprint256;
@@ -272,24 +272,24 @@ describe('limits', () => {
     ['says nothing', Buffer.alloc(0)],
     ['stops inside its ClientHello', Buffer.from([0x16, 3, 1, 2, 0, 1])],
     ['speaks something else', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
-  ])('cut a network client that %s', async (_what, bytes) => {
+  ])('disconnect a network client that %s', async (_what, bytes) => {
     await restart({ clientHelloTimeoutMs: SHORT_MS });
     const port = await daemon.openTls('core');
     const socket = await dialPlain({ port, host: '127.0.0.1' });
     expect(await exchange(socket, bytes.toString('latin1'))).toBe('');
   });
 
-  it('cut a client that stops in the middle of the handshake', async () => {
+  it('disconnect a client that stalls in the middle of the handshake', async () => {
     await restart({ handshakeTimeoutMs: SHORT_MS });
     const port = await daemon.openTls('core');
     const relay = await dialPlain({ port, host: '127.0.0.1' });
-    // A ClientHello that is complete but never followed by anything.
+    // A complete ClientHello, with nothing after it.
     relay.write(await captureClientHello());
     await readUntil(relay);
     expect(relay.readableEnded || relay.destroyed).toBe(true);
   });
 
-  it('cut a client that goes on sending after its headers were refused', async () => {
+  it('disconnect a client that continues to send after its headers were rejected', async () => {
     const port = await daemon.openTls('core');
     const raw = await dialPlain({ port, host: '127.0.0.1', allowHalfOpen: true });
     const socket = await dialSecure({ socket: raw });
@@ -307,7 +307,7 @@ describe('limits', () => {
   });
 });
 
-describe('a request that Node itself would refuse without a word', () => {
+describe('a request that Node would reject without a body', () => {
   it.each([
     ['lacks the Host header', 400, /no Host header/, 'GET /core/1.0 HTTP/1.1\r\n\r\n'],
     [
@@ -316,7 +316,7 @@ describe('a request that Node itself would refuse without a word', () => {
       /100-continue/,
       'GET /core/1.0 HTTP/1.1\r\nHost: x\r\nExpect: mercy\r\n\r\n',
     ],
-  ])('gets an envelope when it %s', async (_what, status, text, request) => {
+  ])('gets an error envelope if it %s', async (_what, status, text, request) => {
     const port = await daemon.openTls('core');
     const answer = parseAnswer(
       await exchange(await dialSecure({ port, host: '127.0.0.1' }), request),
@@ -329,7 +329,7 @@ describe('a request that Node itself would refuse without a word', () => {
     });
   });
 
-  it('is answered in HTTP/1.0, which knows no Host header', async () => {
+  it('is served over HTTP/1.0, which does not require a Host header', async () => {
     const port = await daemon.openTls('core');
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     const answer = await exchange(socket, 'GET /core/1.0 HTTP/1.0\r\n\r\n');
@@ -337,14 +337,14 @@ describe('a request that Node itself would refuse without a word', () => {
   });
 });
 
-describe('more connections of strangers than a listener keeps', () => {
+describe('above the limit, untrusted connections', () => {
   const members = new Set<string>();
 
   beforeEach(async () => {
     await daemon.close();
     members.clear();
     await start({
-      // Nobody is cut for being slow.
+      // No connection may be closed by a timeout.
       limits: {
         maxUntrustedConnections: 3,
         clientHelloTimeoutMs: 200_000,
@@ -357,7 +357,7 @@ describe('more connections of strangers than a listener keeps', () => {
   it.each([
     ['say nothing', (port: number) => dialPlain({ port, host: '127.0.0.1' })],
     ['finished their handshakes', (port: number) => dialSecure({ port, host: '127.0.0.1' })],
-  ])('that %s close the oldest, never the newest', async (_what, dial) => {
+  ])('that %s evict the oldest connection, never the newest', async (_what, dial) => {
     const port = await daemon.openTls('core');
     const oldest = await dial(port);
     const kept = [await dial(port), await dial(port)];
@@ -368,7 +368,7 @@ describe('more connections of strangers than a listener keeps', () => {
     for (const socket of kept) socket.destroy();
   });
 
-  it('spare the one whose request is the latest', async () => {
+  it('do not evict the connection with the most recent request', async () => {
     const port = await daemon.openTls('core');
     const dial = () => dialSecure({ port, host: '127.0.0.1' });
     const active = await dial();
@@ -380,7 +380,7 @@ describe('more connections of strangers than a listener keeps', () => {
     for (const socket of [other, newest]) socket.destroy();
   });
 
-  it('never close the connection of a member', async () => {
+  it('never evict the connection of a member', async () => {
     const port = await daemon.openTls('core');
     members.add(fingerprintOf(daemon.memberPair.certificate));
     const { certificate: cert, privateKey: key } = daemon.memberPair;
@@ -394,13 +394,13 @@ describe('more connections of strangers than a listener keeps', () => {
   });
 });
 
-describe('settling', () => {
+describe('waitForRequests', () => {
   const LONG_MS = 600_000;
   const dial = () => dialPlain({ path: daemon.socketPath });
 
   beforeEach(() => daemon.openUnix());
 
-  it('waits for requests in flight, and goes on to serve others', async () => {
+  it('waits for in-flight requests and continues to serve others', async () => {
     const busy = await dial();
     const answer = exchange(busy, slow, /\}\n$/);
     await expect.poll(() => endpoints.started).toBe(1);
@@ -416,7 +416,7 @@ describe('settling', () => {
     expect(parseAnswer(await exchange(busy, ok)).status).toBe(200);
   });
 
-  it('cuts what takes longer, and nothing else', async () => {
+  it('destroys only the connections of requests that exceed the timeout', async () => {
     const idle = await dial();
     await exchange(idle, keepAlive, /\}\n$/);
     const busy = await dial();
@@ -427,7 +427,7 @@ describe('settling', () => {
     expect(parseAnswer(await exchange(idle, ok)).status).toBe(200);
   });
 
-  it('is over when a client goes away', async () => {
+  it('resolves when the client disconnects', async () => {
     const busy = await dial();
     busy.write(slow);
     await expect.poll(() => endpoints.started).toBe(1);
@@ -436,7 +436,7 @@ describe('settling', () => {
     expect(await settled).toBe(0);
   });
 
-  it('waits neither for what outlasts a drain nor for streams of events', async () => {
+  it('does not wait for exempt requests or event streams', async () => {
     const last = await dial();
     last.write(requestText('GET', '/core/1.0/last'));
     await expect.poll(() => endpoints.started).toBe(1);
@@ -449,7 +449,7 @@ describe('settling', () => {
     stream.destroy();
   });
 
-  it('does nothing without a limit, or without the listener', async () => {
+  it('does nothing with a zero timeout or an unknown listener', async () => {
     const busy = await dial();
     const answer = exchange(busy, slow, /\}\n$/);
     await expect.poll(() => endpoints.started).toBe(1);
@@ -461,7 +461,7 @@ describe('settling', () => {
 });
 
 describe('closing', () => {
-  it('cuts everything at once without a drain time', async () => {
+  it('destroys all connections immediately without a drain timeout', async () => {
     await daemon.openUnix();
     const busy = await dialPlain({ path: daemon.socketPath });
     const answer = exchange(busy, slow);
@@ -470,7 +470,7 @@ describe('closing', () => {
     expect(await answer).toBe('');
   });
 
-  it('finishes requests in flight, ends idle and silent connections, accepts nothing more', async () => {
+  it('finishes in-flight requests, closes idle and unused connections, and accepts no new ones', async () => {
     const port = await daemon.openTls('core');
     const silent = await dialPlain({ port, host: '127.0.0.1' });
     const idle = await dialSecure({ port, host: '127.0.0.1' });
@@ -490,7 +490,7 @@ describe('closing', () => {
     expect(await closed).toBe(0);
   });
 
-  it('answers a first request that was on its way, and tells its client to close', async () => {
+  it('serves a first request that was in transit, with Connection: close', async () => {
     const port = await daemon.openTls('core');
     const fresh = await dialSecure({ port, host: '127.0.0.1' });
     const closed = daemon.listeners.close('core', { drainMs: 10_000 });
@@ -499,7 +499,7 @@ describe('closing', () => {
     expect(await closed).toBe(0);
   });
 
-  it('cuts at the deadline', async () => {
+  it('destroys the remaining connections at the deadline', async () => {
     const port = await daemon.openTls('core', '127.0.0.1:0', 150);
     const busy = await dialSecure({ port, host: '127.0.0.1' });
     const answer = exchange(busy, slow);
@@ -508,7 +508,7 @@ describe('closing', () => {
     expect(await answer).toBe('');
   });
 
-  it('retires a listener while one of its requests goes on', async () => {
+  it('retires a listener while one of its requests is in flight', async () => {
     const port = await daemon.openTls('pre-init');
     const busy = await dialSecure({ port, host: '127.0.0.1' });
     const answer = exchange(busy, slow);
@@ -528,7 +528,11 @@ describe('closing', () => {
     expect(await daemon.listeners.closeAll({ drainMs: 10_000 })).toBe(0);
   });
 
-  /** Retires a listener while a request on it goes on. @returns what its client reads until the end */
+  /**
+   * Retires a listener while a request is in flight on it.
+   *
+   * @returns everything that the client reads until the connection closes
+   */
   const retireBusy = async (drainMs: number) => {
     const port = await daemon.openTls('pre-init');
     const busy = await dialSecure({ port, host: '127.0.0.1' });
@@ -541,19 +545,19 @@ describe('closing', () => {
   it.each([
     ['at once without a drain time', 0],
     ['at its deadline', 150],
-  ])('all cuts a retired listener that had longer, %s', async (_when, drainMs) => {
+  ])('all listeners shortens the drain of a retired listener: %s', async (_when, drainMs) => {
     const { answer } = await retireBusy(3_600_000);
     expect(await daemon.listeners.closeAll({ drainMs })).toBe(1);
     expect(await answer).toBe('');
   });
 
-  it('all leaves a retired listener its own deadline when that is earlier', async () => {
+  it('all listeners keeps the deadline of a retired listener if that is earlier', async () => {
     const { answer } = await retireBusy(150);
     expect(await daemon.listeners.closeAll({ drainMs: 3_600_000 })).toBe(1);
     expect(await answer).toBe('');
   });
 
-  it('is asked for twice without harm', async () => {
+  it('is idempotent', async () => {
     await daemon.openUnix();
     expect(
       await Promise.all([daemon.listeners.close('unix'), daemon.listeners.close('unix')]),

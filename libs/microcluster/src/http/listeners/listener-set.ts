@@ -1,4 +1,4 @@
-/** All open listeners of a daemon by name: the control socket, the network ones, additional servers. */
+/** The open listeners of a daemon, by name: the control socket, the network listeners and the additional servers. */
 import { chmod, chown } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { checkNodeApis } from '../../compat/node/check-node.js';
@@ -18,71 +18,71 @@ import { Listener } from './listener.js';
 import type { ListenerKeyPair } from './tls-terminator.js';
 import { groupId, openSocket } from './unix-socket.js';
 
-/** What the control socket is called among inherited ones. */
+/** The name of the control socket among inherited sockets. */
 const CONTROL = 'control';
 
-/** Where and how the control socket is opened. */
+/** Options for opening the control socket. */
 export interface UnixListenerOptions {
   /** Path of the socket. */
   readonly path: string;
-  /** Name or number of the group that may use it. Default: the group of the process. */
+  /** The name or ID of the group that may use it. Default: the process's group. */
   readonly group?: string | undefined;
-  /** Default for closing, milliseconds. Default 0: cut at once. */
+  /** The default drain timeout, in milliseconds. Default 0, which closes connections immediately. */
   readonly drainTimeoutMs?: number;
 }
 
-/** Where and how a network listener is opened. */
+/** Options for opening a TLS cluster listener. */
 export interface TlsListenerOptions {
-  /** Unique; `core`, `pre-init`, or the name of an additional server. */
+  /** A unique name: `core`, `pre-init`, or the name of an additional server. */
   readonly name: string;
-  /** `ip:port`; a missing port is 8443. */
+  /** `ip:port`. The port defaults to 8443. */
   readonly address: string;
   readonly keyPair: ListenerKeyPair;
-  /** Default for closing, milliseconds. Default 0: cut at once. */
+  /** The default drain timeout, in milliseconds. Default 0, which closes connections immediately. */
   readonly drainTimeoutMs?: number;
 }
 
-/** Where and how a public listener is opened. */
+/** Options for opening the listener of a public server. */
 export interface PublicListenerOptions {
   /** Name of the server. */
   readonly name: string;
-  /** `ip:port`, or the path of a unix socket, which everybody on this machine may then use. */
+  /** `ip:port`, or the path of a Unix socket, which all users of this machine may connect to. */
   readonly address: string;
-  /** Default: none, plain HTTP. */
+  /** Without a key pair, the listener serves plain HTTP. */
   readonly keyPair?: ListenerKeyPair;
-  /** Default for closing, milliseconds. Default 0: cut at once. */
+  /** The default drain timeout, in milliseconds. Default 0, which closes connections immediately. */
   readonly drainTimeoutMs?: number;
 }
 
-/** How a listener is closed. */
+/** Options for closing a listener. */
 export interface CloseListenerOptions {
-  /** How long requests in flight may finish, milliseconds; default as it was opened with. */
+  /** How long in-flight requests may take to finish, in milliseconds. Default: the listener's drain timeout. */
   readonly drainMs?: number;
 }
 
-/** Settings of the set. */
+/** Options that apply to all listeners. */
 export interface ListenerSetOptions {
   readonly limits?: Partial<ListenerLimits>;
-  /** Whether a certificate, by its fingerprint, is a member's. Default: none is. */
+  /** Whether a certificate fingerprint belongs to a member. Default: always false. */
   readonly isMember?: (fingerprint: string) => boolean;
-  /** Listening sockets that exist already; see `InheritedSockets`. */
+  /** Listening sockets from socket activation. See `InheritedSockets`. */
   readonly inherited?: {
     has(isMeant: (address: string) => boolean): boolean;
     descriptorFor(name: string, isMeant: (address: string) => boolean): number | undefined;
   };
 }
 
-/** Opens and closes listeners, all of which serve one adapter. */
+/** Opens and closes listeners, all of which pass their requests to one adapter. */
 export class ListenerSet {
   private readonly open = new Map<string, Listener>();
   private readonly limits: ListenerLimits;
-  /** Those whose drain nobody waits for; they have no name any more. */
+  /** Listeners that are draining in the background. Their names are free for reuse. */
   private readonly retiring = new Set<Listener>();
   private takeDqlite: ((socket: Socket, head: Buffer) => void) | undefined;
 
   /**
-   * @param sink the adapter that answers
-   * @param options limits, and what is there already
+   * @param sink the adapter that handles the requests
+   * @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if this version of Node is not supported
    */
   constructor(
     private readonly sink: RequestTaker,
@@ -92,7 +92,10 @@ export class ListenerSet {
     this.limits = { ...DEFAULT_LISTENER_LIMITS, ...options.limits };
   }
 
-  /** Listeners that open from now on give `take` the connections that offer our ALPN name, before TLS has begun. */
+  /**
+   * Sets the handler for connections that offer the dqlite ALPN protocol. It receives them before the TLS handshake. It
+   * applies to listeners that are opened later.
+   */
   onDqliteSocket(take: (socket: Socket, head: Buffer) => void): void {
     this.takeDqlite = take;
   }
@@ -102,14 +105,14 @@ export class ListenerSet {
     return this.open.has(name);
   }
 
-  /** The address it is bound to; `undefined` when it is not open. */
+  /** The bound address of a listener, or `undefined` if it is not open. */
   addressOf(name: string): string | undefined {
     return this.open.get(name)?.address;
   }
 
   /**
-   * Opens the control socket (protocol.md, "State directory"): never accessible to others than its owner and group.
-   * An inherited one is taken as it is.
+   * Opens the control socket (protocol.md, "State directory"). At no point can users other than its owner and group
+   * access it. An inherited socket is used unchanged.
    *
    * @throws MicroclusterError `SOCKET_ALREADY_RUNNING`, `SOCKET_GROUP_UNKNOWN`, `SOCKET_LISTEN_FAILED`
    */
@@ -135,9 +138,10 @@ export class ListenerSet {
   }
 
   /**
-   * Opens a listener that serves the whole application to everybody, over TLS or plain HTTP.
+   * Opens the listener of a public server, with TLS or plain HTTP.
    *
-   * @throws as {@link openTls}, and `SOCKET_ALREADY_RUNNING`, `SOCKET_LISTEN_FAILED` for a path
+   * @throws the same errors as {@link openTls}, or for a Unix socket `SOCKET_ALREADY_RUNNING` and
+   * `SOCKET_LISTEN_FAILED`
    */
   async openPublic(options: PublicListenerOptions): Promise<void> {
     if (!isSocketPath(options.address)) {
@@ -174,9 +178,9 @@ export class ListenerSet {
   }
 
   /**
-   * Tries whether an address could be listened on, without keeping it.
+   * Checks that a listener could be opened on an address, without keeping the address.
    *
-   * @throws as {@link openTls} does for the address
+   * @throws the same errors for the address as {@link openTls}
    */
   async requireFree(text: string): Promise<void> {
     if (isSocketPath(text)) {
@@ -197,9 +201,10 @@ export class ListenerSet {
   }
 
   /**
-   * Shows another certificate on new connections; open ones keep theirs.
+   * Presents a different certificate on new connections. Open connections are not affected.
    *
-   * @throws MicroclusterError `LISTENER_UNKNOWN`, or `INVALID_KEY_PAIR`, which leaves the good pair in place
+   * @throws MicroclusterError `LISTENER_UNKNOWN`, or `INVALID_KEY_PAIR`, in which case the current key pair stays in
+   * use
    */
   setKeyPair(name: string, keyPair: ListenerKeyPair): void {
     const listener = this.open.get(name);
@@ -208,11 +213,12 @@ export class ListenerSet {
   }
 
   /**
-   * Closes one listener: stops accepting at once, waits for requests in flight, cuts the rest.
+   * Closes one listener. It stops accepting immediately, waits for in-flight requests, and destroys the remaining
+   * connections.
    *
-   * A request must not wait for the close of the listener that it came in on; {@link retire} is for that.
+   * A request handler must not await the closing of its own listener. Use {@link retire} for that.
    *
-   * @returns how many connections were cut; 0 when no such listener is open
+   * @returns the number of connections that were destroyed, or 0 if the listener is not open
    */
   async close(name: string, options: CloseListenerOptions = {}): Promise<number> {
     const listener = this.open.get(name);
@@ -222,19 +228,20 @@ export class ListenerSet {
   }
 
   /**
-   * Lets the requests that are in flight on a listener finish, and cuts those that take longer. The listener stays
-   * open. Requests that come later are not waited for, nor those that outlast a drain or have no end of their own.
+   * Waits for the requests that are in flight on a listener, and destroys the connections of any that exceed the
+   * timeout. The listener stays open. It does not wait for later requests, for event streams, or for requests that are
+   * exempt from draining.
    *
-   * @param limitMs how long to wait, milliseconds; 0 neither waits nor cuts
-   * @returns how many connections were cut; 0 when no such listener is open
+   * @param timeoutMs how long to wait, in milliseconds. With 0, it does nothing.
+   * @returns the number of connections that were destroyed, or 0 if the listener is not open
    */
   async settle(name: string, limitMs: number): Promise<number> {
     return (await this.open.get(name)?.settle(limitMs)) ?? 0;
   }
 
   /**
-   * As {@link close}, but only begins it: the name and the address are free at once. {@link closeAll} waits for
-   * its end, and may bring it nearer.
+   * Like {@link close}, but drains in the background. The name and the address are free immediately. {@link closeAll}
+   * waits for the drain, and may shorten it.
    */
   retire(name: string, options: CloseListenerOptions = {}): void {
     const listener = this.open.get(name);
@@ -245,9 +252,9 @@ export class ListenerSet {
   }
 
   /**
-   * Closes all listeners. Retiring ones get no more time than the others, however much they were given before.
+   * Closes all listeners. The drain timeout in `options` also caps the remaining time of retired listeners.
    *
-   * @returns how many connections were cut
+   * @returns the number of connections that were destroyed
    */
   async closeAll(options: CloseListenerOptions = {}): Promise<number> {
     const listeners = [...this.open.values(), ...this.retiring];

@@ -1,4 +1,4 @@
-/** One open listener: accepts connections, feeds them to HTTP, and ends them in good order. */
+/** One listener. It accepts connections, passes them to its HTTP server, and closes them gracefully. */
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -13,30 +13,29 @@ import { createPublicFront } from './public-front.js';
 import { TlsTerminator, type ListenerKeyPair } from './tls-terminator.js';
 import { UntrustedConnections } from './untrusted-connections.js';
 
-/** Without the delay, the system begins after two hours to look whether an idle peer is still there. */
+/** Without the initial delay, the system would send the first keep-alive probe only after two hours. */
 const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 3_000 } as const;
 
-/** Where to listen; `fd` is a listening socket that exists already, which the listener then closes. */
+/** Where to listen. `fd` is an existing listening socket, which the listener then owns and closes. */
 export type ListenPlace = ListenOptions & { readonly fd?: number };
 
-/** What a listener is made of. */
 export interface ListenerSettings {
   readonly name: string;
-  /** Makes it a TLS listener. */
+  /** Enables TLS. */
   readonly keyPair?: ListenerKeyPair;
-  /** Default for {@link Listener.close}, milliseconds. */
+  /** The default timeout of {@link Listener.close}, in milliseconds. */
   readonly drainTimeoutMs: number;
   readonly limits: ListenerLimits;
   readonly sink: RequestTaker;
-  /** Whether it serves the whole application to everybody, who then is asked for no certificate. Default `false`. */
+  /** Whether it belongs to a public server, which does not request client certificates. Default `false`. */
   readonly isPublic?: boolean;
-  /** Takes connections of our own members to the database node. */
+  /** Receives the connections from other members that are meant for the database node. */
   readonly onDqlite: ((socket: Socket, head: Buffer) => void) | undefined;
-  /** Whether a certificate, by its fingerprint, is a member's. */
+  /** Whether a certificate fingerprint belongs to a member. */
   readonly isMember: (fingerprint: string) => boolean;
 }
 
-/** A listener owns every socket that it accepted, until the socket closes or another process takes it. */
+/** A listener owns every socket that it has accepted, until the socket closes or is passed to another process. */
 export class Listener {
   private readonly acceptor: Server;
   private readonly http: HttpServer;
@@ -86,12 +85,16 @@ export class Listener {
     this.acceptor = createServer(SOCKET_OPTIONS, (socket) => this.accept(socket));
   }
 
-  /** The address that the system bound; `ip:port`, or the path of a unix socket. */
+  /** The bound `ip:port`, or the path of a Unix socket. */
   get address(): string {
     return this.identity.address;
   }
 
-  /** Starts to accept. @throws the system's error when the address cannot be bound */
+  /**
+   * Starts accepting connections.
+   *
+   * @throws the system error if the address cannot be bound
+   */
   open(where: ListenPlace): Promise<void> {
     // Every connection inherits the async context in which its server began to listen.
     return inRootContext(() => this.listen(where));
@@ -111,25 +114,24 @@ export class Listener {
       throw error;
     }
     this.acceptor.on('error', () => {
-      // Failing to accept one connection (no file descriptors left) must not end the others.
+      // A failure to accept one connection, such as running out of file descriptors, must not affect the others.
     });
     this.identity.address = boundAddress(this.acceptor, where);
     this.isUnixSocket = typeof this.acceptor.address() === 'string';
   }
 
-  /** See {@link TlsTerminator.setKeyPair}; a plain listener has none. */
+  /** See {@link TlsTerminator.setKeyPair}. Does nothing on a listener without TLS. */
   setKeyPair(keyPair: ListenerKeyPair): void {
     this.tls?.setKeyPair(keyPair);
   }
 
   /**
-   * Stops accepting at once, lets requests in flight finish, and cuts what is left.
+   * Stops accepting immediately, lets in-flight requests finish, and destroys the remaining connections. A second call
+   * waits for the same drain, and shortens it if its deadline is earlier.
    *
-   * Another call waits for the same end, and brings it nearer when its limit ends earlier.
-   *
-   * @param drainMs how long to wait from now, milliseconds; default the listener's own, or what an earlier call
-   *   has begun; 0 cuts at once
-   * @returns how many connections were cut; settles when none is left
+   * @param drainMs how long to wait, in milliseconds. With 0, connections are destroyed immediately. Default: the
+   * listener's drain timeout, or the deadline of an earlier call.
+   * @returns the number of connections that were destroyed, once none is left
    */
   close(drainMs?: number): Promise<number> {
     if (this.closing === undefined) {
@@ -138,18 +140,18 @@ export class Listener {
     return this.closing;
   }
 
-  /** See {@link ListenerSet.settle}. */
+  /** See {@link ListenerSet.waitForRequests}. */
   settle(limitMs: number): Promise<number> {
     return this.connections.settle(limitMs);
   }
 
   private async shut(drainMs: number): Promise<number> {
     this.draining.abort();
-    // Its callback would wait for sockets that another process has taken over.
+    // Do not wait for the callback, which would also wait for sockets that were passed to another process.
     this.acceptor.close();
     const cut = await this.connections.drain(drainMs);
     this.http.close();
-    // The system has let go of the address by the next turn of the event loop.
+    // The system has released the address by the next iteration of the event loop.
     await nextTurn();
     return cut;
   }
@@ -161,7 +163,7 @@ export class Listener {
     }
     this.connections.add(socket);
     socket.on('error', () => {
-      // The peer reset the connection; 'close' follows and tidies up.
+      // The peer reset the connection. The `close` handler cleans up.
     });
     if (this.isUnixSocket) callFromLoopback(socket);
     if (this.tls === undefined) {
@@ -172,7 +174,7 @@ export class Listener {
     void this.tls.accept(socket);
   }
 
-  /** Notes what connections are used for, and then passes on to `next`. */
+  /** Records each request in the connection tracking, and then passes it to `next`. */
   private observing(next: RequestSink): RequestSink {
     return {
       dispatch: (request, response) => {
@@ -203,8 +205,8 @@ export class Listener {
 }
 
 /**
- * A connection to a unix socket has no address. Rate limits, logs and `trustProxy` need one, and it does come from this
- * machine.
+ * A Unix socket connection has no remote address, but rate limiters, loggers and `trustProxy` need one. Loopback is
+ * accurate, because the client is on this machine.
  */
 function callFromLoopback(socket: Socket): void {
   Object.defineProperty(socket, 'remoteAddress', { value: '127.0.0.1' });

@@ -1,4 +1,4 @@
-/** Requests for which the drain of a listener that stays open does not wait. */
+/** Identifies long-lived requests, which a drain must not wait for. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { responseHeadOf } from '../../compat/node/response-head.js';
 import { isCorePath, requestTarget } from './request-target.js';
@@ -7,32 +7,35 @@ const EVENT_STREAM = /^content-type: *text\/event-stream/im;
 
 const noted = new WeakSet<IncomingMessage>();
 
-/** Says that a request is answered when the draining is over. */
+/** Marks a request whose response is sent only after the drain has finished. */
 export function noteOutlasting(request: IncomingMessage): void {
   noted.add(request);
 }
 
-/** Whether an answer comes only after the draining, or is a stream without an end of its own. */
+/** Whether a response is exempt from draining or is an event stream. */
 export function outlastsDrain(response: ServerResponse): boolean {
   return noted.has(response.req) || isEventStream(response);
 }
 
 /**
- * Whether an answer is a stream of the application's that would go on for as long as its client likes. Those of the
- * Core API are told of a drain and end by themselves.
+ * Whether a response is one of the application's event streams, which stay open as long as the client wants. The Core
+ * API's streams watch the drain signal and end themselves.
  */
 export function isEndless(response: ServerResponse): boolean {
   const isOfCore = isCorePath(requestTarget(response.req).path);
   return !isOfCore && !response.writableEnded && isEventStream(response);
 }
 
-/** Whether a request opens a WebSocket that would, in the same way, go on for ever. */
+/** Whether a request opens one of the application's WebSockets, which also stay open indefinitely. */
 export function isWebSocketOfApplication(request: IncomingMessage): boolean {
   const isWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
   return isWebSocket && !isCorePath(requestTarget(request).path);
 }
 
-/** Nest writes the head of an `@Sse()` answer in one piece, of which Node keeps the text alone. */
+/**
+ * Nest passes the headers of an `@Sse()` response directly to `writeHead()`, so only their serialized form is
+ * available.
+ */
 function isEventStream(response: ServerResponse): boolean {
   return EVENT_STREAM.test(responseHeadOf(response) ?? '');
 }

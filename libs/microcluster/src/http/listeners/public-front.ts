@@ -1,4 +1,4 @@
-/** The HTTP side of a public listener: connections behave as those of the application's own server would. */
+/** The HTTP server of a public listener. Its connections behave as they would on the application's own server. */
 import {
   createServer,
   type IncomingMessage,
@@ -13,12 +13,12 @@ import type { RequestSink } from './http-front.js';
 import { RoutedRequest } from './request-observer.js';
 
 /**
- * The server that Fastify and Nest know as the application's. It does not listen; it is told of what happens on public
- * listeners, so that whoever listens to its events (gateways, Socket.IO, plugins) works as in any Nest application.
+ * The HTTP server that Fastify and Nest regard as the application's. It does not listen. It emits the events of all
+ * public listeners, so that its subscribers (gateways, Socket.IO, plugins) work as in any Nest application.
  */
 export interface ApplicationServer {
   readonly http: Server;
-  /** What it was made with. */
+  /** The options that it was created with. */
   readonly options: ServerOptions;
   /** @deprecated Use `MicroclusterAdapter.dispatch()`. */
   dispatch(request: IncomingMessage, response: ServerResponse): void;
@@ -66,7 +66,7 @@ export function createPublicFront(application: ApplicationServer, sink: RequestS
   return server;
 }
 
-/** The limits that Fastify gives to a server of its own. */
+/** Applies the limits that Fastify would apply to a server that it had created itself. */
 export function limitServer(server: Server, limits: FastifyServerOptions): void {
   server.keepAliveTimeout = limits.keepAliveTimeout ?? server.keepAliveTimeout;
   server.requestTimeout = limits.requestTimeout ?? server.requestTimeout;

@@ -1,9 +1,9 @@
-/** Talks to a listener in raw bytes, as any client may. */
+/** A raw HTTP client, which can send any bytes to a listener. */
 import { connect as connectPlain, type NetConnectOpts, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { once } from 'node:events';
 
-/** Sends `bytes` and returns everything that comes back until the peer closes or `until` matches. */
+/** Sends `bytes` and returns everything received until the peer closes the connection or `until` matches. */
 export async function exchange(
   socket: Socket,
   bytes: string | Buffer,
@@ -13,7 +13,7 @@ export async function exchange(
   return readUntil(socket, until);
 }
 
-/** Reads until the peer closes or `until` matches what came so far. */
+/** Reads until the peer closes the connection or `until` matches the data received so far. */
 export async function readUntil(socket: Socket, until?: RegExp): Promise<string> {
   let received = '';
   for (;;) {
@@ -46,7 +46,7 @@ export async function dialSecure(options: ConnectionOptions): Promise<TLSSocket>
   return socket;
 }
 
-/** Status code, headers and body of one complete answer. */
+/** Parses the status, headers and body of one complete response. */
 export function parseAnswer(text: string): {
   status: number;
   headers: Record<string, string>;
@@ -62,7 +62,7 @@ export function parseAnswer(text: string): {
   return { status: Number(statusLine.split(' ')[1]), headers, body: text.slice(end + 4) };
 }
 
-/** A request head (and body) in one string, closing the connection unless told otherwise. */
+/** Serializes a request. It has `Connection: close` unless `headers` overrides that. */
 export function requestText(
   method: string,
   path: string,

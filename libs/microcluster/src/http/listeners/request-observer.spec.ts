@@ -1,4 +1,4 @@
-/** What an observer is told of requests, on a real socket. */
+/** The reports that an observer receives for requests on a real socket. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { request } from 'node:http';
@@ -59,17 +59,17 @@ it.each([
   ['GET', '/core/1.0/whatever', 'unmatched', 404],
   ['GET', '/no/such/path', 'unmatched', 404],
   ['GET', '/', '/', 200],
-])('%s %s counts for the route %s with status %i', async (method, path, route, status) => {
+])('%s %s is reported as the route %s with status %i', async (method, path, route, status) => {
   await send(method, path);
   await expect.poll(seen).toEqual([{ listener: 'unix', method, route, status }]);
   expect(told[0]?.durationMs).toBeGreaterThan(0);
 });
 
-it('has no status when the client goes away before it was answered', async () => {
+it('reports no status if the client disconnects before the response', async () => {
   const socket = connect(daemon.socketPath);
   await once(socket, 'connect');
   socket.write('POST /items HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n');
-  // The next request on another connection is answered after this one has been routed.
+  // Once a later request on another connection has completed, this one has been routed.
   await send('GET', '/items/1');
   socket.destroy();
   await expect.poll(seen).toContainEqual({

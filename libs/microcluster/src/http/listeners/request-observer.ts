@@ -1,37 +1,39 @@
-/** Tells an observer of requests that are over, by the pattern of their route. */
+/** Reports completed requests to an observer, identified by their route pattern. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { performance } from '@microcluster/dqlite/timers';
 import { ListenerRequest } from './listener-identity.js';
 
-/** A request that also remembers the route that it has found. */
+/** A request that also records the route that it matched. */
 export class RoutedRequest extends ListenerRequest {
-  /** Its pattern. */
+  /** The route pattern. */
   route: string | undefined;
-  /** What the application's router knows about it: Fastify works the settings of a route out each time it is asked. */
+  /** The route's cached settings. Fastify would rebuild them on each access. */
   routeSettings: object | undefined;
-  /** Called once its response is over, by its connection, which waits for that anyway. */
+  /**
+   * Called when the response is complete. The connection tracking calls it, which saves an event listener per request.
+   */
   onceOver: (() => void) | undefined;
 }
 
-/** One request that is over. */
+/** A completed request. */
 export interface FinishedRequest {
-  /** Name of the listener that it came in on. */
+  /** The name of the listener that received it. */
   readonly listener: string;
-  /** As the client sent it. */
+  /** The method, exactly as the client sent it. */
   readonly method: string;
-  /** Pattern of the route, such as `/1.0/items/:id`, never what the client sent; `unmatched` without a route. */
+  /** The route pattern, such as `/1.0/items/:id`, or `unmatched`. Never the path that the client sent. */
   readonly route: string;
-  /** HTTP status; `undefined` when the client went away before the end of the answer. */
+  /** The HTTP status, or `undefined` if the client disconnected before the response was complete. */
   readonly status: number | undefined;
   readonly durationMs: number;
 }
 
-/** Called between two requests: must be quick, and must not throw. */
+/** Called synchronously after each request. It must be fast and must not throw. */
 export type RequestObserver = (finished: FinishedRequest) => void;
 
 const NO_ROUTE = 'unmatched';
 
-/** Observes a request of a listener; its observer hears of it once, when the response is over. */
+/** Calls `observer` once, when the response is complete. */
 export function observeRequest(
   request: IncomingMessage,
   response: ServerResponse,
@@ -52,7 +54,7 @@ export function observeRequest(
   else response.on('close', tell);
 }
 
-/** Says which route a request has found. */
+/** Records the route pattern that a request matched. */
 export function noteRoute(request: IncomingMessage, pattern: string): void {
   if (request instanceof RoutedRequest) request.route = pattern;
 }

@@ -1,19 +1,19 @@
-/** The target of a request line, split without any cleaning (protocol.md, "Paths"). */
+/** Splits the target of a request line, without normalizing it (protocol.md, "Paths"). */
 import type { IncomingMessage } from 'node:http';
 
-/** Path and query as they were sent. */
+/** The raw path and query. */
 export interface RequestTarget {
-  /** Percent-encoded path, starting with `/`; exactly as sent. */
+  /** The percent-encoded path, exactly as sent. It starts with `/`. */
   readonly path: string;
-  /** Without the `?`. */
+  /** The query, without the `?`. */
   readonly query: string;
-  /** Authority of an absolute-form target, which then replaces the Host header (RFC 9112, 3.2.2). */
+  /** The authority of an absolute-form target, which takes precedence over the Host header (RFC 9112, 3.2.2). */
   readonly authority?: string;
 }
 
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)([^?#]*)(?:\?([^#]*))?/i;
 
-/** Splits the request's target; `*` and other odd forms become paths that nothing matches. */
+/** Splits the request target. `*` and other unusual forms become paths that match no route. */
 export function requestTarget(request: IncomingMessage): RequestTarget {
   const url = request.url ?? '/';
   const absolute = url.startsWith('/') ? null : ABSOLUTE_FORM.exec(url);
@@ -27,7 +27,7 @@ export function requestTarget(request: IncomingMessage): RequestTarget {
     : { path: url.slice(0, mark), query: url.slice(mark + 1) };
 }
 
-/** Whether the path belongs to the Core API, which no setting of the user reaches. */
+/** Whether the path belongs to the Core API, which no application setting affects. */
 export function isCorePath(path: string): boolean {
   return path === '/core' || path.startsWith('/core/');
 }

@@ -1,4 +1,4 @@
-/** The TLS side of a listener: recognises database peers, shakes hands, swaps certificates. */
+/** The TLS side of a listener. It detects database connections, performs handshakes and rotates certificates. */
 import { constants } from 'node:crypto';
 import type { Server as HttpServer } from 'node:http';
 import type { Socket } from 'node:net';
@@ -19,28 +19,31 @@ import type { ListenerLimits } from './listener-limits.js';
 export interface ListenerKeyPair {
   readonly certificate: string;
   readonly privateKey: string;
-  /** Certificates offered to clients as acceptable issuers; nothing is verified by them. */
+  /** CA certificates to advertise to clients as acceptable issuers. They are not used for verification. */
   readonly ca?: string | undefined;
 }
 
-/** What becomes of an accepted TCP connection. */
+/** Determines how accepted TCP connections are handled. */
 export interface TlsOutcome {
-  /** Whether callers are asked for a certificate. Browsers would ask their user for it. */
+  /** Whether to request a client certificate. A browser would prompt its user for one. */
   readonly asksForCertificate: boolean;
-  /** The handshake is complete; requests follow. */
+  /** Called when the handshake is complete. */
   onSecure(raw: Socket, secure: TLSSocket): void;
-  /** The peer wants the database node; its TLS has not begun. `undefined` treats it like any other. */
+  /**
+   * Called before the handshake for a connection to the database node. If it is `undefined`, such a connection is
+   * treated like any other.
+   */
   onDqlite: ((raw: Socket, head: Buffer) => void) | undefined;
 }
 
 /**
- * Terminates TLS. Where members call it is TLS 1.3, and a client certificate is asked for without verifying it
- * (protocol.md, "TLS"); where everybody is served, what Node allows by default.
+ * Terminates TLS. A cluster listener requires TLS 1.3, and requests a client certificate without verifying it
+ * (protocol.md, "TLS"). A public server uses Node's defaults.
  */
 export class TlsTerminator {
   private context: SecureContext;
 
-  /** @throws MicroclusterError `INVALID_KEY_PAIR` when the pair cannot be used */
+  /** @throws MicroclusterError `INVALID_KEY_PAIR` if the key pair is unusable */
   constructor(
     private readonly name: string,
     keyPair: ListenerKeyPair,
@@ -52,15 +55,15 @@ export class TlsTerminator {
   }
 
   /**
-   * Shows another certificate from the next handshake on; established connections keep theirs.
+   * Presents a different certificate from the next handshake on. Established connections are not affected.
    *
-   * @throws MicroclusterError `INVALID_KEY_PAIR`; the pair in use then stays
+   * @throws MicroclusterError `INVALID_KEY_PAIR`, in which case the current key pair stays in use
    */
   setKeyPair(keyPair: ListenerKeyPair): void {
     this.context = this.contextFor(keyPair);
   }
 
-  /** Takes an accepted connection as far as its handshake; destroys it when that fails. */
+  /** Reads the ClientHello of an accepted connection and starts its handshake. Destroys the connection on failure. */
   async accept(raw: Socket): Promise<void> {
     try {
       const { alpn, head } = await readClientHello(raw, {
@@ -74,7 +77,7 @@ export class TlsTerminator {
       raw.unshift(head);
       this.shakeHands(raw);
     } catch {
-      // A probe, a scanner or a slow client: nothing that an operator could act on.
+      // A health probe, a scanner or a slow client. There is nothing for an operator to act on.
       raw.destroy();
     }
   }
@@ -114,7 +117,7 @@ export class TlsTerminator {
   }
 }
 
-/** No resumption: each connection shows its certificate anew. */
+/** Session resumption is disabled, so that every connection presents its certificate. */
 const BETWEEN_MEMBERS: SecureContextOptions = {
   minVersion: 'TLSv1.3',
   secureOptions: constants.SSL_OP_NO_TICKET,

@@ -1,4 +1,4 @@
-/** The database tunnel in raw bytes, as Go members and others ask for it (protocol.md, "Database tunnel"). */
+/** The database tunnel in raw bytes, as Go members and other clients request it (protocol.md, "Database tunnel"). */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
@@ -39,7 +39,7 @@ afterEach(async () => {
   await daemon.close();
 });
 
-/** Sends everything back, twice, so that an answer is never our own request. */
+/** Echoes everything twice, so that the response cannot be confused with the request. */
 function echo(socket: Duplex, head: Buffer): void {
   socket.on('error', () => undefined);
   if (head.length > 0) socket.write(Buffer.concat([head, head]));
@@ -54,7 +54,7 @@ const dialMember = () =>
     key: daemon.memberPair.privateKey,
   });
 
-/** The bytes that Go's dialler sends. */
+/** The request that a Go member sends. */
 const goRequest = (host: string, changes: Readonly<Record<string, string>> = {}) => {
   const fields = {
     Host: host,
@@ -69,7 +69,7 @@ const goRequest = (host: string, changes: Readonly<Record<string, string>> = {})
 };
 
 describe('over TLS', () => {
-  it('is granted to a member that sends no Connection: Upgrade, with exactly the 101 bytes', async () => {
+  it('accepts a member that omits Connection: Upgrade, and sends the exact 101 response', async () => {
     const socket = await dialMember();
     const answer = await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/);
     expect(answer).toBe(GRANTED);
@@ -78,27 +78,27 @@ describe('over TLS', () => {
     expect(await exchange(socket, 'ping', /.{8}/)).toBe('pingping');
   });
 
-  it('is granted with Connection: Upgrade too', async () => {
+  it('also accepts a request with Connection: Upgrade', async () => {
     const socket = await dialMember();
     const request = goRequest(`127.0.0.1:${port}`, { Connection: 'Upgrade' });
     expect(await exchange(socket, request, /\r\n\r\n/)).toBe(GRANTED);
     expect(await exchange(socket, 'ping', /.{8}/)).toBe('pingping');
   });
 
-  it('is granted on a connection that served requests before', async () => {
+  it('accepts an upgrade on a connection that has already served requests', async () => {
     const socket = await dialMember();
     const before = `GET /core/1.0 HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n\r\n`;
     expect(parseAnswer(await exchange(socket, before, /\n\n$/)).status).toBe(404);
     expect(await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/)).toBe(GRANTED);
   });
 
-  it('passes on bytes that came with the request', async () => {
+  it('forwards bytes that arrived together with the request', async () => {
     const socket = await dialMember();
     const answer = await exchange(socket, `${goRequest(`127.0.0.1:${port}`)}early`, /earlyearly/);
     expect(answer).toBe(`${GRANTED}earlyearly`);
   });
 
-  it('carries many bytes both ways', async () => {
+  it('carries a large payload in both directions', async () => {
     const socket = await dialMember();
     await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/);
     const payload = Buffer.alloc(2_000_000, 7);
@@ -124,7 +124,7 @@ describe('over TLS', () => {
     ['a missing upgrade header', { Upgrade: '' }, 400, 'Missing or invalid upgrade header'],
     ['another upgrade', { Upgrade: 'DQLITE' }, 400, 'Missing or invalid upgrade header'],
     ['a wrong Host', { Host: 'example.com' }, 403, 'not authorized'],
-  ])('refuses %s', async (_what, changes, status, text) => {
+  ])('rejects %s', async (_what, changes, status, text) => {
     const socket = await dialMember();
     const request = goRequest(`127.0.0.1:${port}`, { Connection: 'close', ...changes });
     const answer = parseAnswer(await exchange(socket, request));
@@ -139,19 +139,19 @@ describe('over TLS', () => {
     expect(await exchange(socket, request, /\r\n\r\n/)).toBe(GRANTED);
   });
 
-  it('refuses strangers, whatever else is wrong', async () => {
+  it('rejects an untrusted caller before checking the headers', async () => {
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     const request = goRequest(`127.0.0.1:${port}`, { 'X-Dqlite-Version': 'x' });
     expect(parseAnswer(await exchange(socket, request)).status).toBe(403);
   });
 
-  it('answers 503 while stopping', async () => {
+  it('responds with 503 during shutdown', async () => {
     daemon.shuttingDown = true;
     const socket = await dialMember();
     expect(parseAnswer(await exchange(socket, goRequest(`127.0.0.1:${port}`))).status).toBe(503);
   });
 
-  it('outlives the idle time and the end of others, and is cut when the listener closes', async () => {
+  it('stays open during a drain, and is destroyed at the deadline', async () => {
     const socket = await dialMember();
     await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/);
     const closed = daemon.listeners.close('core', { drainMs: 200 });
@@ -162,13 +162,13 @@ describe('over TLS', () => {
 });
 
 describe('over the control socket', () => {
-  it('is granted without any answer', async () => {
+  it('accepts the upgrade without sending a response', async () => {
     const socket = await dialPlain({ path: daemon.socketPath });
     expect(await exchange(socket, `${goRequest('x')}hi`, /.{4}/)).toBe('hihi');
     expect(tunnels[0]?.peerCertificate).toBeUndefined();
   });
 
-  it('is refused like any request', async () => {
+  it('rejects an invalid request with an ordinary response', async () => {
     const socket = await dialPlain({ path: daemon.socketPath });
     const answer = parseAnswer(
       await exchange(socket, goRequest('x', { 'X-Dqlite-Version': '1.5' })),
@@ -177,8 +177,8 @@ describe('over the control socket', () => {
   });
 });
 
-describe('a member that offers our protocol in its ClientHello', () => {
-  it('is handed over before any TLS, with every byte', async () => {
+describe('a member that offers the dqlite ALPN protocol', () => {
+  it('is handed over before the TLS handshake, with all bytes read so far', async () => {
     const raw = await dialPlain({ port, host: '127.0.0.1' });
     const { connect } = await import('node:tls');
     const client = connect({
@@ -189,7 +189,7 @@ describe('a member that offers our protocol in its ClientHello', () => {
     client.on('error', () => undefined);
     await expect.poll(() => handedOver.length).toBe(1);
     expect(handedOver[0]?.head[0]).toBe(0x16);
-    // The socket is no longer the listener's: closing does not cut it.
+    // The listener no longer owns the socket, so closing the listener does not destroy it.
     expect(await daemon.listeners.close('core', { drainMs: 0 })).toBe(0);
     expect(handedOver[0]?.socket.destroyed).toBe(false);
     handedOver[0]?.socket.destroy();
@@ -199,7 +199,7 @@ describe('a member that offers our protocol in its ClientHello', () => {
 });
 
 describe('other upgrades', () => {
-  it.each(['h2c', 'websocket', 'TLS/1.0'])('get an ordinary answer: %s', async (protocol) => {
+  it.each(['h2c', 'websocket', 'TLS/1.0'])('get an ordinary response: %s', async (protocol) => {
     const socket = await dialPlain({ path: daemon.socketPath });
     const request = `GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`;
     const answer = await exchange(socket, request, /\n$/);

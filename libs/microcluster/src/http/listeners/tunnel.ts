@@ -1,30 +1,30 @@
-/** The upgrade by which a member reaches the database node behind the Core API (protocol.md, "Database tunnel"). */
+/** The HTTP upgrade through which a member reaches another member's database node (protocol.md, "Database tunnel"). */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { RequestContext } from '../access/request-context.js';
 import type { RequestTarget } from './request-target.js';
 
-/** Path of the tunnel and of the schema notification. */
+/** The path of both the tunnel and the schema notification. */
 export const TUNNEL_PATH = '/core/internal/database';
 
-/** Exactly what is written when the upgrade is granted over the network; nothing is over the socket. */
+/** The exact response to an accepted upgrade on the network. On the control socket, no response is sent. */
 const UPGRADE_GRANTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
 
-/** An accepted tunnel: from here on the stream carries the dqlite wire protocol. */
+/** An accepted tunnel. From this point on, the socket carries the dqlite wire protocol. */
 export interface Tunnel {
   readonly socket: Duplex;
-  /** Bytes that were read already and come first; usually none. */
+  /** Bytes that have already been read from the socket. Usually empty. */
   readonly head: Buffer;
   readonly context: RequestContext;
-  /** PEM of the certificate the peer showed; `undefined` on the control socket. */
+  /** The PEM certificate that the peer presented, or `undefined` on the control socket. */
   readonly peerCertificate: string | undefined;
 }
 
-/** Takes over an accepted tunnel; it owns the socket from then on. */
+/** Takes ownership of the socket of an accepted tunnel. */
 export type OnTunnel = (tunnel: Tunnel) => void;
 
-/** Whether the request asks for the tunnel, with or without `Connection: Upgrade`. */
+/** Whether the request is a tunnel upgrade, with or without `Connection: Upgrade`. */
 export function isTunnelRequest(request: IncomingMessage, target: RequestTarget): boolean {
   return (
     request.method === 'POST' && target.path === TUNNEL_PATH && request.headers.upgrade === 'dqlite'
@@ -32,7 +32,7 @@ export function isTunnelRequest(request: IncomingMessage, target: RequestTarget)
 }
 
 /**
- * Checks the version header; the number itself is not compared.
+ * Checks that the version header is an integer. Its value is ignored.
  *
  * @throws MicroclusterError `INVALID_DQLITE_VERSION` (400)
  */
@@ -47,7 +47,7 @@ export function checkDqliteVersion(headers: IncomingHttpHeaders): void {
 }
 
 /**
- * Checks what the acceptor checks, in its order.
+ * Checks the headers of a tunnel request, in the order that the protocol specifies.
  *
  * @throws MicroclusterError with status 400
  */
@@ -56,7 +56,7 @@ export function checkTunnelHeaders(headers: IncomingHttpHeaders): void {
   if (headers.upgrade !== 'dqlite') throw new MicroclusterError('INVALID_UPGRADE_HEADER', {});
 }
 
-/** Answers 101 where an answer is due and passes the stream on. */
+/** Sends the 101 response if the listener uses TLS, and passes the socket to `onTunnel`. */
 export function grantTunnel(tunnel: Tunnel, isTls: boolean, onTunnel: OnTunnel): void {
   if (isTls) tunnel.socket.write(UPGRADE_GRANTED);
   onTunnel(tunnel);

@@ -1,4 +1,4 @@
-/** Opening a unix socket: who may use it, and what a killed daemon has left in its place. */
+/** Opens a Unix socket with the right permissions, and removes a stale one that a killed daemon left behind. */
 import { readFile, stat, unlink } from 'node:fs/promises';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -6,10 +6,10 @@ import { isAccepting } from './listen-address.js';
 import type { Listener } from './listener.js';
 
 /**
- * Listens on a unix socket.
+ * Listens on a Unix socket.
  *
- * @param fd an inherited socket, which is taken as it is
- * @param share lets others than the owner of the process connect
+ * @param fd an inherited socket, which is used unchanged
+ * @param share grants access to users other than the owner
  */
 export async function openSocket(
   listener: Listener,
@@ -39,16 +39,17 @@ function socketFailed(path: string, cause: unknown): MicroclusterError {
   return new MicroclusterError('SOCKET_LISTEN_FAILED', { path, reason }, { cause });
 }
 
-/** Removes what a killed daemon left behind, and nothing else. */
+/** Removes a stale socket, but never any other kind of file. */
 async function removeSocket(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined) return;
   if (!found.isSocket()) throw new Error(`"${path}" exists and is not a socket`);
-  // After `rm` has looked at a socket, imports follow no links, such as those of pnpm (nodejs/node#51142).
+  // Do not use `rm`. After it has examined a socket, imports stop following symlinks such as pnpm's
+  // (nodejs/node#51142).
   await unlink(path);
 }
 
-/** The file mode of a unix socket is decided by the umask at the moment of binding, which is synchronous. */
+/** The umask at the moment of binding determines the mode of a Unix socket. Binding is synchronous. */
 function withUmask(mask: number, bind: () => Promise<void>): Promise<void> {
   const before = process.umask(mask);
   try {
@@ -59,7 +60,7 @@ function withUmask(mask: number, bind: () => Promise<void>): Promise<void> {
 }
 
 /**
- * Looks a group up in the system's group file; a number is taken as it is.
+ * Looks up a group name in the system's group file. A numeric ID is returned unchanged.
  *
  * @throws MicroclusterError `SOCKET_GROUP_UNKNOWN`
  */

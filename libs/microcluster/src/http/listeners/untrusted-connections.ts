@@ -1,24 +1,25 @@
-/** Bounds what callers that are no members of the cluster can take of a listener's memory and descriptors. */
+/** Limits the memory and file descriptors that clients other than members can use on a listener. */
 import type { Socket } from 'node:net';
 
 /**
- * The connections of a network listener whose callers have not shown a member's certificate, those in their
- * handshake included. When there are too many, the one that has been without a new request for longest makes
- * room: to refuse the new one instead would let a few silent callers lock out everybody, members too, who are
- * strangers until their handshake is over.
+ * The connections of a network listener whose clients have not presented a member's certificate, including those that
+ * are still in their handshake.
+ *
+ * At the limit, the connection that has gone longest without a request is closed. Rejecting the new connection instead
+ * would let a few idle clients lock out all others. That includes members, which are untrusted until their handshake
+ * completes.
  */
 export class UntrustedConnections {
   private readonly quietestFirst = new Set<Socket>();
 
-  /** @param limit most connections, at least 1 */
+  /** @param limit the maximum number of connections, at least 1 */
   constructor(private readonly limit: number) {}
 
-  /** How many there are. */
   get size(): number {
     return this.quietestFirst.size;
   }
 
-  /** Counts an accepted socket until it closes, and destroys another one when that is one too many. */
+  /** Tracks an accepted socket until it closes. At the limit, it destroys the least recently used socket first. */
   add(raw: Socket): void {
     const [quietest] = this.quietestFirst;
     if (quietest !== undefined && this.size >= this.limit) {
@@ -31,12 +32,12 @@ export class UntrustedConnections {
     });
   }
 
-  /** A request began on it. */
+  /** Records that a request has started on the socket. */
   touch(raw: Socket): void {
     if (this.quietestFirst.delete(raw)) this.quietestFirst.add(raw);
   }
 
-  /** It counts no more: its caller is a member, or another process has taken it. */
+  /** Stops tracking a socket whose client is a member, or that was passed to another process. */
   release(raw: Socket): void {
     this.quietestFirst.delete(raw);
   }

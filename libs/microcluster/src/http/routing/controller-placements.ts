@@ -1,4 +1,4 @@
-/** Turns what decorators and the `servers` map say about a controller into constraints on its routes. */
+/** Turns a controller's placement, from its decorators and the `servers` map, into constraints on its routes. */
 import { RequestMethod, type Type } from '@nestjs/common';
 import type { RouteOptions } from 'fastify';
 import { hasHttpCode, requestMethodOf } from '../../compat/nest/route-metadata.js';
@@ -23,20 +23,20 @@ import { EVERY_PUBLIC_SERVER, UNPLACED_RULE, RouteAccess } from './route-access.
 import { RouteRegistry } from './route-registry.js';
 import { ServerPlacements, type ResolvedPlacement } from './server-placements.js';
 
-/** Nest names the handlers that it registers `Controller.method`; others have no such name. */
+/** Nest names each handler that it registers `Controller.method`. Other handlers have no such name. */
 const NEST_HANDLER_NAME = /^[^.]+\.[^.]+$/;
 
-/** Which listeners serve which of the application's routes. */
+/** Decides which listeners serve each of the application's routes. */
 export class ControllerPlacements {
   readonly registry = new RouteRegistry();
   private readonly assigned = new Map<object, Placement>();
   readonly servers = new ServerPlacements();
-  /** Routes that no controller owns, and controllers' that nobody has placed. */
+  /** Routes without a controller, and routes of controllers that have no placement. */
   private readonly unplaced: { readonly url: string; readonly access: RouteAccess }[] = [];
   private readonly paths: { readonly prefix: string; readonly access: RouteAccess }[] = [];
   private readonly headRoutes = new HeadRoutes();
 
-  /** Adds to what the decorators of a class say. */
+  /** Adds to the placement from the class's decorators. */
   assign(controller: object, placement: Placement): void {
     const together = mergePlacements(this.assigned.get(controller) ?? {}, placement);
     this.assigned.set(controller, together);
@@ -44,14 +44,14 @@ export class ControllerPlacements {
     identifyController(controller);
   }
 
-  /** Places a controller on a defined server, in addition to what its decorators say. */
+  /** Places a controller on a registered server, in addition to the placement from its decorators. */
   assignServer(controller: object, server: string): void {
     this.servers.assign(controller, server);
     this.placementOf(controller);
     identifyController(controller);
   }
 
-  /** @throws MicroclusterError `GATEWAY_UNPLACED` when no listener serves it */
+  /** @throws MicroclusterError `GATEWAY_UNPLACED` if no listener serves the gateway */
   ruleOfGateway(gateway: Type): AccessRule {
     const { placement, listeners } = this.placementOf(gateway);
     if (listeners.length > 0) return ruleOf(listeners, placement, flagsOn(undefined, gateway));
@@ -59,7 +59,7 @@ export class ControllerPlacements {
     throw new MicroclusterError('GATEWAY_UNPLACED', { gateway: gateway.name });
   }
 
-  /** Places routes that no controller owns, those that are registered already included. */
+  /** Places the routes under `prefix` that have no controller, including those that are already registered. */
   assignPath(prefix: string, placement: Placement): void {
     const access = new RouteAccess(ruleOf(listenersOf(prefix, placement), placement, {}));
     this.paths.push({ prefix, access });
@@ -74,10 +74,10 @@ export class ControllerPlacements {
   }
 
   /**
-   * Called for each route before it is added to the router: gives it its listeners. What nobody has placed is on the
-   * public servers, and unreachable where there is none.
+   * Assigns listeners to a route before it is added to the router. A route without a placement is served on the public
+   * servers, and is unreachable if there are none.
    *
-   * @throws MicroclusterError when a controller is placed nowhere or the route conflicts with another
+   * @throws MicroclusterError if no listener serves a controller, or if the route conflicts with another
    */
   place(options: RouteOptions): void {
     if (isConstrained(options)) return;
@@ -96,8 +96,8 @@ export class ControllerPlacements {
   }
 
   /**
-   * Routes without a controller that no listener serves, such as a documentation page where there is no public server.
-   * Not the answers to preflight requests of browsers, which are registered for every path.
+   * The routes without a controller that no listener serves, such as a documentation page when there is no public
+   * server. The CORS preflight route, which is registered for all paths, is excluded.
    */
   unplacedRoutes(): readonly string[] {
     if (this.servers.publicServers.length > 0) return [];
@@ -146,7 +146,7 @@ export class ControllerPlacements {
   }
 }
 
-/** Whether Nest would answer 201 where the framework answers 200. */
+/** Whether the method is a POST without `@HttpCode()`, for which Nest responds 201 and the framework 200. */
 function isPlainPost(method: object): boolean {
   return requestMethodOf(method) === RequestMethod.POST && !hasHttpCode(method);
 }

@@ -1,4 +1,4 @@
-/** A Nest application on real listeners, with a daemon view that tests can turn. */
+/** A Nest application on real listeners, with a daemon state that tests can change. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

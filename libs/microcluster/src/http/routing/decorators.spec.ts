@@ -1,4 +1,4 @@
-/** Every decorator on classes and on methods, alone and together, as requests meet them. */
+/** The effect of every decorator on requests: on classes and on methods, alone and in combination. */
 import {
   Controller,
   Get,
@@ -38,7 +38,7 @@ afterEach(() => daemon.close());
 const filter = { provide: APP_FILTER, useClass: EnvelopeExceptionFilter };
 const c2: RequestPeer = { name: 'c2', address: '10.0.0.2:1', fingerprint: 'f2' };
 
-/** The status and metadata (or error) of a request. */
+/** Sends a request and returns its status with the metadata or the error. */
 async function ask(origin: AssumedOrigin, request: InjectOptions | string) {
   const options = typeof request === 'string' ? { url: request } : request;
   const answer = await injectAs(daemon.adapter, origin, options);
@@ -51,8 +51,8 @@ const member: AssumedOrigin = { listener: 'core', caller: { trusted: true, peer:
 const stranger: AssumedOrigin = { listener: 'core', caller: { trusted: false } };
 const on = (listener: string, trusted = true): AssumedOrigin => ({ listener, caller: { trusted } });
 
-describe('where a class is served', () => {
-  it('adds up, in whatever order the decorators are written', async () => {
+describe('placement decorators', () => {
+  it('combine in any order', async () => {
     @CoreApi()
     @ServeUnix()
     @PreInit()
@@ -92,10 +92,10 @@ describe('where a class is served', () => {
   });
 });
 
-describe('what a route allows', () => {
+describe('access decorators', () => {
   const together = () => applyDecorators(CoreApi(), ServeUnix());
 
-  it('is said by the class for all methods, or by a method for itself', async () => {
+  it('apply to all methods of a class or to a single method', async () => {
     @together()
     @AllowUntrusted()
     @AllowedBeforeInit()
@@ -142,7 +142,7 @@ describe('what a route allows', () => {
     expect(await allowed(unix)).toEqual(['class', 'method/during']);
   });
 
-  it('may be a member to pass requests on to, after the access handlers have agreed', async () => {
+  it('forward a request to another member only after the access handlers have passed', async () => {
     const forwarded: string[] = [];
     const forward = {
       provide: FORWARD_TO_TARGET,
@@ -244,7 +244,7 @@ describe('@AccessHandler()', () => {
     });
   };
 
-  it('refuses with 403, after trust and on top of it', async () => {
+  it('rejects with 403, and runs only after the trust check has passed', async () => {
     await start();
     expect(await ask(member, '/guarded')).toEqual([200, 'open']);
     expect(await ask(unix, '/guarded')).toEqual([403, 'not authorized']);
@@ -253,7 +253,7 @@ describe('@AccessHandler()', () => {
     expect(asked.length).toBe(before);
   });
 
-  it('takes guards with dependencies, and functions; those of the class come first', async () => {
+  it('accepts functions and guards with dependencies, and runs those on the class first', async () => {
     await start();
     expect(await ask(member, '/guarded/named')).toEqual([200, 'named']);
     expect((await ask(on('core'), '/guarded/named'))[0]).toBe(403);
@@ -266,20 +266,20 @@ describe('@AccessHandler()', () => {
     expect(await ask(member, '/guarded/both')).toEqual([403, 'not authorized']);
   });
 
-  it('decides about strangers where they are allowed', async () => {
+  it('runs for untrusted callers on a route that allows them', async () => {
     await start();
     expect(await ask(stranger, '/guarded/stranger')).toEqual([200, 'strangers only']);
     expect((await ask(member, '/guarded/stranger'))[0]).toBe(403);
   });
 
-  it('may answer with an error of its own', async () => {
+  it('can throw a custom error', async () => {
     await start();
     const own = { method: 'POST', url: '/guarded/own' } as const;
     expect(await ask(member, own)).toEqual([418, 'not today']);
   });
 });
 
-describe('parameters', () => {
+describe('parameter decorators', () => {
   @CoreApi()
   @ServeUnix()
   @Server('side')
@@ -304,7 +304,7 @@ describe('parameters', () => {
     }
   }
 
-  it('tell who calls, where, and whether it was fanned out', async () => {
+  it('inject the caller, the listener and the notification flag', async () => {
     daemon = await TestDaemon.create({ controllers: [Who], providers: [filter] });
     const headers = { 'user-agent': 'lxd-cluster-notifier' };
     expect(await ask(unix, '/who')).toEqual([
@@ -321,7 +321,7 @@ describe('parameters', () => {
     ]);
   });
 
-  it('have the types of decorators for classes and methods', async () => {
+  it('have the right decorator types', async () => {
     daemon = await TestDaemon.create({ controllers: [Who] });
     expectTypeOf<ReturnType<typeof AccessHandler>>().toEqualTypeOf<
       ClassDecorator & MethodDecorator

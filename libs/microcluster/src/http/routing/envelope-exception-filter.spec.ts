@@ -1,4 +1,4 @@
-/** What a client reads about an error that a handler let escape, and what the log says. */
+/** What the client receives, and what is logged, when a handler throws. */
 import { readFile } from 'node:fs/promises';
 import { Controller, Get, Logger, NotFoundException } from '@nestjs/common';
 import { APP_FILTER } from '@nestjs/core';
@@ -13,7 +13,7 @@ import { AllowUntrusted, CoreApi } from '../access/decorators.js';
 import { TestDaemon } from './daemon.fixture.js';
 import { EnvelopeExceptionFilter } from './envelope-exception-filter.js';
 
-/** What the handler throws. */
+/** The error that the handler throws. */
 let escaping: unknown;
 
 @CoreApi()
@@ -45,7 +45,7 @@ afterEach(async () => {
   await daemon.close();
 });
 
-/** The status, the text and the code that a client gets when the handler throws `error`. */
+/** The status, message and code that a client receives when the handler throws `error`. */
 async function answerTo(error: unknown, caller: 'trusted' | 'stranger'): Promise<unknown[]> {
   escaping = error;
   const origin = { listener: 'core', caller: { trusted: caller === 'trusted' } };
@@ -58,7 +58,7 @@ const missingFile: unknown = await readFile('/secret').catch((error: unknown) =>
 const failure = (fields: object) => Object.assign(new Error('of a library'), fields);
 const failedQuery = (error: Error) => new QueryFailedError('SELECT owner', ['a parameter'], error);
 
-describe('an error of the application', () => {
+describe('an application error', () => {
   it.each<[string, unknown, string]>([
     ['a missing file', missingFile, 'ENOENT'],
     ['a refused file', failure({ code: 'EACCES' }), 'of a library'],
@@ -70,13 +70,13 @@ describe('an error of the application', () => {
       failedQuery(new DqliteError('SQL', { address: '/state/db', reason: 'no such table: x' })),
       'no such table: x',
     ],
-  ])('is 500 without details for %s, and logged once', async (_what, error, detail) => {
+  ])('becomes a 500 without details and is logged once: %s', async (_what, error, detail) => {
     expect((await answerTo(error, 'trusted')).slice(0, 2)).toEqual([500, 'Internal server error']);
     expect(logged).toEqual([expect.stringContaining('error GET /volumes failed: ')]);
     expect(logged[0]).toContain(detail);
   });
 
-  it('is logged with the stacks of its causes, without what they were called with', async () => {
+  it('is logged with the stacks of its causes, but without query parameters', async () => {
     const query = failedQuery(new DqliteError('SQL', { address: 'a', reason: 'b' }));
     await answerTo(new Error('outer', { cause: query }), 'trusted');
     const stacks = logged.join().match(/^(?:caused by )?\w*Error: .*\n +at /gm);
@@ -85,7 +85,7 @@ describe('an error of the application', () => {
   });
 });
 
-describe('an error of the framework', () => {
+describe('a framework error', () => {
   const members = '10.0.0.1:9000';
   const noLeader = `No leader was found among ${members} (refused); check that a majority of the voters is running`;
 
@@ -183,7 +183,7 @@ describe('an error of the framework', () => {
     expect(await answerTo(error, 'stranger')).toEqual([status, stranger, code]);
   });
 
-  it('is logged in one line where the client has not read it', async () => {
+  it('is logged in one line if its message was hidden from the client', async () => {
     const outage = new DqliteError('NO_LEADER', { servers: members, reason: 'refused' });
     await answerTo(outage, 'trusted');
     await answerTo(new MicroclusterError('RECORD_NOT_FOUND', { what: 'It' }), 'stranger');
@@ -197,6 +197,6 @@ it.each([
   ['an HttpException', new NotFoundException('no such volume'), 404, 'no such volume'],
   ['http-errors', failure({ status: 410, statusCode: 410, expose: true }), 410, 'of a library'],
   ['hidden ones', failure({ status: 502, statusCode: 502, expose: false }), 502, 'Bad Gateway'],
-])('an error for HTTP has its own status and text: %s', async (_what, error, status, text) => {
+])('an HTTP error keeps its status and message: %s', async (_what, error, status, text) => {
   expect(await answerTo(error, 'stranger')).toEqual([status, text, undefined]);
 });

@@ -1,4 +1,4 @@
-/** The last exception filter of a daemon's application: answers what no filter of the application has answered. */
+/** The fallback exception filter of a daemon. It handles the errors that none of the application's filters handle. */
 import { STATUS_CODES, ServerResponse } from 'node:http';
 import {
   Catch,
@@ -15,24 +15,24 @@ import { requestContext } from '../access/request-context.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { MicroclusterAdapter } from './microcluster-adapter.js';
 
-/** An error body as Nest builds it; the adapter puts it into the envelope where the route has one. */
+/** An error body in Nest's format. The adapter wraps it in the envelope if the route uses one. */
 interface ErrorBody {
   readonly statusCode: number;
   readonly message: string;
   readonly errorCode?: string;
 }
 
-/** Under the name of Nest's own filter. */
+/** Logs under the same name as Nest's built-in filter. */
 const logger = new Logger('ExceptionsHandler');
 
 /**
- * Nest's own filter, which also knows the errors of the framework: what the cluster cannot do at the moment is 503.
- * An `HttpException`, and whatever else the application throws, is answered as in any Nest application.
+ * Extends Nest's built-in filter with the framework's errors. For example, a temporary cluster failure becomes a 503.
+ * An `HttpException`, and any other error that the application throws, gets the same response as in plain Nest.
  */
 @Catch()
 export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
   override catch(exception: unknown, host: ArgumentsHost): void {
-    // For GraphQL, microservices and the like, a filter that returns nothing is one that is not there.
+    // In GraphQL, microservices and other contexts, returning nothing has the same effect as having no filter.
     if (isHttp(host)) super.catch(exception, host);
   }
 
@@ -63,13 +63,16 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
   }
 }
 
-/** Whether a request is answered by Nest's `BaseExceptionFilter` alone, which knows nothing of the framework. */
+/** Whether Nest's `BaseExceptionFilter` should handle the error, without the framework's additions. */
 function isLeftToNest(host: ArgumentsHost, adapter: HttpServer): boolean {
-  // Another application in this process may have filters of the same class.
+  // Another application in this process may use filters of the same class.
   return !isHttp(host) || !(adapter instanceof MicroclusterAdapter);
 }
 
-/** Everything but what the cluster cannot do or refuses is a defect there, as in any Nest application. */
+/**
+ * On a public server, only cluster outages and rejections keep their status. Any other error is a bug, as in plain
+ * Nest.
+ */
 function outageIn(exception: unknown): UncaughtErrorReport | undefined {
   const known = describeUncaught(exception);
   return known?.visibleTo === 'none' ? undefined : known;
@@ -79,7 +82,7 @@ function isOnPublicServer(request: FastifyRequest | FastifyRequest['raw']): bool
   return listenerOf('raw' in request ? request.raw : request)?.isPublic === true;
 }
 
-/** Whether there is an HTTP response to send; `http` is also what some libraries call events of their own. */
+/** Whether there is an HTTP response to send. Some libraries also use the type `http` for their own events. */
 function isHttp(host: ArgumentsHost): boolean {
   const response: unknown = host.getArgByIndex(1);
   if (host.getType() !== 'http' || typeof response !== 'object' || response === null) return false;
@@ -98,7 +101,7 @@ function bodyOf(
   };
 }
 
-/** What Nest says of an error that is not for HTTP: nothing, unless it follows the convention of `http-errors`. */
+/** Nest's body for an unknown error. It reveals nothing, unless the error follows the `http-errors` convention. */
 function bodyOfNest(filter: BaseExceptionFilter, exception: unknown): ErrorBody {
   if (!filter.isHttpError(exception)) return { statusCode: 500, message: textOfStatus(500) };
   const { statusCode, message, expose } = exception;
@@ -115,7 +118,7 @@ function logDefect(what: string, exception: unknown): void {
   logger.error(`${what} failed: ${reason}`, stackOf(exception));
 }
 
-/** The client has only read the text of the status. */
+/** Logs the details of an error for which the client received only the generic status text. */
 function logUnread(what: string, { status, text }: UncaughtErrorReport): void {
   logger.warn(`${what} was answered ${status}: ${text}`);
 }

@@ -1,4 +1,4 @@
-/** Putting the envelope on what the user's handlers, filters and `@Res()` send through Fastify. */
+/** Wraps the responses of the application's handlers, filters and `@Res()` in the Core API's envelope. */
 import { STATUS_CODES } from 'node:http';
 import { StreamableFile } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -8,16 +8,16 @@ import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../../pro
 import { errorHeaders } from '../../protocol/raw-response.js';
 import { publicServerOf, routeAccessOf } from './route-access.js';
 
-/** An error reply with details for programs. */
+/** An error report with machine-readable details. */
 export interface BodyReport extends ErrorReport {
-  /** Custom fields of an error body; `null` when it has none. */
+  /** The custom fields of the error body, or `null` if it has none. */
   readonly details: unknown;
 }
 
-/** Fields of an error body of Nest that the envelope says in its own way. */
+/** The fields of Nest's error body that have an equivalent in the envelope. */
 const STANDARD_FIELDS = new Set(['statusCode', 'message', 'error']);
 
-/** Whether answers of this request travel in the envelope: not those of `@RawResponse()` and plain routes. */
+/** Whether the response uses the envelope. Public servers, `@RawResponse()` and routes without a controller do not. */
 export function takesEnvelope(request: FastifyRequest, reply: FastifyReply): boolean {
   if (publicServerOf(request) !== undefined) return false;
   const access = routeAccessOf(request);
@@ -25,7 +25,7 @@ export function takesEnvelope(request: FastifyRequest, reply: FastifyReply): boo
   return isOurs && hasJsonType(reply);
 }
 
-/** Whether `body` is a value, rather than bytes or a stream that somebody formatted already. */
+/** Whether `body` is a value to serialize, and not bytes or a stream that is already formatted. */
 export function isEnvelopable(body: unknown, status: number): boolean {
   if (status === 204 || status === 304) return false;
   if (typeof body !== 'object' || body === null) return true;
@@ -33,7 +33,7 @@ export function isEnvelopable(body: unknown, status: number): boolean {
   return !isStream && !ArrayBuffer.isView(body) && !(body instanceof Response);
 }
 
-/** The envelope around a value that is sent with the status of `reply`. */
+/** Serializes `body` in the envelope that matches the status of `reply`. */
 export function envelopeFor(reply: FastifyReply, body: unknown): string {
   const status = reply.statusCode;
   if (status < 400) return successEnvelope(body, status);
@@ -43,12 +43,12 @@ export function envelopeFor(reply: FastifyReply, body: unknown): string {
 }
 
 /**
- * Sends a text that is an envelope already. As text, since Node sends that together with the headers, and bytes in a
- * write of their own.
+ * Sends a serialized envelope. It is sent as a string because Node writes a string together with the headers, whereas a
+ * buffer needs a second write.
  */
 export function sendEnvelope(reply: FastifyReply, text: string): FastifyReply {
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
-  // With a serializer, Fastify leaves the type as it is.
+  // With a custom serializer, Fastify does not change the Content-Type.
   return reply.serializer(asItIs).send(text);
 }
 
@@ -68,7 +68,7 @@ function asItIs(text: string): string {
   return text;
 }
 
-/** Sends an error: in the envelope, or as Nest would where the route has none. */
+/** Sends an error in the envelope, or in Nest's format if the route does not use the envelope. */
 export function replyWithReport(reply: FastifyReply, report: ErrorReport): FastifyReply {
   const { status, text, code } = report;
   reply.code(status);
@@ -81,12 +81,12 @@ export function replyWithReport(reply: FastifyReply, report: ErrorReport): Fasti
 }
 
 /**
- * Reads an error body as Nest or a filter of the user built it.
+ * Converts an error body from Nest or from one of the application's filters to a report.
  *
- * @param isUnknownPath whether it is about a path without any handler, whose text the protocol fixes
+ * @param isUnknownPath whether the path has no handler, in which case the protocol fixes the message
  */
 export function reportOfBody(sent: unknown, status: number, isUnknownPath = false): BodyReport {
-  // An exception that was made of another error: Nest sends the text of the status alone.
+  // For an exception that wraps another error, Nest sends only the status text.
   const body = sent instanceof Error ? undefined : sent;
   const fixed =
     isUnknownPath && status === 404 ? MICROCLUSTER_ERRORS.NOT_FOUND.template : undefined;

@@ -1,4 +1,4 @@
-/** Errors of endpoints with `@RawResponse()` are those of any Nest application, those of all others an envelope. */
+/** Endpoints with `@RawResponse()` send errors in Nest's format. All others send them in the envelope. */
 import type { IncomingMessage } from 'node:http';
 import {
   BadRequestException,
@@ -16,7 +16,7 @@ import { CoreApi, RawResponse, ServeUnix } from '../access/decorators.js';
 import { TestDaemon } from './daemon.fixture.js';
 import { EnvelopeExceptionFilter } from './envelope-exception-filter.js';
 
-/** Errors by the name in the path. */
+/** The errors to throw, by the name in the path. */
 const ERRORS: Readonly<Record<string, unknown>> = {
   missing: new NotFoundException('no such volume'),
   coded: new HttpException('teapot', 418, { errorCode: 'TEA' }),
@@ -41,7 +41,7 @@ class InEnvelope {
 @Controller('raw')
 class Raw extends InEnvelope {}
 
-/** Fails before the handler where it is asked to: by throwing, or by passing the error on. */
+/** Fails before the handler if a header requests it, either by throwing or by passing the error to `next`. */
 class Middleware {
   use({ headers }: IncomingMessage, _response: unknown, next: (error?: unknown) => void) {
     const error = ERRORS[String(headers['x-error'])];
@@ -66,7 +66,7 @@ beforeEach(async () => {
 afterEach(() => daemon.close());
 
 it.each(['has nothing to do with it', 'throws it', 'passes it on'])(
-  'an error has the body that its route wants when middleware %s',
+  'an error has the format of its route when middleware %s',
   async (middleware) => {
     const ask = async (route: string, error: string) => {
       const headers = { 'x-middleware': middleware, 'x-error': error };
@@ -102,7 +102,7 @@ it.each(['has nothing to do with it', 'throws it', 'passes it on'])(
   },
 );
 
-it('the refusal of a request is no envelope with @RawResponse() either', async () => {
+it('a request that the access check rejects has no envelope with @RawResponse() either', async () => {
   daemon.shuttingDown = true;
   const answer = await daemon.adapter.inject('/raw/missing');
   expect(answer.json()).toEqual({

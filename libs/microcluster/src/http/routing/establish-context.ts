@@ -1,4 +1,4 @@
-/** Works out the context of a request from its connection and headers. */
+/** Derives the context of a request from its connection and headers. */
 import type { IncomingMessage } from 'node:http';
 import { currentDate } from '@microcluster/dqlite/timers';
 import { Address } from '../../protocol/address.js';
@@ -10,7 +10,7 @@ import { NOTIFIER_USER_AGENT, type RequestContext } from '../access/request-cont
 import type { ListenerIdentity } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 
-/** The context of `request`, which came in on `listener` (protocol.md, "Trust"). */
+/** The context of a request that arrived on `listener` (protocol.md, "Trust"). */
 export function establishContext(
   request: IncomingMessage,
   target: RequestTarget,
@@ -33,7 +33,7 @@ export function establishContext(
   };
 }
 
-/** Works out what the decision about trust asks for, which for most callers is little. */
+/** Computes the inputs of the trust decision lazily, because most callers need only a few of them. */
 class Caller implements TrustInput {
   constructor(
     private readonly request: IncomingMessage,
@@ -68,7 +68,7 @@ class Caller implements TrustInput {
   }
 }
 
-/** The contexts of callers who show no certificate. */
+/** The shared contexts of callers that present no certificate. */
 class PlainContexts {
   readonly trusted: RequestContext;
   readonly stranger: RequestContext;
@@ -81,7 +81,7 @@ class PlainContexts {
 
 const plainContexts = new WeakMap<ListenerIdentity, PlainContexts>();
 
-/** Most callers show nothing, and all that is known of them is where they came in. */
+/** The cached context of a caller without a certificate. Most callers have none, so only their listener is known. */
 export function plainContext(listener: ListenerIdentity, trusted: boolean): RequestContext {
   let contexts = plainContexts.get(listener);
   if (contexts === undefined) {
@@ -92,8 +92,9 @@ export function plainContext(listener: ListenerIdentity, trusted: boolean): Requ
 }
 
 /**
- * A server with an address of its own is also called by that one: by the address that the connection was
- * made to where it listens on all of them. The Core API listener is called by the daemon's address alone.
+ * The addresses, besides the daemon's own, that are valid in the Host header. An additional server accepts its own
+ * address or, if it listens on a wildcard address, the local address of the connection. The Core API listener accepts
+ * no others.
  */
 function additionalAddresses(request: IncomingMessage, listener: ListenerIdentity): string[] {
   if (listener.name === CORE_LISTENER || listener.name === PRE_INIT_LISTENER) return [];

@@ -1,4 +1,4 @@
-/** WebSocket gateways that answer on the application's own server: which listeners lead to which of them. */
+/** Maps listeners to the WebSocket gateways that are attached to the application's HTTP server. */
 import type { IncomingMessage } from 'node:http';
 import { isDeepStrictEqual } from 'node:util';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -10,27 +10,26 @@ import type { ListenerIdentity } from '../listeners/listener-identity.js';
 import { requestTarget } from '../listeners/request-target.js';
 import { isServedBy } from './listener-constraint.js';
 
-/** One gateway. */
 export interface GatewayRoute {
-  /** Name of its class, for errors. */
+  /** The class name, for error messages. */
   readonly name: string;
-  /** Path at which clients connect. */
+  /** The path that clients connect to. */
   readonly path: string;
   readonly rule: AccessRule;
-  /** Whether Socket.IO serves it, which also answers ordinary requests, and has everything below its path. */
+  /** Whether it uses Socket.IO, which also handles ordinary requests and claims all paths below its own. */
   readonly isSocketIo: boolean;
 }
 
-/** All of them. Whoever serves them sees every request of the server, and would answer on any listener. */
+/** All gateways. A WebSocket library sees every event of the server, and would otherwise respond on any listener. */
 export class Gateways {
   private readonly all: GatewayRoute[] = [];
-  /** Whether one of them answers ordinary requests: without it, none of those has to be compared with their paths. */
+  /** If no gateway uses Socket.IO, ordinary requests need not be matched against the gateway paths. */
   private takesRequests = false;
 
-  /** @throws MicroclusterError `GATEWAY_CONFLICT` when another one at this path has other callers */
+  /** @throws MicroclusterError `GATEWAY_CONFLICT` if another gateway at this path has a different access rule */
   add(route: GatewayRoute): void {
     const path = trimmed(route.path);
-    // Gateways at one path share their clients: whoever may call one of them reaches all.
+    // Gateways at the same path share their connections, so a client of one can reach all of them.
     const other = this.all.find(
       (known) => known.path === path && !isDeepStrictEqual(callersOf(known), callersOf(route)),
     );
@@ -42,18 +41,18 @@ export class Gateways {
     this.takesRequests ||= route.isSocketIo;
   }
 
-  /** The gateway that a listener serves to an upgrade. */
+  /** The gateway that serves this upgrade on this listener, if any. */
   find(request: IncomingMessage, listener: ListenerIdentity): GatewayRoute | undefined {
     return this.at(request).find(({ rule }) => isServedBy(rule.listeners, listener));
   }
 
-  /** The gateway that a listener serves to an ordinary request, such as one of long polling. */
+  /** The Socket.IO gateway that serves this ordinary request, such as a long poll, on this listener. */
   findPolled(request: IncomingMessage, listener: ListenerIdentity): GatewayRoute | undefined {
     const gateway = this.takesRequests ? this.find(request, listener) : undefined;
     return gateway?.isSocketIo === true ? gateway : undefined;
   }
 
-  /** Whether the gateways that a request asks for are all on other listeners. */
+  /** Whether the request is for a gateway that only other listeners serve. */
   isElsewhere(request: IncomingMessage, listener: ListenerIdentity): boolean {
     if (this.all.length === 0) return false;
     const here = this.at(request);
@@ -68,7 +67,10 @@ export class Gateways {
   }
 }
 
-/** Socket.IO reads the target of a request as it was sent, and others as a URL, in which `/a/../b` is `/b`. */
+/**
+ * Both interpretations of the path. Socket.IO uses the raw path. Other libraries parse it as a URL, which turns
+ * `/a/../b` into `/b`.
+ */
 function pathsOf(request: IncomingMessage): readonly string[] {
   const sent = trimmed(requestTarget(request).path);
   try {
@@ -90,7 +92,7 @@ function trimmed(path: string): string {
   return `/${path.replaceAll(/^\/+|\/+$/g, '')}`;
 }
 
-/** Why a gateway is not for a caller; `undefined` when it is. */
+/** The error with which a caller is rejected from a gateway, or `undefined` if the caller may use it. */
 export function refusalOfGateway(
   { rule }: GatewayRoute,
   request: IncomingMessage,

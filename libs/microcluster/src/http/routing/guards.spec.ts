@@ -1,4 +1,4 @@
-/** The access decision as guards, and errors that arise outside of handlers. */
+/** The access guards, and errors that occur outside handlers. */
 import {
   Controller,
   ForbiddenException,
@@ -38,7 +38,7 @@ class Guarded {
 }
 
 describe('the guards', () => {
-  it('let pass what the decision let pass', async () => {
+  it('allow the requests that the access check allows', async () => {
     daemon = await TestDaemon.create({ controllers: [Guarded] });
     daemon.database = { open: false, text: 'Database is not yet initialized' };
     expect((await daemon.adapter.inject('/guarded')).statusCode).toBe(200);
@@ -71,7 +71,7 @@ describe('the guards', () => {
   });
 });
 
-describe('errors outside of handlers', () => {
+describe('errors outside handlers', () => {
   it('have the envelope when middleware throws', async () => {
     @Module({ controllers: [Guarded] })
     class Guarding implements NestModule {

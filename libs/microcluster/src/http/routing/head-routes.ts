@@ -1,21 +1,23 @@
-/** HEAD requests: Fastify answers them by the GET route of the path, unless the application has a route for them. */
+/** Fastify serves HEAD requests through the GET route of a path, unless the application declares a HEAD route. */
 import { RequestMethod } from '@nestjs/common';
 import type { RouteOptions } from 'fastify';
 import { requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { CLOSED_RULE } from '../access/access-rule.js';
 import type { RouteAccess } from './route-access.js';
 
-/** Closes the HEAD routes that Fastify makes of GET routes where the application has its own, in either order. */
+/**
+ * Disables the HEAD route that Fastify derives from a GET route if the application declares its own, in either order.
+ */
 export class HeadRoutes {
   private readonly implied = new Map<string, RouteAccess>();
   private readonly declared = new Set<string>();
 
   /**
-   * Notes a route of a controller.
+   * Records a controller's route.
    *
-   * @param method the controller's
-   * @param distinction what else than the path tells routes apart
-   * @returns whether Fastify has made it
+   * @param method the controller method
+   * @param distinction the constraints that distinguish routes with the same path
+   * @returns whether Fastify derived this route from a GET route
    */
   isImplied(
     options: RouteOptions,

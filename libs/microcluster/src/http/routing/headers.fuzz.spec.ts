@@ -1,4 +1,6 @@
-/** The parts of a request that our own code reads: its target, its Host, the headers of a tunnel. */
+/**
+ * Fuzzes the parts of a request that the framework parses itself: the target, the Host header and the tunnel headers.
+ */
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import fc from 'fast-check';
@@ -27,8 +29,8 @@ function requestFor(url: string, method = 'GET'): IncomingMessage {
   return Object.assign(new IncomingMessage(new Socket()), { url, method });
 }
 
-describe('a damaged target', () => {
-  it('is split into a path and a query that are parts of it', () => {
+describe('a mutated request target', () => {
+  it('is split into a path and a query that are substrings of it', () => {
     fc.assert(
       fc.property(target, (url) => {
         const { path, query, authority = '' } = requestTarget(requestFor(url));
@@ -39,7 +41,7 @@ describe('a damaged target', () => {
     );
   });
 
-  it('belongs to the Core API only with the very bytes of its prefix', () => {
+  it('belongs to the Core API only if it has the exact prefix', () => {
     fc.assert(
       fc.property(target, (url) => {
         const { path } = requestTarget(requestFor(url));
@@ -48,7 +50,7 @@ describe('a damaged target', () => {
     );
   });
 
-  it('matches a path of the API with decoded values, not at all, or is no valid encoding', () => {
+  it('matches a Core API path with decoded parameters, does not match, or is rejected as malformed', () => {
     const pattern = new CorePath('/core/1.0/tokens/{name}');
     fc.assert(
       fc.property(target, (url) => {
@@ -65,7 +67,7 @@ describe('a damaged target', () => {
     );
   });
 
-  it('asks for the tunnel only by its exact path and method', () => {
+  it('is a tunnel request only with the exact path and method', () => {
     fc.assert(
       fc.property(target, fc.constantFrom('POST', 'GET', 'post'), (url, method) => {
         const request = requestFor(url, method);
@@ -78,11 +80,11 @@ describe('a damaged target', () => {
   });
 });
 
-describe('a damaged Host', () => {
+describe('a mutated Host header', () => {
   const own = ['10.0.0.1:8443', '[fe80::1]:8443'];
   const words = ['[', ']', ':', '%', '@', '0', '::', ',', '10.0.0.1', '127.0.0.1:8443'];
 
-  it('is that of this member only when a URL with it leads there', () => {
+  it("is trusted only if a URL with that host resolves to this member's address", () => {
     fc.assert(
       fc.property(mutatedText(own, words), fc.constantFrom(...own), (host, address) => {
         const { trusted } = decideTrust({
@@ -95,14 +97,14 @@ describe('a damaged Host', () => {
           trustedMember: () => ({ name: 'c1', address }),
         });
         if (!trusted) return;
-        // A URL has no zone, which a Host does not need either.
+        // A URL cannot contain a zone, and the Host header does not need one.
         const url = new URL(`http://${host.replace(/%[^\]]*/, '')}`);
         expect(url.host).toBe(address);
       }),
     );
   });
 
-  it('has one canonical text', () => {
+  it('has one canonical form', () => {
     fc.assert(
       fc.property(mutatedText(own, words), (text) => {
         const address = Address.tryParse(text);
@@ -113,8 +115,8 @@ describe('a damaged Host', () => {
   });
 });
 
-describe('damaged headers of a tunnel', () => {
-  it('are accepted or refused with 400', () => {
+describe('mutated tunnel headers', () => {
+  it('are accepted or rejected with 400', () => {
     fc.assert(
       fc.property(
         mutatedText(['1', '18446744073709551615', '']),
@@ -133,8 +135,8 @@ describe('damaged headers of a tunnel', () => {
   });
 });
 
-describe('a damaged Retry-After of a peer', () => {
-  it('is a time from now on, or none', () => {
+describe('a mutated Retry-After header from a peer', () => {
+  it('yields a finite, non-negative delay or none', () => {
     const words = ['-', '1e9', 'GMT', '99999999999'];
     const header = mutatedText(['5', 'Wed, 21 Oct 2026 07:28:00 GMT'], words);
     fc.assert(

@@ -1,4 +1,4 @@
-/** Every application-wide setting that a user could make, each as hostile as can be. */
+/** Every application-wide setting, each configured to interfere as much as possible. */
 import {
   Catch,
   Injectable,
@@ -48,7 +48,7 @@ class Swallow implements ExceptionFilter {
   }
 }
 
-/** Global enhancers as providers, and middleware for every path that answers by itself. */
+/** Global enhancers as providers, and middleware that responds to every path. */
 @Module({
   providers: [
     { provide: APP_GUARD, useClass: DenyAll },
@@ -67,7 +67,7 @@ export class HostileModule implements NestModule {
   }
 }
 
-/** The same as settings of the application, with prefix, versioning, CORS, middleware and Fastify hooks. */
+/** The same enhancers as application settings, plus a prefix, versioning, CORS, middleware and Fastify hooks. */
 export function makeHostile(app: INestApplication): void {
   app.setGlobalPrefix('api');
   app.enableVersioning({ type: VersioningType.URI, defaultVersion: '1' });

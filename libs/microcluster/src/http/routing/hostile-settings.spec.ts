@@ -1,4 +1,4 @@
-/** No application-wide setting of the user changes an answer under /core. */
+/** No application-wide setting changes a response under /core. */
 import { Controller, Get } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
@@ -71,8 +71,8 @@ const requests: readonly [string, string, Record<string, string>, string][] = [
   ['GET', '/', {}, ''],
 ];
 
-describe('hostile settings of the user', () => {
-  it.each(requests)('do not change the answer to %s %s', async (method, path, headers, body) => {
+describe('hostile application settings', () => {
+  it.each(requests)('do not change the response to %s %s', async (method, path, headers, body) => {
     const [expected = '', actual] = await Promise.all(
       [calm, hostile].map(async (daemon) =>
         withoutDate(
@@ -92,7 +92,7 @@ describe('hostile settings of the user', () => {
     expect([answer.statusCode, answer.headers['x-hook']]).toEqual([200, undefined]);
   });
 
-  it('do reach the routes of the user', async () => {
+  it("do affect the application's routes", async () => {
     const answer = parseAnswer(
       await exchange(
         await dialPlain({ path: hostile.socketPath }),

@@ -1,4 +1,4 @@
-/** A route of the framework's own outside of `/core`: a JSON text for each listener, without an envelope. */
+/** A framework route outside `/core` that serves a JSON document for each listener, without the envelope. */
 import type { RouteOptions } from 'fastify';
 import type { AccessRule } from '../access/access-rule.js';
 import { requestContext } from '../access/request-context.js';
@@ -6,16 +6,15 @@ import { LISTENER_CONSTRAINT, constrainRoute } from './listener-constraint.js';
 import { RouteAccess } from './route-access.js';
 import type { RegisteredRoute } from './route-registry.js';
 
-/** What is served, where and to whom. */
 export interface JsonRoute {
-  /** Begins with a slash and has no variable parts. */
+  /** A path that starts with a slash and has no parameters. */
   readonly path: string;
   readonly rule: AccessRule;
-  /** The text for the listener that a request came in on. */
+  /** Returns the document for the listener that received the request. */
   readonly json: (listener: string) => string;
 }
 
-/** The route as Fastify takes it. It passes the access decision like every other. */
+/** The Fastify options of the route. It passes through the same access check as any other route. */
 export function jsonRoute({ path, rule, json }: JsonRoute): RouteOptions {
   const options: RouteOptions = {
     method: 'GET',

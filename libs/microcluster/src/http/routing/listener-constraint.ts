@@ -1,4 +1,4 @@
-/** The Fastify route constraint that makes a route exist only on the listeners that it was given to. */
+/** The Fastify route constraint that makes a route exist only on its own listeners. */
 import type { IncomingMessage } from 'node:http';
 import type { RouteOptions } from 'fastify';
 import {
@@ -11,18 +11,20 @@ import {
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
 import { EVERY_PUBLIC_SERVER, ROUTE_ACCESS, RouteAccess } from './route-access.js';
 
-/** Key of the constraint in route options. */
+/** The key of the constraint in the route options. */
 export const LISTENER_CONSTRAINT = 'listener';
 
-/** What requests of no listener derive: it can be no listener's name, so that they match no route. */
+/** The constraint value of a request without a listener. It is not a valid listener name, so it matches no route. */
 const NO_LISTENER = { name: '\0' };
 
-/** The handlers of one path, as bits of a mask. Several may share a listener, such as versions of a route. */
+/**
+ * The handlers of one path, as bits of a mask. Several handlers can share a listener, such as the versions of a route.
+ */
 class ListenerStore implements MaskStore {
   private readonly routes: { readonly access: RouteAccess; readonly mask: number }[] = [];
   private readonly masks = new Map<string, number>();
 
-  /** The router asks with the listener of a request; while it builds, with the constraint of a route. */
+  /** The router passes a listener when it routes a request, and a route's constraint while it builds its tables. */
   get(listener: unknown): number | null {
     if (listener instanceof RouteAccess || !isNamed(listener)) return null;
     const known = this.masks.get(listener.name);
@@ -41,7 +43,7 @@ class ListenerStore implements MaskStore {
   }
 }
 
-/** Whether a listener is among those of a rule. */
+/** Whether a rule's `listeners` include this listener. */
 export function isServedBy(
   listeners: readonly string[],
   { name, isPublic }: Pick<ListenerIdentity, 'name' | 'isPublic'>,
@@ -50,8 +52,8 @@ export function isServedBy(
 }
 
 /**
- * The constraint strategy. It derives a listener for every request, and the router then considers only routes that
- * have the constraint: a route without a listener is found nowhere.
+ * The constraint strategy. It derives a listener for every request, and the router then considers only routes that have
+ * the constraint. A route without a listener therefore never matches.
  */
 const listenerConstraint: MaskStrategy = {
   name: LISTENER_CONSTRAINT,
@@ -60,7 +62,7 @@ const listenerConstraint: MaskStrategy = {
   deriveConstraint: (request: IncomingMessage) => listenerOf(request) ?? NO_LISTENER,
   validate(value: unknown): void {
     if (!(value instanceof RouteAccess)) {
-      throw new TypeError('The listener constraint of a route is set by the adapter alone');
+      throw new TypeError('Only the adapter may set the listener constraint of a route');
     }
   },
 };
@@ -72,7 +74,7 @@ export function withListenerConstraint(
   return withMaskStrategy(constraints, listenerConstraint);
 }
 
-/** Lets a route exist where `access` says, before it is added to the router. */
+/** Restricts a route to the listeners in `access`. Call it before the route is added to the router. */
 export function constrainRoute(options: RouteOptions, access: RouteAccess): void {
   const constraints = { ...options.constraints };
   Reflect.set(constraints, LISTENER_CONSTRAINT, access);
@@ -80,7 +82,7 @@ export function constrainRoute(options: RouteOptions, access: RouteAccess): void
   options.config = Object.assign({}, options.config, { [ROUTE_ACCESS]: access });
 }
 
-/** Whether a route has its listeners already, as those of the framework have. */
+/** Whether a route already has its listeners, as the framework's own routes do. */
 export function isConstrained({ constraints }: RouteOptions): boolean {
   return Reflect.get({ ...constraints }, LISTENER_CONSTRAINT) instanceof RouteAccess;
 }

@@ -1,4 +1,4 @@
-/** Guards, pipes, interceptors, filters, middleware and the rest of Nest on a daemon's routes: as everywhere. */
+/** Guards, pipes, interceptors, filters, middleware and other Nest features work as usual on a daemon's routes. */
 import {
   Body,
   Catch,
@@ -68,7 +68,7 @@ async function ask(request: InjectOptions | string, origin: AssumedOrigin = { li
 
 const post = (url: string, payload: object): InjectOptions => ({ method: 'POST', url, payload });
 
-describe('the order of things', () => {
+describe('the request lifecycle', () => {
   const note = (text: string) => {
     order.push(text);
   };
@@ -147,7 +147,7 @@ describe('the order of things', () => {
     ],
   };
 
-  it('is that of Nest', async () => {
+  it("runs in Nest's order", async () => {
     await start({ imports: [module] });
     expect(await ask(post('/order/7', {}))).toMatchObject({ status: 200, metadata: '7' });
     expect(order).toEqual([
@@ -166,7 +166,7 @@ describe('the order of things', () => {
     ]);
   });
 
-  it('does not begin for who may not call', async () => {
+  it('does not start for a request that the access check rejects', async () => {
     await start({ imports: [module] });
     const stranger = { listener: 'core', caller: { trusted: false } };
     expect((await ask(post('/order/7', {}), stranger)).status).toBe(403);
@@ -205,7 +205,7 @@ describe('guards', () => {
     }
   }
 
-  it('know the member that calls, and are answered 403 in the envelope', async () => {
+  it('can read the calling member, and reject with 403 in the envelope', async () => {
     await start({ controllers: [Members] });
     const as = (name: string): AssumedOrigin => ({
       listener: 'core',
@@ -244,7 +244,7 @@ describe('pipes', () => {
     }
   }
 
-  it('change what handlers get, and refuse it with their status and code', async () => {
+  it('transform handler arguments, and reject with their status and code', async () => {
     await start({ controllers: [Items] });
     expect((await ask('/items/41')).metadata).toEqual({ id: 42 });
     expect(await ask('/items/x')).toMatchObject({
@@ -318,7 +318,7 @@ describe('exceptions and filters', () => {
     expect(byHand.headers['x-microcluster-error']).toBe('BY_HAND');
   });
 
-  it('that send another type send it as it is', async () => {
+  it('send a response of another content type unchanged', async () => {
     await start({ controllers: [Fails] });
     const answer = await daemon.adapter.inject('/fails/text');
     expect([answer.statusCode, answer.body]).toEqual([409, 'as it is']);
@@ -350,7 +350,7 @@ describe('middleware', () => {
     }
   }
 
-  it('may answer by itself, and its errors become the envelope', async () => {
+  it('can send its own response, and its errors are wrapped in the envelope', async () => {
     await start({ imports: [{ module: Root, controllers: [Watched] }] });
     expect(await ask('/watched')).toMatchObject({ status: 402, error: 'not past me' });
     const headers = { 'x-answer': 'yes' };
@@ -358,7 +358,7 @@ describe('middleware', () => {
     expect([answer.statusCode, answer.body]).toEqual([200, 'from middleware']);
   });
 
-  it('does not answer strangers where nothing else is served', async () => {
+  it('is not reachable by untrusted callers on a path without a route', async () => {
     const configure = (app: INestApplication) => {
       app.use('/metrics', (_request: unknown, response: FastifyReply['raw']) => {
         response.end('metrics');
@@ -391,7 +391,7 @@ describe('a global prefix', () => {
     }
   }
 
-  it('is before every path but the excluded ones, and may not be /core', async () => {
+  it('applies to all paths except the excluded ones, and cannot be /core', async () => {
     const controllers = [Items, Health];
     await start(
       { controllers },
@@ -427,7 +427,7 @@ describe('request-scoped providers', () => {
     }
   }
 
-  it('are made for each request, and know it', async () => {
+  it('are created for each request and can inject it', async () => {
     await start({ controllers: [Visits], providers: [Visit] });
     const member = { listener: 'core', caller: { trusted: true } };
     expect((await ask('/visits')).metadata).toEqual([1, 'unix', '/visits']);

@@ -1,4 +1,4 @@
-/** An answer leaves in one piece: a write for the headers and another one for the body cost a fifth more. */
+/** A response is sent in one write. Separate writes for the headers and the body cost 20% more. */
 import { Socket } from 'node:net';
 import { Controller, Get } from '@nestjs/common';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
@@ -47,7 +47,7 @@ it.each([
   ['/1.0/cats', 'Tömcat'],
   ['/1.0/cats/raw', 'Tömcat'],
   ['/1.0/cats/members', 'not authorized'],
-])('answers GET %s in one write', async (path, content) => {
+])('responds to GET %s in one write', async (path, content) => {
   const write = vi.spyOn(Socket.prototype, 'write');
 
   const request = requestText('GET', path, { host: 'localhost' });

@@ -1,17 +1,17 @@
-/** What a public server answers where there is no application to answer: the words of Fastify and Nest. */
+/** The responses of a public server when the application cannot respond. They match those of Fastify and Nest. */
 import type { ServerResponse } from 'node:http';
 import type { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { runSecurityHook } from '../../compat/nest/security-hook.js';
 
-/** The body of an answer while the application starts, waits or stops. */
+/** The response body while the application is starting, waiting for an upgrade or shutting down. */
 export const UNAVAILABLE = {
   error: 'Service Unavailable',
   message: 'Service Unavailable',
   statusCode: 503,
 } as const;
 
-/** Answers 503 and ends the connection, so that a load balancer looks for another member. */
+/** Responds with 503 and closes the connection, so that a load balancer tries another member. */
 export function answerUnavailable(response: ServerResponse): void {
   const body = JSON.stringify(UNAVAILABLE);
   response.writeHead(503, {
@@ -22,7 +22,7 @@ export function answerUnavailable(response: ServerResponse): void {
   response.end(body);
 }
 
-/** Answers a URL that the router cannot read as the adapter of Nest does. */
+/** Responds to a malformed URL in the same way as Nest's adapter. */
 export function refuseAsNest(
   adapter: FastifyAdapter,
   error: Error,

@@ -1,4 +1,4 @@
-/** Bytes that almost are requests, on real sockets: each connection comes to an end, and the daemon goes on. */
+/** Fuzzes real sockets with malformed requests. Every connection must close, and the daemon must stay available. */
 import { X509Certificate } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext, type ConnectionOptions } from 'node:tls';
@@ -18,7 +18,7 @@ import {
 } from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 
-/** A connection whose client has said everything is over by then, however busy the machine. */
+/** A connection closes within this time after the client has finished sending, even on a busy machine. */
 const LIMIT_MS = 20_000;
 
 class Endpoints {
@@ -108,7 +108,7 @@ const WORDS = [
 ];
 const bytes = mutated(corpus, WORDS);
 
-/** Sends everything at once, or in pieces, says so, and reads to the end of the connection. */
+/** Sends the bytes in `pieces` writes, half-closes the connection, and reads until it closes. */
 async function talk(open: () => Socket, sent: Buffer, pieces: number): Promise<string> {
   const socket = open();
   socket.on('error', () => undefined);
@@ -126,7 +126,7 @@ async function talk(open: () => Socket, sent: Buffer, pieces: number): Promise<s
   return received;
 }
 
-/** @throws Error when the connection is still open at the limit */
+/** @throws Error if the connection is still open after the timeout */
 function closed(socket: Socket): Promise<void> {
   if (socket.closed) return Promise.resolve();
   return new Promise((resolve, reject) => {
@@ -145,7 +145,7 @@ const overUnix = () => connect({ path: daemon.socketPath });
 const overTls = (options: ConnectionOptions = {}) =>
   connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options });
 
-/** Every answer among what came back is one that a client can do something with. */
+/** Expects well-formed responses, without a 500 or a stack trace. */
 function expectAnswers(received: string): void {
   const statuses = [...received.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => status);
   if (received !== '') expect(received).toMatch(/^HTTP\/1\.1 \d{3} /);
@@ -160,8 +160,8 @@ async function expectAlive(): Promise<void> {
   expect([local, remote].map((text) => parseAnswer(text).status)).toEqual([200, 200]);
 }
 
-describe('bytes that are no request', () => {
-  it('end their connection on the control socket with an answer or without', async () => {
+describe('malformed requests', () => {
+  it('end with a closed connection on the control socket, with or without a response', async () => {
     await fc.assert(
       fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         expectAnswers(await talk(overUnix, sent, pieces));
@@ -170,7 +170,7 @@ describe('bytes that are no request', () => {
     await expectAlive();
   });
 
-  it('end their connection on a network listener, where a stranger is not let in', async () => {
+  it('end with a closed connection on a network listener, and never upgrade an untrusted client', async () => {
     await fc.assert(
       fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         const received = await talk(overTls, sent, pieces);
@@ -182,7 +182,7 @@ describe('bytes that are no request', () => {
     await expectAlive();
   });
 
-  it('end their connection on a network listener when they come instead of a handshake', async () => {
+  it('end with a closed connection when sent instead of a TLS handshake', async () => {
     const plain = () => connect({ host: '127.0.0.1', port });
     await fc.assert(
       fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
@@ -196,8 +196,8 @@ describe('bytes that are no request', () => {
   });
 });
 
-describe('a certificate of a stranger', () => {
-  it('gets the answer of a stranger whatever it says of itself', async () => {
+describe('a mutated untrusted certificate', () => {
+  it('is never trusted', async () => {
     const { certificate, privateKey } = daemon.strangerPair;
     const der = new X509Certificate(certificate).raw;
     const edited = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 8 });
@@ -217,13 +217,13 @@ describe('a certificate of a stranger', () => {
   });
 });
 
-describe('all that was sent here', () => {
-  it('has left no connection behind', async () => {
+describe('after all fuzzing', () => {
+  it('no connection is left open', async () => {
     expect(await daemon.listeners.closeAll({ drainMs: LIMIT_MS })).toBe(0);
   });
 });
 
-/** TLS options with the certificate; undefined where this side would not show it. */
+/** TLS options that present the certificate, or `undefined` if Node cannot load it. */
 function usable(der: Buffer, key: string): ConnectionOptions | undefined {
   try {
     const parsed = new X509Certificate(der);

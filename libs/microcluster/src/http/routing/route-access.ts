@@ -1,4 +1,4 @@
-/** What the adapter knows about one of the application's routes: where it is served, to whom, and in which form. */
+/** The adapter's settings for one application route: its listeners, its allowed callers and its response format. */
 import type { IncomingMessage } from 'node:http';
 import type { FastifyRequest } from 'fastify';
 import { CLOSED_RULE, type AccessRule } from '../access/access-rule.js';
@@ -6,12 +6,12 @@ import { listenerOf } from '../listeners/listener-identity.js';
 import { RoutedRequest } from '../listeners/request-observer.js';
 
 /**
- * Stands for every public server among the listeners of a rule: a route that nobody has placed may be registered
- * before anybody has said which servers there are.
+ * A wildcard for all public servers in a rule's listeners. An unplaced route may be registered before the servers are
+ * defined.
  */
 export const EVERY_PUBLIC_SERVER = '*';
 
-/** Where a route is that nobody has placed: on the public servers, as any Nest application would serve it. */
+/** The rule of a route without a placement. The public servers serve it, as any Nest application would. */
 export const UNPLACED_RULE: AccessRule = {
   ...CLOSED_RULE,
   listeners: [EVERY_PUBLIC_SERVER],
@@ -19,52 +19,56 @@ export const UNPLACED_RULE: AccessRule = {
 };
 
 /**
- * Access rule and response settings of one route. It is both the route's constraint and part of its configuration,
- * so that a route can still be placed when the router knows it already.
+ * The access rule and response settings of one route. The same object is both the route's constraint and part of its
+ * configuration, so that a route can still be placed after it has been added to the router.
  */
 export class RouteAccess {
   constructor(
     public rule: AccessRule = UNPLACED_RULE,
-    /** Send what the handler returns without the envelope. */
+    /** Send the handler's result without the envelope. */
     readonly rawResponse: boolean = true,
-    /** Nest would answer 201 because the method is POST; the handler itself did not ask for it. */
+    /** The status 201 comes from Nest's default for POST, and not from the handler. */
     readonly impliesCreated: boolean = false,
   ) {}
 
-  /** Whether nobody has said where it is served. */
+  /** Whether the route has no placement. */
   get isUnplaced(): boolean {
     return this.rule === UNPLACED_RULE;
   }
 }
 
-/** Key in the route's configuration. */
+/** The key of the settings in the route's configuration. */
 export const ROUTE_ACCESS = Symbol.for('@microcluster/nest/route-access');
 
-/** The settings of a request's route; `undefined` where it has none, as for unknown paths. */
+/** The settings of a request's route, or `undefined` if it matched no route. */
 export function routeAccessOf(request: FastifyRequest): RouteAccess | undefined {
   const noted = notedAccessOf(request.raw);
-  // A handler may have given up its request, which then is one for an unknown path.
+  // A handler may have called `reply.callNotFound()`, after which the recorded route no longer applies.
   if (noted !== undefined && !request.is404) return noted;
   return routeAccessIn(request.routeOptions.config);
 }
 
-/** Of requests that no listener of ours has parsed. */
+/** The route settings of requests that no listener has parsed, such as injected ones. */
 const notedElsewhere = new WeakMap<IncomingMessage, RouteAccess>();
 
-/** The same for middleware, which has Node's request alone, once the route is found. */
+/** The settings of a request's route, for middleware, which has only Node's request. Available after routing. */
 export function notedAccessOf(request: IncomingMessage): RouteAccess | undefined {
   if (!(request instanceof RoutedRequest)) return notedElsewhere.get(request);
   const noted = request.routeSettings;
   return noted instanceof RouteAccess ? noted : undefined;
 }
 
-/** The settings in the configuration of a route. */
+/** The settings in a route's configuration. */
 export function routeAccessIn(config: object | undefined): RouteAccess | undefined {
   const value: unknown = config === undefined ? undefined : Reflect.get(config, ROUTE_ACCESS);
   return value instanceof RouteAccess ? value : undefined;
 }
 
-/** Notes the route that the router has found. @returns its settings */
+/**
+ * Records the matched route on the request.
+ *
+ * @returns the route's settings
+ */
 export function noteFound(request: FastifyRequest): RouteAccess | undefined {
   const { raw } = request;
   const { url, config } = request.routeOptions;
@@ -76,13 +80,13 @@ export function noteFound(request: FastifyRequest): RouteAccess | undefined {
   return access;
 }
 
-/** The public server that a request came in on; `undefined` when it was another listener. */
+/** The name of the public server that received a request, or `undefined` for a cluster listener. */
 export function publicServerOf(request: FastifyRequest): string | undefined {
   const listener = listenerOf(request.raw);
   return listener?.isPublic === true ? listener.name : undefined;
 }
 
-/** The rule of a request's route; the one that allows nothing where it has none. */
+/** The access rule of a request's route. Without a route, it is the rule that allows nothing. */
 export function ruleOfRequest(request: FastifyRequest): AccessRule {
   return routeAccessOf(request)?.rule ?? CLOSED_RULE;
 }

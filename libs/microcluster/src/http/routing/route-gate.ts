@@ -1,4 +1,4 @@
-/** The access decision for the application's routes: before middleware and before the body is read. */
+/** The access check for the application's routes. It runs before any middleware and before the body is read. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -18,7 +18,7 @@ export class RouteGate {
     private readonly view: () => DaemonView,
   ) {}
 
-  /** Lets a request go on, by `done`, or answers it. */
+  /** Calls `done` if the request may continue. Otherwise sends the error response. */
   pass(request: FastifyRequest, reply: FastifyReply, done: () => void): void {
     const access = noteFound(request);
     const publicServer = publicServerOf(request);
@@ -32,11 +32,11 @@ export class RouteGate {
     else replyWithReport(reply, describeError(refusal));
   }
 
-  /** Whether a public server answers now: strangers learn no more about the daemon than that. */
+  /** Whether a public server is available now. Its clients learn nothing else about the daemon's state. */
   isOpenTo(server: string, rule: AccessRule = CLOSED_RULE): boolean {
     const isShuttingDown = this.view().isShuttingDown();
     const database = this.view().databaseStatus();
-    // Then no rule keeps anybody out.
+    // Fast path: in this state, every rule allows the request.
     if (database.open && !isShuttingDown) return true;
     const allowedBeforeInit = rule.allowedBeforeInit || this.placements.servers.isPreInit(server);
     return decideAccess({
@@ -56,7 +56,7 @@ export class RouteGate {
     else view.runRequest(reply.raw, done);
   }
 
-  /** @param own the rule of the request's route; `undefined` where it has none */
+  /** @param routeRule the rule of the request's route, or `undefined` if it matched none */
   private refusalOf(
     request: FastifyRequest,
     own: AccessRule | undefined,
@@ -64,7 +64,7 @@ export class RouteGate {
     const { listener, trusted } = requestContext(request);
     const rule = own ?? this.ruleOfOtherMethod(request, listener);
     if (rule === undefined) {
-      // Nothing is served here, but middleware may answer, which is not for strangers either.
+      // No route matches, but middleware might respond. Untrusted callers must not reach middleware either.
       return trusted ? undefined : new MicroclusterError('NOT_FOUND', {});
     }
     const decision = decideAccess({

@@ -1,4 +1,4 @@
-/** The user's routes by listener: finds conflicts at start-up, and the other methods of a path. */
+/** The application's routes by listener. It detects conflicts at startup, and finds the other methods of a path. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { AccessRule } from '../access/access-rule.js';
 import type { CoreRouteDefinition } from '../core-routes/core-route.js';
@@ -7,18 +7,18 @@ import { EVERY_PUBLIC_SERVER } from './route-access.js';
 /** One registered route. */
 export interface RegisteredRoute {
   readonly method: string;
-  /** In the router's syntax, such as `/1.0/items/:id`. */
+  /** The path in the router's syntax, such as `/1.0/items/:id`. */
   readonly path: string;
-  /** `Controller.method`, for errors. */
+  /** `Controller.method`, for error messages. */
   readonly handler: string;
-  /** Version and other constraints that let two routes share a path. */
+  /** The version and other constraints that allow two routes to share a path. */
   readonly distinction: string;
   readonly rule: AccessRule;
-  /** The declared server that put it on a listener, for errors. */
+  /** The declared server that placed the route on each listener, for error messages. */
   readonly serverByListener: ReadonlyMap<string, string>;
-  /** Answers without the envelope. */
+  /** Whether it responds without the envelope. */
   readonly rawResponse?: boolean;
-  /** Nest would answer 201 where the framework answers 200. */
+  /** Whether Nest's default status of 201 is replaced with 200. */
   readonly impliesCreated?: boolean;
 }
 
@@ -27,13 +27,13 @@ interface Entry extends RegisteredRoute {
   readonly matcher: RegExp;
 }
 
-/** All routes of the user's controllers. */
+/** All routes of the application's controllers. */
 export class RouteRegistry {
   private readonly entries: Entry[] = [];
 
   /**
-   * @throws MicroclusterError `ROUTE_CONFLICT` when another route answers the same requests, `RESERVED_PATH`
-   *   when the path belongs to the Core API
+   * @throws MicroclusterError `ROUTE_CONFLICT` if another route matches the same requests, or `RESERVED_PATH` if the
+   * path belongs to the Core API
    */
   add(route: RegisteredRoute): void {
     const isOnlyPublic = route.rule.listeners.every((name) => name === EVERY_PUBLIC_SERVER);
@@ -60,10 +60,10 @@ export class RouteRegistry {
   }
 
   /**
-   * The rule of a route with this path on this listener but another method.
+   * The rule of a route on this listener that has the same path but a different method.
    *
-   * @returns `undefined` when there is none, or when the method has a handler that something else than the
-   *   path keeps from matching, such as a version
+   * @returns `undefined` if there is none, or if this method does have a handler that failed to match for another
+   * reason, such as its version
    */
   ruleOfOtherMethod(method: string, path: string, listener: string): AccessRule | undefined {
     const found = this.entries.filter(
@@ -77,7 +77,7 @@ export class RouteRegistry {
     return this.entries.filter(({ rule }) => rule.listeners.includes(listener));
   }
 
-  /** Whether a route on this listener answers this path, by whatever method. */
+  /** Whether any route on this listener matches this path, regardless of the method. */
   matches(path: string, listener: string): boolean {
     return this.entries.some(
       ({ rule, matcher }) => rule.listeners.includes(listener) && matcher.test(path),
@@ -118,7 +118,7 @@ function sharedListener(a: RegisteredRoute, b: RegisteredRoute): string | undefi
   return a.rule.listeners.find((name) => b.rule.listeners.includes(name));
 }
 
-/** A parameter takes one part of a path; a wildcard the rest. */
+/** A parameter matches one path segment, and a wildcard matches the rest of the path. */
 function matcherOf(path: string): RegExp {
   const source = path
     .split('/')
@@ -135,7 +135,7 @@ export interface ServedRoutes {
   readonly listener: string;
   /** Endpoints of the Core API. */
   readonly core: readonly CoreRouteDefinition[];
-  /** Routes of the application; known once it is initialised. */
+  /** The application's routes. They are known only after `app.init()`. */
   readonly routes: readonly RegisteredRoute[];
   /** Whether the listener serves this controller class. */
   readonly serves: (controller: object) => boolean;

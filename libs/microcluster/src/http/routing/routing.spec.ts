@@ -151,17 +151,17 @@ describe('methods', () => {
     expect({ status: answer.status, body: answer.body }).toEqual({ status, body });
   });
 
-  it('answers HEAD 404, without a body', async () => {
+  it('responds to HEAD with 404 and no body', async () => {
     const answer = await send(requestText('HEAD', '/core/1.0'));
     expect([answer.status, answer.body]).toEqual([404, '']);
   });
 
-  it('answers CONNECT 404', async () => {
+  it('responds to CONNECT with 404', async () => {
     const answer = await send(requestText('CONNECT', 'core:1'));
     expect([answer.status, answer.body]).toEqual([404, error(404, 'not found')]);
   });
 
-  it('asks for trust before a missing handler on the database path alone', async () => {
+  it('checks trust before reporting a missing handler only on the database path', async () => {
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     expect(
       parseAnswer(await exchange(socket, requestText('GET', '/core/internal/database'))).status,
@@ -174,7 +174,7 @@ describe('methods', () => {
 });
 
 describe('states', () => {
-  it('answers 503 with the reason before initialisation, except where allowed', async () => {
+  it('responds with 503 and the reason before initialization, unless the route is allowed then', async () => {
     daemon.database = { open: false, text: 'Database is not yet initialized' };
     expect((await send(requestText('GET', '/core/1.0'))).status).toBe(200);
     const answer = await send(requestText('GET', '/core/1.0/cluster'));
@@ -184,7 +184,7 @@ describe('states', () => {
     ]);
   });
 
-  it('answers 503 while stopping, also where a closed database is allowed', async () => {
+  it('responds with 503 during shutdown, even for routes that allow a closed database', async () => {
     daemon.shuttingDown = true;
     const answer = await send(requestText('GET', '/core/1.0'));
     expect([answer.status, answer.body]).toEqual([503, error(503, 'Daemon is shutting down')]);
@@ -210,13 +210,13 @@ describe('bodies', () => {
     );
   });
 
-  it('says what is wrong with malformed JSON', async () => {
+  it('reports what is wrong with malformed JSON', async () => {
     const answer = await post('{"a":');
     expect(answer.status).toBe(400);
     expect(answer.body).toMatch(/Failed to read the request body: .*JSON/);
   });
 
-  it('says so when a body is not UTF-8', async () => {
+  it('reports a body that is not UTF-8', async () => {
     const latin1 = Buffer.from('{"name":"Grüße"}', 'latin1');
     const head = `POST /core/internal/cluster HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: ${latin1.length}\r\n\r\n`;
     expect(await send(Buffer.concat([Buffer.from(head), latin1]))).toMatchObject({
@@ -225,7 +225,7 @@ describe('bodies', () => {
     });
   });
 
-  it('refuses a body over the limit, announced or not', async () => {
+  it('rejects a body over the limit, with or without Content-Length', async () => {
     const large = JSON.stringify('x'.repeat(100));
     expect((await post(large)).status).toBe(413);
     const chunked = await send(
@@ -245,15 +245,15 @@ describe('bodies', () => {
   });
 });
 
-describe('answers', () => {
-  it('maps errors of handlers, and names them for programs', async () => {
+describe('responses', () => {
+  it("map a handler's error to a status and an error code", async () => {
     const answer = await send(requestText('POST', '/core/control'));
     expect(answer.status).toBe(409);
     expect(answer.headers['x-microcluster-error']).toBe('CONFLICT');
     expect(answer.body).toContain('"error":"a \\u003cb\\u003e"');
   });
 
-  it('never shows a stack', async () => {
+  it('never reveal the details of an unexpected error', async () => {
     const answer = await send(requestText('PUT', '/core/control'));
     expect(answer.status).toBe(500);
     expect(answer.body).not.toContain('not a function');
@@ -268,13 +268,13 @@ describe('answers', () => {
     expect((await send(requestText('GET', '/core/1.0/cluster'))).body).toBe(success('null'));
   });
 
-  it('lets a handler act after its answer', async () => {
+  it('can be followed by an action of the handler', async () => {
     afterwards.length = 0;
     expect((await send(requestText('POST', '/core/control/shutdown'))).status).toBe(200);
     await expect.poll(() => afterwards).toEqual(['before', 'after']);
   });
 
-  it('serves several requests on one connection', async () => {
+  it('keep the connection alive for further requests', async () => {
     const socket = await dialPlain({ path: daemon.socketPath });
     const first = await exchange(
       socket,
@@ -286,12 +286,12 @@ describe('answers', () => {
     expect(parseAnswer(second).body).toBe(success('null'));
   });
 
-  it.each(['FOO', 'get', 'GETX'])('refuses %s, which no endpoint has', async (method) => {
+  it.each(['FOO', 'get', 'GETX'])('reject the unknown method %s', async (method) => {
     const answer = await send(`${method} /core/1.0 HTTP/1.1\r\nHost: x\r\n\r\n`);
     expect([answer.status, answer.body]).toEqual([404, error(404, `Method '${method}' not found`)]);
   });
 
-  it('answers bytes that are no HTTP in the envelope', async () => {
+  it('use the envelope for input that is not HTTP', async () => {
     const answer = await send('nonsense\r\n\r\n');
     expect([answer.status, answer.body]).toEqual([
       400,

@@ -1,4 +1,4 @@
-/** Controllers on declared servers: where they are served, and what excludes what. */
+/** Which listeners serve the controllers of declared servers, and which settings conflict. */
 import { Controller, Get } from '@nestjs/common';
 import { afterEach, describe, expect, it } from 'vitest';
 import { AllowUntrusted, CoreApi, ServeUnix, Server } from '../access/decorators.js';
@@ -98,7 +98,7 @@ async function answerOf(port: number, path: string) {
 }
 
 describe('controllers on declared servers', () => {
-  it('may share a path when their listeners differ, and one may be on two listeners', async () => {
+  it('can share a path on different listeners, and one controller can be on two listeners', async () => {
     const running = await start([First, Second], (adapter) => {
       adapter.assignServer(First, 'part');
       adapter.assignServer(Second, 'own');
@@ -118,7 +118,7 @@ describe('controllers on declared servers', () => {
     expect((await shared.adapter.inject('/things')).statusCode).toBe(200);
   });
 
-  it('are placed by a tag as by the map', async () => {
+  it('can be placed by a decorator as well as by the servers map', async () => {
     const running = await start([TaggedPart], () => undefined);
     expect((await running.adapter.inject('/tagged')).statusCode).toBe(200);
   });
@@ -134,13 +134,13 @@ describe('controllers on declared servers', () => {
     );
   });
 
-  it('may not use the path of the Core API', async () => {
+  it("cannot use the Core API's path prefix", async () => {
     await expect(
       start([Reserved], (adapter) => adapter.assignServer(Reserved, 'part')),
     ).rejects.toThrow('Endpoint from server "part" conflicts with reserved namespace "/core"');
   });
 
-  it('may not be tagged with what their server excludes', async () => {
+  it('cannot have a decorator that contradicts their server', async () => {
     await expect(start([OnUnix], (adapter) => adapter.assignServer(OnUnix, 'own'))).rejects.toThrow(
       /OnUnix.*Cannot serve non-core API resources.*@ServeUnix\(\).*"own"/,
     );

@@ -1,26 +1,33 @@
-/** Where a controller is served, by its decorators and by the servers that it belongs to. */
+/** Resolves the listeners of a controller from its decorators and the servers that it belongs to. */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { listenersOf, mergePlacements, type Placement } from '../access/access-metadata.js';
 
-/** What the `servers` map says of a server. */
+/** The settings of a server in the `servers` map. */
 export interface ServerDefinition {
-  /** Its controllers are on the Core API; otherwise the server has a listener of its own name. */
+  /**
+   * Whether its controllers are served on the Core API listener. Otherwise the server has a listener with its own name.
+   */
   readonly coreApi: boolean;
   readonly preInit: boolean;
   readonly serveUnix: boolean;
-  /** It serves, to everybody, also all that nobody has placed. Default `false`. */
+  /**
+   * Whether it is a public server, which also serves all routes without a placement, to any client. Default `false`.
+   */
   readonly isPublic?: boolean;
 }
 
-/** The outcome for one controller. */
+/** The resolved placement of one controller. */
 export interface ResolvedPlacement {
   readonly placement: Placement;
   readonly listeners: readonly string[];
-  /** Which declared server put the controller on a listener; none for those that decorators did. */
+  /**
+   * The declared server that placed the controller on each listener. Listeners that only decorators selected are
+   * omitted.
+   */
   readonly serverByListener: ReadonlyMap<string, string>;
 }
 
-/** The declared servers and the controllers that they name. */
+/** The declared servers and their controllers. */
 export class ServerPlacements {
   private readonly definitions = new Map<string, ServerDefinition>();
   private readonly assigned = new Map<object, Set<string>>();
@@ -32,7 +39,7 @@ export class ServerPlacements {
       .map(([name]) => name);
   }
 
-  /** Whether the server of this name also answers before this member is initialised. */
+  /** Whether the named server is also available before this member is initialized. */
   isPreInit(name: string): boolean {
     return this.definitions.get(name)?.preInit === true;
   }
@@ -47,11 +54,11 @@ export class ServerPlacements {
   }
 
   /**
-   * Puts together what decorators and servers say: both add up. A controller may be on the Core API by one
-   * server and on a listener of its own by another.
+   * Combines the placements from decorators and servers. One server may place a controller on the Core API listener
+   * while another places it on a separate listener.
    *
-   * @param own what the decorators of the class say
-   * @throws MicroclusterError `PLACEMENT_CONTRADICTION` when a decorator excludes a server
+   * @param decorated the placement from the class's decorators
+   * @throws MicroclusterError `PLACEMENT_CONTRADICTION` if a decorator excludes one of the servers
    */
   resolve(controller: object, own: Placement): ResolvedPlacement {
     const names = new Set([...(own.servers ?? []), ...(this.assigned.get(controller) ?? [])]);
@@ -60,7 +67,7 @@ export class ServerPlacements {
     const fromServers = core.map((name) => placementOfCore(this.definitions.get(name)));
     const onCore = [{ ...own, servers: [] }, ...fromServers].reduce(mergePlacements);
     if (fromServers.length === 0) {
-      // What a decorator says and a server excludes.
+      // Throws if a decorator contradicts one of the servers.
       listenersOf(nameOf(controller), { ...own, servers: additional });
     } else if (own.coreApi === true && additional.length > 0) {
       contradict(
@@ -90,7 +97,7 @@ export class ServerPlacements {
   }
 }
 
-/** The name of a controller, for errors. */
+/** The name of a controller, for error messages. */
 export function nameOf(controller: object): string {
   return typeof controller === 'function' ? controller.name : String(controller);
 }

@@ -1,4 +1,4 @@
-/** What a Nest user expects of controllers on a daemon's listeners. */
+/** Controllers on a daemon's listeners behave as a Nest developer expects. */
 import { Readable } from 'node:stream';
 import {
   BadRequestException,
@@ -138,7 +138,7 @@ class Things {
   }
 }
 
-describe('answers of controllers', () => {
+describe('controller responses', () => {
   const fetchThing = async (path: string, method = 'GET', headers = {}, body = '') => {
     daemon ??= await TestDaemon.create({ controllers: [Things], providers: [filter] });
     if (!daemon.listeners.has('unix')) await daemon.openUnix();
@@ -194,20 +194,20 @@ describe('answers of controllers', () => {
     socket.destroy();
   });
 
-  it('stream, redirect, and come without a body', async () => {
+  it('can stream, redirect or have no body', async () => {
     expect((await fetchThing('stream')).body).toMatch(/a\r\n1\r\nb/);
     expect((await fetchThing('move')).headers['location']).toBe('/things/text');
     const gone = await fetchThing('gone', 'POST');
     expect([gone.status, gone.body]).toEqual([204, '']);
   });
 
-  it('have the status that their handler asks for, and else that of the Core API', async () => {
+  it("have the status that the handler sets, or else the Core API's default", async () => {
     expect((await fetchThing('accepted')).status).toBe(201);
     expect((await fetchThing('made', 'POST')).status).toBe(200);
     expect((await fetchThing('raw', 'POST')).status).toBe(201);
   });
 
-  it('name errors for programs', async () => {
+  it('include a machine-readable error code', async () => {
     expect((await fetchThing('conflict')).headers['x-microcluster-error']).toBe('TAKEN');
   });
 
@@ -233,12 +233,12 @@ describe('answers of controllers', () => {
     expect((await fetchThing('text/')).status).toBe(404);
   });
 
-  it('know a notification by its User-Agent', async () => {
+  it('recognize a notification by its User-Agent', async () => {
     const answer = await fetchThing('context', 'GET', { 'User-Agent': 'lxd-cluster-notifier' });
     expect(answer.body).toContain('"isNotification":true');
   });
 
-  it('are 503 with the reason while the database is closed or the daemon stops', async () => {
+  it('are 503 with the reason while the database is closed or the daemon is shutting down', async () => {
     await fetchThing('text');
     if (daemon === undefined) throw new Error('no daemon');
     daemon.database = { open: false, text: 'Database is still starting' };
@@ -248,8 +248,8 @@ describe('answers of controllers', () => {
   });
 });
 
-describe('listeners of controllers', () => {
-  it('let two servers own the same path, and serve nothing that was not placed', async () => {
+describe('controller placements', () => {
+  it('let two servers use the same path, and serve it on no other listener', async () => {
     @Server('one')
     @AllowUntrusted()
     @Controller('same')
@@ -325,7 +325,7 @@ describe('listeners of controllers', () => {
   );
 
   it.each([VersioningType.URI, VersioningType.HEADER])(
-    'let two servers own the same path in the same version, with versioning of type %s',
+    'let two servers use the same path and version, with versioning of type %s',
     async (type) => {
       @Server('one')
       @AllowUntrusted()
@@ -371,7 +371,7 @@ describe('listeners of controllers', () => {
     },
   );
 
-  it('are honoured for inherited handlers, which other classes may serve elsewhere', async () => {
+  it('apply to inherited handlers, which other subclasses can serve on other listeners', async () => {
     abstract class Base {
       @Get('who') @AllowUntrusted() who() {
         return this.constructor.name;
@@ -409,7 +409,7 @@ describe('listeners of controllers', () => {
     expect((await daemon.adapter.inject({ method: 'HEAD', url: '/scoped' })).statusCode).toBe(200);
   });
 
-  it('are open before initialisation where @PreInit() says so, and during shutdown where allowed', async () => {
+  it('allow requests before initialization with @PreInit(), and during shutdown with @AllowedDuringShutdown()', async () => {
     @CoreApi()
     @PreInit()
     @ServeUnix()
@@ -435,10 +435,10 @@ describe('listeners of controllers', () => {
   });
 });
 
-describe('mistakes at start-up', () => {
+describe('startup checks', () => {
   const starting = (controllers: (new () => object)[]) => TestDaemon.create({ controllers });
 
-  it('name a controller that is placed nowhere', async () => {
+  it('name a controller that has no placement', async () => {
     @Controller('lost')
     class Lost {
       @Get(':id') get() {
@@ -497,7 +497,7 @@ describe('mistakes at start-up', () => {
     expect((await daemon.adapter.inject('/core_consumer')).statusCode).toBe(200);
   });
 
-  it('name contradictions', async () => {
+  it('name contradictory decorators', async () => {
     @ServeUnix()
     @Server('extra')
     @Controller('x')
@@ -513,12 +513,12 @@ describe('mistakes at start-up', () => {
 });
 
 describe('the application server', () => {
-  it('refuses to listen, and says what to do', async () => {
+  it('rejects listen() and explains why', async () => {
     daemon = await TestDaemon.create({ controllers: [Things] });
     await expect(daemon.app?.listen(0)).rejects.toThrow(/the daemon opens the listeners itself/);
   });
 
-  it('counts as the control socket for supertest, in a test process alone', async () => {
+  it('counts as the control socket for supertest, but only in a test process', async () => {
     for (const [trustOwnServer, status] of [
       [undefined, 200],
       [false, 404],
@@ -541,7 +541,7 @@ describe('the application server', () => {
     }
   });
 
-  it('serves nothing that was added behind the adapter, unless its path was placed', async () => {
+  it('does not serve a route that was added directly to Fastify, unless its path is placed', async () => {
     daemon = await TestDaemon.create(
       {},
       {
@@ -563,7 +563,7 @@ describe('the application server', () => {
     expect((await overTls(port, requestText('GET', '/docs'))).status).toBe(403);
   });
 
-  it('answers 503 in the envelope once it is closed', async () => {
+  it('responds with 503 in the envelope after it has closed', async () => {
     daemon = await TestDaemon.create({ controllers: [Things] });
     await daemon.openUnix();
     await daemon.adapter.close();

@@ -1,4 +1,4 @@
-/** Websockets, server-sent events, streams of files and multipart uploads of the user, on every listener. */
+/** The application's WebSockets, server-sent events, file streams and multipart uploads, on every listener. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
@@ -43,7 +43,7 @@ let file = '';
 let daemon: TestDaemon;
 let ports: Readonly<Record<string, number>> = {};
 
-/** What both controllers serve; the one for the additional server is not on the others. */
+/** The routes of both controllers. Each controller is served on different listeners. */
 abstract class Streams {
   @Sse('ticks') ticks() {
     return ticks;
@@ -115,7 +115,7 @@ async function dial(listener: string) {
     : dialSecure({ host: '127.0.0.1', port: ports[listener] ?? 0 });
 }
 
-/** A request for a websocket. */
+/** Serializes a WebSocket upgrade request. */
 function websocketText(path: string): string {
   return requestText('GET', path, {
     Connection: 'Upgrade',
@@ -125,7 +125,7 @@ function websocketText(path: string): string {
   });
 }
 
-/** The bytes of an answer's body. */
+/** The raw bytes of a response. */
 async function bytesOf(listener: string, request: string): Promise<Buffer> {
   const socket = await dial(listener);
   const chunks: Buffer[] = [];
@@ -136,7 +136,7 @@ async function bytesOf(listener: string, request: string): Promise<Buffer> {
 }
 
 describe.each(LISTENERS)('on the listener %s', (listener) => {
-  it('server-sent events arrive as they happen', async () => {
+  it('server-sent events arrive as they are emitted', async () => {
     const socket = await dial(listener);
     socket.write(requestText('GET', '/streams/ticks'));
     const timer = setInterval(() => ticks.next({ data: 'tick' }), 20);
@@ -154,7 +154,7 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
     expect(body.equals(FILE)).toBe(true);
   });
 
-  it('an upload arrives whole, beyond the limit of other bodies', async () => {
+  it('an upload arrives intact, even above the body size limit', async () => {
     const boundary = 'xxBOUNDARYxx';
     const body = Buffer.concat([
       Buffer.from(
@@ -176,7 +176,7 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
     expect(status).toBe(200);
   });
 
-  it('a body beyond the limit is refused with 413 in the envelope', async () => {
+  it('a body above the limit is rejected with 413 in the envelope', async () => {
     const socket = await dial(listener);
     const head = requestText('POST', '/streams/body', {
       'Content-Type': 'application/json',
@@ -188,12 +188,12 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
   });
 });
 
-describe('websockets', () => {
+describe('WebSockets', () => {
   const url = (listener: string) =>
     listener === 'unix'
       ? `ws+unix://${daemon.socketPath}:/echo/everywhere`
       : `wss://127.0.0.1:${ports[listener]}/echo/everywhere`;
-  it('are served on the socket, and to members on the network', async () => {
+  it('are served on the control socket, and to members on the network', async () => {
     const print = fingerprintOf(daemon.memberPair.certificate);
     daemon.trusted.set(print, { name: 'c2', address: '127.0.0.1:1' });
     for (const listener of ['unix', 'core']) {
@@ -212,7 +212,7 @@ describe('websockets', () => {
     }
   });
 
-  it('are served also where no request came before', async () => {
+  it('are served even if they are the first request', async () => {
     const prepare = (adapter: MicroclusterAdapter) => {
       adapter.assignPath('/echo', { serveUnix: true });
     };
@@ -240,7 +240,7 @@ describe('websockets', () => {
   });
 });
 
-it('a drain of the control socket waits neither for event streams nor for websockets', async () => {
+it('draining the control socket does not wait for event streams or WebSockets', async () => {
   const streaming = await dialPlain({ path: daemon.socketPath });
   const accept = { Accept: 'text/event-stream' };
   await exchange(streaming, requestText('GET', '/streams/ticks', accept), /text\/event-stream/i);
@@ -253,7 +253,7 @@ it('a drain of the control socket waits neither for event streams nor for websoc
   await once(upgraded, 'close');
 });
 
-describe('a websocket that is refused', () => {
+describe('a rejected WebSocket', () => {
   const refused = async (listener: string, path: string) => {
     const socket = await dial(listener);
     const head = await exchange(socket, websocketText(path), /\r\n\r\n/);
@@ -266,13 +266,13 @@ describe('a websocket that is refused', () => {
     ['that its listener does not serve', 'side', '/echo/everywhere', 404],
     ['for a path that no route has', 'unix', '/echo/nobody', 404],
     ['for a path that has other methods alone', 'unix', '/streams/upload', 501],
-  ])('%s is told to close, and its connection ends', async (_, listener, path, status) => {
+  ])('%s gets Connection: close and is disconnected', async (_, listener, path, status) => {
     const { socket, answer } = await refused(listener, path);
     expect(answer).toEqual([status, 'close']);
     await readUntil(socket);
   });
 
-  it('while the daemon shuts down is told to close, and its connection ends', async () => {
+  it('during shutdown gets Connection: close and is disconnected', async () => {
     daemon.shuttingDown = true;
     const { socket, answer } = await refused('unix', '/echo/everywhere').finally(() => {
       daemon.shuttingDown = false;
@@ -281,7 +281,7 @@ describe('a websocket that is refused', () => {
     await readUntil(socket);
   });
 
-  it('after the application has closed is told to close, and its connection ends', async () => {
+  it('after the application has closed gets Connection: close and is disconnected', async () => {
     const closed = await TestDaemon.create({}, { configure });
     onTestFinished(() => closed.close());
     const socketPath = await closed.openUnix();
@@ -299,7 +299,7 @@ describe('when a listener closes', () => {
     return exchange(socket, text, until).finally(() => clearInterval(timer));
   };
 
-  /** Opens the socket again under another path, with a websocket and a stream of events on it. */
+  /** Reopens the control socket at another path, with a WebSocket, an event stream and a download in progress. */
   async function busy() {
     const socketPath = path.join(daemon.directory, `${randomBytes(4).toString('hex')}.socket`);
     await daemon.listeners.close('unix');
@@ -311,20 +311,20 @@ describe('when a listener closes', () => {
     ];
     await ask(upgraded, websocketText('/echo/everywhere'), /101 Switching Protocols[^]*\r\n\r\n/);
     await ask(streaming, requestText('GET', '/streams/ticks'), /data: tick/);
-    // Its reader has not taken it all, so that it is still being sent.
+    // The client stops reading, so that the download stays in progress.
     loading.pause();
     loading.write(requestText('GET', '/streams/file'));
     await expect.poll(() => loading.readableLength).toBeGreaterThan(0);
     return { upgraded, streaming, loading };
   }
 
-  it('without a limit, upgraded and streaming connections are cut at once', async () => {
+  it('without a drain timeout, upgraded and streaming connections are destroyed immediately', async () => {
     const { upgraded, streaming, loading } = await busy();
     expect(await daemon.listeners.close('unix', { drainMs: 0 })).toBe(3);
     await Promise.all([readUntil(upgraded), readUntil(streaming), readUntil(loading)]);
   });
 
-  it('with a limit, streams are told to end, and what has an end of its own is whole', async () => {
+  it('with a drain timeout, endless streams are closed and downloads complete', async () => {
     const { upgraded, streaming, loading } = await busy();
     const closed = daemon.listeners.close('unix', { drainMs: 1_500 });
     expect(await readUntil(upgraded, /.{4}/su)).toHaveLength(4);
@@ -336,12 +336,12 @@ describe('when a listener closes', () => {
     loading.resume();
     await once(loading, 'close');
     expect(size).toBeGreaterThan(FILE.length);
-    // This client does not answer the end of its websocket.
+    // This client does not respond to the WebSocket close frame.
     expect(await closed).toBe(1);
     await readUntil(upgraded);
   });
 
-  it('nobody who ends when he is told to is waited for', async () => {
+  it('the drain ends as soon as all clients have disconnected', async () => {
     const port = await daemon.openTls('side-by-side');
     const socket = await dialSecure({ host: '127.0.0.1', port });
     await ask(socket, requestText('GET', '/streams/ticks'), /data: tick/);
@@ -354,7 +354,7 @@ describe('when a listener closes', () => {
   });
 });
 
-/** The body of an answer that came in chunks. */
+/** Decodes the body of a chunked response. */
 function unchunk(answer: Buffer): Buffer {
   const parts: Buffer[] = [];
   for (let at = answer.indexOf('\r\n\r\n') + 4; ;) {

@@ -1,11 +1,11 @@
-/** Checks a requested map of listen addresses before anything changes (protocol.md, "Configuration"). */
+/** Validates requested listen addresses before anything is changed (protocol.md, "Configuration"). */
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
 import type { DeclaredServers } from './declared-servers.js';
 
 /**
  * @param coreAddress the address of the Core API
- * @throws MicroclusterError `BAD_REQUEST` with the texts of the protocol
+ * @throws MicroclusterError `BAD_REQUEST` with the messages that the protocol specifies
  */
 export function checkServerConfigs(
   declared: DeclaredServers,

@@ -68,11 +68,11 @@ describe('declareServers', () => {
       'Server "a" resource must have defined endpoints',
       { a: { coreApi: true, resources: [Reports, Empty] } },
     ],
-  ])('refuses: %s', (text, servers) => {
+  ])('rejects with: %s', (text, servers) => {
     expect(() => declare(servers)).toThrow(text);
   });
 
-  it('refuses the address of the Core API, then and at initialisation', () => {
+  it("rejects the Core API's address, both at startup and at initialization", () => {
     const servers = { a: { ...address('10.0.0.1:9000'), resources } };
     expect(() => declare(servers, [Reports], '10.0.0.1:9000')).toThrow(
       'Server address "10.0.0.1:9000" conflicts with another Server (server "a" and the Core API)',
@@ -82,12 +82,12 @@ describe('declareServers', () => {
     expect(() => declared.checkAddresses('10.0.0.1:9001')).not.toThrow();
   });
 
-  it('names a controller that is tagged with, or named by, what does not exist', () => {
+  it('names an undeclared server or controller', () => {
     expect(() => declare({}, [Tagged])).toThrow('Tagged is tagged @Server("tagged")');
     expect(() => declare({ a: { resources } }, [])).toThrow('Reports, which no module declares');
   });
 
-  it('adds up what the map and the decorators say', () => {
+  it('combines the settings from the map and the decorators', () => {
     const [server] = declare({ tagged: { ...address('10.0.0.1') } }, [Tagged]).all;
     expect(server).toEqual({
       name: 'tagged',
@@ -103,7 +103,7 @@ describe('declareServers', () => {
     });
   });
 
-  it('lets one controller be on the Core API and on a listener of its own', () => {
+  it('allows one controller on both the Core API and an additional listener', () => {
     const declared = declare({ a: { coreApi: true, resources }, b: { resources } });
     expect(declared.additional.map(({ name }) => name)).toEqual(['b']);
     expect(declared.additionalNamed('a')).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Checks the `servers` map and the decorators together, before anything listens. */
+/** Validates the `servers` map together with the decorators, before any listener opens. */
 import type { Type } from '@nestjs/common';
 import { requestMethodOf } from '../../compat/nest/route-metadata.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -9,12 +9,12 @@ import { placementOn } from '../access/access-metadata.js';
 import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import { DeclaredServers, listenAddress, type DeclaredServer } from './declared-servers.js';
 
-/** How long a public server drains by default, in milliseconds. It is well within the 90 s that systemd allows a stop. */
+/** The default drain timeout of a public server, in milliseconds. It is well within systemd's 90 s stop timeout. */
 const PUBLIC_DRAIN_MS = 30_000;
 
 /**
- * Names that mean something else: the listeners that every daemon has, and the certificates that are not
- * those of an additional server (protocol.md, "Certificates").
+ * The names of the built-in listeners and certificates, which an additional server cannot use (protocol.md,
+ * "Certificates").
  */
 const RESERVED_NAMES: ReadonlySet<string> = new Set([
   CORE_LISTENER,
@@ -25,12 +25,12 @@ const RESERVED_NAMES: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Checks every server and puts together what the map and the decorators say.
+ * Validates every server, and combines its settings from the map and the decorators.
  *
  * @param servers `DaemonArgs.servers`
- * @param controllers every controller class of the application
- * @param coreAddress the address of the Core API, or of the pre-init listener, as far as it is known
- * @throws InvalidValueError for a name that is none; MicroclusterError `SERVER_SETTINGS` for everything else
+ * @param controllers all controller classes of the application
+ * @param coreAddress the address of the Core API or the pre-init listener, if it is known
+ * @throws InvalidValueError for an invalid name, or MicroclusterError `SERVER_SETTINGS` for any other problem
  */
 export function declareServers(
   servers: Readonly<Record<string, ServerArgs>>,
@@ -70,7 +70,7 @@ function declare(name: string, server: ServerArgs, controllers: readonly Type[])
   const isOnSocket = address !== undefined && isSocketPath(address);
   if (!isPublic && (isOnSocket || server.tls === false)) {
     refuse(
-      'Only a public server can do without TLS; add "public: true", or give it an ip:port and drop "tls: false"',
+      'Only a public server can run without TLS; add "public: true", or give it an ip:port and drop "tls: false"',
       name,
     );
   }
@@ -103,7 +103,7 @@ function requireEndpoints(name: string, controller: Type, controllers: readonly 
   if (!hasEndpoints(controller)) refuse(`Server "${name}" resource must have defined endpoints`);
 }
 
-/** A tag that names a server which is not declared would be served nowhere. */
+/** A controller whose `@Server()` names an undeclared server would not be served anywhere. */
 function requireDeclared(
   servers: Readonly<Record<string, ServerArgs>>,
   controllers: readonly Type[],
@@ -137,7 +137,7 @@ function hasEndpoints(controller: Type): boolean {
   return false;
 }
 
-/** @param server named in brackets where the fixed text does not name it */
+/** @param server appended in parentheses, for messages whose fixed text does not name the server */
 function refuse(text: string, server?: string): never {
   const reason = server === undefined ? text : `${text} (server "${server}")`;
   throw new MicroclusterError('SERVER_SETTINGS', { reason });

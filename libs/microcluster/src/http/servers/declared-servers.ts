@@ -1,34 +1,34 @@
-/** The servers that an application declares, checked as a whole. */
+/** The validated set of servers that an application declares. */
 import path from 'node:path';
 import type { Type } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, DEFAULT_PORT, isSocketPath } from '../../protocol/address.js';
 
-/** One declared server, with what the map and the decorators say of it put together. */
+/** One declared server, with the settings from the map and the decorators combined. */
 export interface DeclaredServer {
   readonly name: string;
   readonly coreApi: boolean;
-  /** Whether its own listener, or its part of the Core API, exists before initialisation. */
+  /** Whether its listener, or its part of the Core API, is available before initialization. */
   readonly preInit: boolean;
   readonly serveUnix: boolean;
-  /** Serves the whole application to everybody. */
+  /** Whether it serves the application to any client, as plain Nest would. */
   readonly isPublic: boolean;
-  /** Serves HTTPS rather than plain HTTP, which only a public server may. */
+  /** Whether it serves HTTPS. Only a public server may serve plain HTTP. */
   readonly isTls: boolean;
-  /** Canonical default address of its listener; `undefined` when it has none. */
+  /** The canonical default address of its listener, if it has one. */
   readonly address: string | undefined;
   readonly dedicatedCertificate: boolean;
-  /** Milliseconds. */
+  /** In milliseconds. */
   readonly drainTimeoutMs: number;
-  /** The controllers that the map names; tagged ones name the server themselves. */
+  /** The controllers listed in the map. Controllers that name the server with `@Server()` are not included. */
   readonly resources: readonly Type[];
 }
 
-/** All servers of a daemon. They do not change while it runs; only addresses of listeners do. */
+/** All servers of a daemon. Only their listen addresses can change while the daemon runs. */
 export class DeclaredServers {
   constructor(readonly all: readonly DeclaredServer[]) {}
 
-  /** Those with a listener of their own. */
+  /** The servers that have a separate listener. */
   get additional(): readonly DeclaredServer[] {
     return this.all.filter((server) => !server.coreApi);
   }
@@ -39,9 +39,10 @@ export class DeclaredServers {
   }
 
   /**
-   * Checks the default addresses against the address of the Core API, at start and again at initialisation.
+   * Checks the default addresses against each other and against the Core API's address. It runs at startup and again at
+   * initialization.
    *
-   * @throws MicroclusterError `SERVER_SETTINGS` when two of them are the same
+   * @throws MicroclusterError `SERVER_SETTINGS` if two addresses are equal
    */
   checkAddresses(coreAddress: string | undefined): void {
     const owners = new Map<string, string>();
@@ -59,7 +60,7 @@ export class DeclaredServers {
   }
 }
 
-/** The canonical text of a listen address; a missing port is 8443, and the empty text means none. */
+/** The canonical form of a listen address. The port defaults to 8443, and an empty string means no address. */
 export function listenAddress(text: string | undefined): string | undefined {
   if (text === undefined || text === '') return undefined;
   return isSocketPath(text)

@@ -36,17 +36,17 @@ const plan = (initialised: boolean, configured = {}) =>
   Object.fromEntries(planListeners({ servers: declared, configured, initialised, coreAddress }));
 
 describe('planListeners', () => {
-  it('opens before initialisation what is preInit, afterwards everything with an address', () => {
+  it('opens preInit servers before initialization, and all servers with an address afterward', () => {
     expect(plan(false)).toEqual({ early: '10.0.0.1:1' });
     expect(plan(true)).toEqual({ early: '10.0.0.1:1', late: '10.0.0.1:2' });
   });
 
-  it('follows daemon.yaml where it says something', () => {
+  it('prefers the addresses in daemon.yaml', () => {
     const configured = { late: { address: '' }, silent: { address: '10.0.0.1:3' } };
     expect(plan(true, configured)).toEqual({ early: '10.0.0.1:1', silent: '10.0.0.1:3' });
   });
 
-  it('never listens where the Core API does, nor for a server on it', () => {
+  it("opens no listener on the Core API's address or for a Core API server", () => {
     const configured = {
       silent: { address: coreAddress },
       'core-part': { address: '10.0.0.1:4' },
@@ -56,7 +56,7 @@ describe('planListeners', () => {
 });
 
 describe('storedConfigs', () => {
-  it('notes declared servers that were left out as closed, which clients do not see', () => {
+  it('stores omitted servers as closed, and hides those entries from clients', () => {
     const requested = { silent: { address: '10.0.0.1:3' } };
     const stored = storedConfigs(declared, requested);
     expect(plan(true, stored)).toEqual({ silent: '10.0.0.1:3' });
@@ -69,7 +69,7 @@ describe('changesBetween', () => {
     .dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.integer({ min: 1, max: 4 }))
     .map((ports) => new Map(Object.entries(ports).map(([name, port]) => [name, `[::1]:${port}`])));
 
-  it('leads from one set of listeners to the other and leaves the rest alone', () => {
+  it('transforms one set of listeners into the other without touching unchanged ones', () => {
     fc.assert(
       fc.property(addresses, addresses, (open, wanted) => {
         const changes = changesBetween(open, wanted);
@@ -88,7 +88,7 @@ describe('changesBetween', () => {
     );
   });
 
-  it('tries beforehand only addresses whose port no leaving listener holds', () => {
+  it('checks in advance only the addresses whose port no closing listener holds', () => {
     const changes = changesBetween(
       new Map([['a', '0.0.0.0:1']]),
       new Map([

@@ -1,4 +1,4 @@
-/** Which additional listeners run, and what has to change so that they do: pure. */
+/** Pure functions that decide which additional listeners should be open, and which changes lead there. */
 import { Address, isSocketPath } from '../../protocol/address.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
 import type { DeclaredServer } from './declared-servers.js';
@@ -6,12 +6,12 @@ import type { DeclaredServer } from './declared-servers.js';
 /** Addresses of listeners by server name. */
 export type ListenerAddresses = ReadonlyMap<string, string>;
 
-/** What the plan depends on. */
+/** All inputs of the plan. */
 export interface PlanInput {
   readonly servers: readonly DeclaredServer[];
   /**
-   * Addresses of `daemon.yaml`, which override the declared ones: an empty address closes the listener, a
-   * missing entry leaves the declared one.
+   * The addresses in `daemon.yaml`, which override the declared ones. An empty address closes the listener. A missing
+   * entry keeps the declared address.
    */
   readonly configured: ServerConfigs;
   /** Whether this daemon is a member of a cluster. */
@@ -33,7 +33,7 @@ export function planListeners(input: PlanInput): Map<string, string> {
   return plan;
 }
 
-/** The map that `daemon.yaml` keeps for a requested one: servers that it does not mention stay closed. */
+/** The map to store in `daemon.yaml` for a requested map. Servers that the request omits are stored as closed. */
 export function storedConfigs(
   servers: readonly DeclaredServer[],
   requested: ServerConfigs,
@@ -47,22 +47,24 @@ export function storedConfigs(
   };
 }
 
-/** The map as clients see it: without the servers that are noted as closed. */
+/** The map that clients see, without the servers that are stored as closed. */
 export function visibleConfigs(stored: ServerConfigs): ServerConfigs {
   return Object.fromEntries(Object.entries(stored).filter(([, { address }]) => address !== ''));
 }
 
-/** What leads from the open listeners to the wanted ones; those in neither list are left alone. */
+/**
+ * The changes from the open listeners to the planned ones. Listeners that are in none of these maps are not touched.
+ */
 export interface ListenerChanges {
-  /** To be closed for good. */
+  /** Listeners to close. */
   readonly removed: ListenerAddresses;
-  /** To be closed here and opened elsewhere. */
+  /** Listeners to close and reopen at another address. */
   readonly moved: ListenerAddresses;
-  /** To be opened; contains the new addresses of the moved ones. */
+  /** Listeners to open, including moved listeners at their new addresses. */
   readonly opened: ListenerAddresses;
 }
 
-/** Compares the open listeners with the wanted ones. */
+/** Compares the open listeners with the planned ones. */
 export function changesBetween(
   open: ListenerAddresses,
   wanted: ListenerAddresses,
@@ -75,13 +77,15 @@ export function changesBetween(
   };
 }
 
-/** The new addresses whose port no leaving listener holds: whether they are free can be tried beforehand. */
+/**
+ * The new addresses whose port is not held by a listener that will close. They can be checked before anything changes.
+ */
 export function independentAddresses({ removed, moved, opened }: ListenerChanges): string[] {
   const held = new Set([...removed.values(), ...moved.values()].map(placeOf));
   return [...opened.values()].filter((address) => !held.has(placeOf(address)));
 }
 
-/** What two listeners cannot both have: a port, or the path of a socket. */
+/** The resource that two listeners cannot share: a port or a socket path. */
 function placeOf(address: string): number | string {
   return isSocketPath(address) ? address : Address.parse(address).port;
 }

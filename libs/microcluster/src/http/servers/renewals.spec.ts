@@ -20,7 +20,7 @@ class Reports {
   }
 }
 
-it('are shown by the open listener, also behind links, and a broken pair is not', async () => {
+it('an open listener presents a renewed certificate, also through symlinks, but not an invalid key pair', async () => {
   const address = await freeAddress();
   await using application = await TestApplication.start(
     { servers: { reports: { serverConfig: { address } } } },

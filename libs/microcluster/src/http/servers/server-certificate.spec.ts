@@ -19,7 +19,7 @@ const choose = (directory: string, dedicatedCertificate: boolean) =>
   chooseCertificate({ name: 'reports', dedicatedCertificate }, '127.0.0.1:1', directory, core);
 
 it.each(['reports.cer', 'reports.pem', 'reports-fullchain.pem', 'reports.crt.1'])(
-  'a pair whose certificate is in %s is not written over by a dedicated one',
+  'a dedicated certificate does not overwrite a key pair whose certificate is named %s',
   async (misnamed) => {
     const directory = await directoryWith(misnamed, 'reports.key');
     await expect(choose(directory, true)).rejects.toThrow(`rename ${misnamed} accordingly`);
@@ -27,7 +27,7 @@ it.each(['reports.cer', 'reports.pem', 'reports-fullchain.pem', 'reports.crt.1']
   },
 );
 
-it('what is shown instead of misnamed files is said', async () => {
+it('reports misnamed files when it presents another certificate instead', async () => {
   expect(await choose(await directoryWith(), false)).toEqual({ source: 'core', keyPair: core });
   const directory = await directoryWith('reports.CRT', 'reports.KEY');
   expect(await choose(directory, false)).toMatchObject({
@@ -40,7 +40,7 @@ it.each([
   [false, 'core'],
   [true, 'dedicated'],
 ])(
-  'files named as certbot does are said to be unused (dedicated: %s)',
+  "reports files with certbot's names as unused (dedicated: %s)",
   async (dedicated, source) => {
     const directory = await directoryWith('fullchain.pem', 'privkey.pem');
     expect(await choose(directory, dedicated)).toMatchObject({
@@ -50,7 +50,7 @@ it.each([
   },
 );
 
-it('a certificate without its key is refused, and a whole pair is shown', async () => {
+it('rejects a certificate without its key, and presents a complete key pair', async () => {
   const directory = await directoryWith('reports.crt');
   await expect(choose(directory, false)).rejects.toThrow('reports.key is missing next to');
   await writeKeyPair(directory, 'reports', core);

@@ -1,4 +1,4 @@
-/** Chooses the certificate that an additional listener shows. */
+/** Chooses the certificate that an additional listener presents. */
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -20,19 +20,22 @@ export type CertificateSource = 'dedicated' | 'custom' | 'core';
 export interface ChosenCertificate {
   readonly source: CertificateSource;
   readonly keyPair: KeyPair;
-  /** Why files that may be there for this server are not used; only where another pair is shown instead. */
+  /**
+   * Why certificate files that may be meant for this server are not used. Set only if another key pair is presented
+   * instead.
+   */
   readonly unused?: string;
 }
 
 /**
- * A dedicated certificate is made when it is missing; it names the server and this machine, and is good for the
- * addresses at which the server can be reached. Without one, a pair that somebody put into
- * `certificates/` is shown, or else that of the Core API.
+ * A server with `dedicatedCertificate` gets a generated certificate if it has none. That certificate names the server
+ * and this machine, and is valid for the addresses at which the server is reachable. Any other server presents the key
+ * pair that the operator has put in `certificates/`, or else the Core API's key pair.
  *
- * @param address where the server listens
- * @param directory `certificates/` of the state directory
- * @param core the pair of the Core API: the server's before initialisation, the cluster's after
- * @throws MicroclusterError `INVALID_KEY_PAIR` when files do not fit together or one of the two is missing
+ * @param address the server's listen address
+ * @param directory `certificates/` in the state directory
+ * @param core the Core API's key pair: the member's before initialization, and the cluster's afterward
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if the certificate and key do not match or one of them is missing
  */
 export async function chooseCertificate(
   server: Pick<DeclaredServer, 'name' | 'dedicatedCertificate'>,
@@ -57,13 +60,13 @@ export async function chooseCertificate(
   const unused = (await describeIncompletePair(directory, name)) ?? nameless;
   if (unused === undefined) return { source: 'core', keyPair: core };
   if (await isPresent(path.join(directory, `${name}.crt`))) {
-    // Showing another certificate than the one that was put there would go unnoticed for too long.
+    // Silently presenting a different certificate than the operator installed could go unnoticed for a long time.
     throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason: unused });
   }
   return { source: 'core', keyPair: core, unused };
 }
 
-/** The IPs that lead to a listener: its own, or those of this machine where it listens on all. */
+/** The IPs at which a listener is reachable: its own, or all of this machine's if it listens on a wildcard address. */
 function reachableAt(address: string): readonly string[] {
   const { ip, isWildcard } = Address.parse(address);
   return isWildcard ? ownIps() : [ip];

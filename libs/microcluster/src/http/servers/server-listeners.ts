@@ -1,4 +1,4 @@
-/** The network listeners beside the Core API's: the pre-init listener and those of additional servers. */
+/** Manages the network listeners other than the Core API's: the pre-init listener and the additional servers. */
 import type { LoggerService } from '@nestjs/common';
 import { isSocketPath } from '../../protocol/address.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
@@ -19,7 +19,6 @@ import {
 } from './listener-plan.js';
 import { chooseCertificate } from './server-certificate.js';
 
-/** What the listeners are made of. */
 export interface ServerListenersDeps {
   readonly args: ParsedDaemonArgs;
   readonly declared: DeclaredServers;
@@ -29,7 +28,7 @@ export interface ServerListenersDeps {
   readonly logger: LoggerService;
 }
 
-/** Opens and closes them at the points of the daemon's life, and when their configuration changes. */
+/** Opens and closes these listeners as the daemon's state and their configuration change. */
 export class ServerListeners {
   private readonly open = new Map<string, string>();
   private readonly queue = new SerialQueue();
@@ -37,19 +36,19 @@ export class ServerListeners {
 
   constructor(private readonly deps: ServerListenersDeps) {}
 
-  /** The servers that listen now, at a declared or a configured address. */
+  /** The servers that are listening now, at a declared or a configured address. */
   get listening(): ServerConfigs {
     return Object.fromEntries([...this.open].map(([name, address]) => [name, { address }]));
   }
 
-  /** @throws MicroclusterError `SERVER_SETTINGS` when a declared address is also that of the Core API */
+  /** @throws MicroclusterError `SERVER_SETTINGS` if a declared address equals the Core API's address */
   checkCoreAddress(address: string): void {
     this.deps.declared.checkAddresses(address);
   }
 
   /**
-   * Before initialisation: opens the pre-init listener, where one is configured, and the additional servers
-   * that exist already now. Also after a failed initialisation and after a reset.
+   * Opens the pre-init listener, if one is configured, and the additional servers that run before initialization. It is
+   * also called after a failed initialization and after a reset.
    */
   async openBeforeInit(): Promise<void> {
     const { args, identity, listeners } = this.deps;
@@ -71,13 +70,16 @@ export class ServerListeners {
     await this.reconcile({});
   }
 
-  /** Stops accepting on the pre-init listener for good; requests in flight on it finish. */
+  /** Stops accepting connections on the pre-init listener, and lets its in-flight requests finish. */
   retirePreInit(): void {
     const { args, listeners } = this.deps;
     listeners.retire(PRE_INIT_LISTENER, { drainMs: args.timeouts.ready });
   }
 
-  /** As a member, once the Core API listens: opens what is declared or configured in `daemon.yaml`. */
+  /**
+   * Opens the servers that are declared or configured in `daemon.yaml`. Call it on a member, once the Core API is
+   * listening.
+   */
   async openAsMember(): Promise<void> {
     this.initialised = true;
     this.retirePreInit();
@@ -86,10 +88,10 @@ export class ServerListeners {
   }
 
   /**
-   * Opens, moves and closes additional listeners so that they follow `configured`. Those that do not change
-   * are left alone. Either everything changes or nothing does.
+   * Opens, moves and closes additional listeners to match `configured`. Unchanged listeners are not touched. The change
+   * is atomic.
    *
-   * @param commit runs when all new listeners are open; when it fails, everything is undone
+   * @param commit runs when all new listeners are open. If it fails, the change is rolled back.
    * @throws MicroclusterError `LISTENER_ALREADY_RUNNING`, `LISTEN_FAILED`, `INVALID_KEY_PAIR`
    */
   reconcile(
@@ -100,9 +102,11 @@ export class ServerListeners {
   }
 
   /**
-   * Shows the current certificates on all open listeners; connections that are open keep theirs. A listener whose own
-   * pair cannot be used, as while somebody exchanges its files by hand, goes on with the one that it shows: the change
-   * that others wait for is done by then, and is none of its business.
+   * Presents the current certificates on all open listeners. Open connections are not affected.
+   *
+   * If a listener's own key pair is unusable, for example while the operator is replacing its files, it keeps its
+   * current certificate. This is only logged, because the change that the caller is waiting for has already succeeded
+   * and is unrelated to that listener.
    */
   async refreshCertificates(): Promise<void> {
     const { listeners, identity, logger } = this.deps;
@@ -122,8 +126,8 @@ export class ServerListeners {
   }
 
   /**
-   * Shows the pairs that other programs have renewed in their files, as clients of ACME do. Makes none, since somebody may
-   * be exchanging the files at this moment.
+   * Loads key pairs whose files another program, such as an ACME client, has renewed. It never generates a key pair,
+   * because the files may be in the middle of being replaced.
    */
   async followRenewals(): Promise<void> {
     const { listeners, state, declared, logger } = this.deps;
@@ -140,8 +144,8 @@ export class ServerListeners {
   }
 
   /**
-   * Closes all of them at once: each stops accepting, lets requests in flight finish within the drain limit
-   * of its server, and cuts the rest.
+   * Closes all listeners concurrently. Each stops accepting, lets in-flight requests finish within its server's drain
+   * timeout, and destroys the remaining connections.
    */
   async close(): Promise<void> {
     const { listeners, logger } = this.deps;
@@ -155,7 +159,10 @@ export class ServerListeners {
     }
   }
 
-  /** As {@link close}, without waiting: for a reset, which a request on one of them may have caused. */
+  /**
+   * Like {@link close}, but does not wait. A reset uses it, because the reset request may have arrived on one of these
+   * listeners.
+   */
   retire(): void {
     for (const name of this.open.keys()) this.deps.listeners.retire(name, this.longDrain());
     this.open.clear();
@@ -187,7 +194,10 @@ export class ServerListeners {
     await this.refreshCertificates();
   }
 
-  /** Back to what was open before; what cannot be opened again is said once and left closed. */
+  /**
+   * Rolls back to the listeners that were open before. A listener that cannot be reopened is logged once and stays
+   * closed.
+   */
   private async restore(before: ListenerAddresses): Promise<void> {
     const { removed, moved, opened } = changesBetween(this.open, before);
     for (const name of [...removed.keys(), ...moved.keys()]) this.retireOne(name, {});
@@ -223,7 +233,7 @@ export class ServerListeners {
     listeners.retire(name, options);
   }
 
-  /** For a listener that only moves: its requests in flight are not cut. */
+  /** The drain timeout of a listener that is only moving. It is long enough for in-flight requests to finish. */
   private longDrain(): { readonly drainMs: number } {
     return { drainMs: this.deps.args.timeouts.request };
   }
@@ -240,7 +250,7 @@ export class ServerListeners {
   }
 }
 
-/** A server that was declared on a unix socket has a certificate once it is moved to an address of the network. */
+/** A server that was declared on a Unix socket gets a certificate if it is moved to a network address. */
 function hasCertificate({ isTls }: DeclaredServer, address: string): boolean {
   return isTls && !isSocketPath(address);
 }

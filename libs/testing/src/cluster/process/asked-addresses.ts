@@ -1,10 +1,10 @@
-/** Addresses that a member asks the test for: no two members get the same, and each gets its own again. */
+/** Requests a member's addresses from the test process, so that they are unique and stay the same across restarts. */
 import type { AddressSource } from '../../address-book.js';
 
 export class AskedAddresses implements AddressSource {
   private readonly waiting = new Map<string, ((address: string) => void)[]>();
 
-  /** @param ask sends the question, which {@link answer} answers */
+  /** @param sendRequest sends a request, whose response must be passed to {@link receive} */
   constructor(private readonly ask: (purpose: string) => void) {}
 
   addressOf(purpose: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** The application of the tests in JavaScript, as `nest build` leaves one: what another process can import. */
+/** Compiles the test application to JavaScript, as `nest build` would, so that another process can import it. */
 import { readFile, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -7,7 +7,10 @@ import ts from 'typescript';
 const SOURCE = path.resolve(import.meta.dirname, '../../items.fixture.ts');
 const PACKAGES = path.resolve(import.meta.dirname, '../../../../../node_modules');
 
-/** @param directory where the file goes @returns its URL; it exports `ItemsAppModule` */
+/**
+ * @param directory the output directory
+ * @returns the URL of the file, which exports `ItemsAppModule`
+ */
 export async function compileItems(directory: string): Promise<URL> {
   const { outputText } = ts.transpileModule(await readFile(SOURCE, 'utf8'), {
     compilerOptions: {

@@ -1,4 +1,4 @@
-/** A test that makes a member stand still, says its process group, and is then killed. */
+/** A test that pauses a member, reports its process group, and is then killed. */
 import { TestCluster } from '../../../dist/index.js';
 
 const [url] = process.argv.slice(2);
@@ -8,5 +8,5 @@ const cluster = await TestCluster.create(
 );
 cluster.pause(1);
 process.send(cluster.member(1).pid);
-// It would go on for ever.
+// Keep running until killed.
 setInterval(() => undefined, 1_000);

@@ -1,4 +1,4 @@
-/** Members in processes of their own. */
+/** Members that run in separate processes. */
 export {
   isModuleFile,
   type ConfigureApplication,

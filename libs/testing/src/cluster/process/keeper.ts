@@ -1,24 +1,24 @@
-/** Ends a member whose test process has died; the member itself may stand still, and would not notice. */
+/** Kills a member if its test process dies. A paused member could not detect that itself. */
 import { spawn } from 'node:child_process';
 
-/** Told a line, it goes; told nothing any more, it kills. */
+/** Exits when it reads a line. If its input closes first, it kills the process group. */
 const PROGRAM = 'read -r _ || kill -s KILL -- "-$0"';
 
 /**
- * A process that outlives this one for a moment.
+ * Starts a watchdog process that briefly outlives this process.
  *
- * @param group id of the process group that must not outlive this process
- * @returns lets the keeper go, once the group has ended
+ * @param group the ID of the process group that must not outlive this process
+ * @returns a function that stops the watchdog. Call it after the group has exited.
  */
 export function keep(group: number): () => void {
   const keeper = spawn('/bin/sh', ['-c', PROGRAM, String(group)], {
-    // A signal to this process's group must not reach it.
+    // A signal to this process's group must not reach the watchdog.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
   keeper.unref();
   keeper.stdin.on('error', () => {
-    // It has gone already.
+    // The watchdog has already exited.
   });
   return () => void keeper.stdin.end('\n');
 }

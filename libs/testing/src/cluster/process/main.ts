@@ -1,4 +1,7 @@
-/** Entry point of the process of a member: runs what its first message says, until the test or its `keeper.ts` ends it. */
+/**
+ * The entry point of a member's process. It runs the application that the first message names, until the test or the
+ * watchdog ends it.
+ */
 import type { INestApplication } from '@nestjs/common';
 import { ClusterState } from '@microcluster/nest';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
@@ -8,7 +11,7 @@ import { AskedAddresses } from './asked-addresses.js';
 import { parseToMember, type FromMember, type Start } from './messages.js';
 import { importModule } from './module-file.js';
 
-/** How long the question for the leader may take, milliseconds. */
+/** The timeout of a leadership check, in milliseconds. */
 const ANSWER_LIMIT_MS = 10_000;
 
 const addresses = new AskedAddresses((purpose) => send({ type: 'address', purpose }));
@@ -68,6 +71,6 @@ process.on('message', (value: unknown) => {
 });
 process.title = 'microcluster-member';
 if (!process.connected) {
-  process.stderr.write('This program is started by a test, not by hand.\n');
+  process.stderr.write('This program must be started by a test cluster.\n');
   process.exitCode = 2;
 }

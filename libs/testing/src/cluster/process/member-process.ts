@@ -1,4 +1,4 @@
-/** One run of a member's process: started, asked, signalled, and ended. */
+/** One run of a member's process, from start to exit. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,16 +9,16 @@ import type { MemberLaunch } from './member-launch.js';
 import { exportsOf } from './module-file.js';
 import { parseFromMember, type FromMember, type ToMember } from './messages.js';
 
-/** Who waits for an answer. */
+/** A request that is waiting for its response. */
 interface Pending {
   readonly resolve: (leads: boolean) => void;
   readonly reject: (reason: unknown) => void;
 }
 
 export class MemberProcess {
-  /** Resolves when the application runs; rejects with what it threw, or with how its process ended before. */
+  /** Resolves when the application is running. Rejects with its startup error, or if the process exits first. */
   readonly started: Promise<void>;
-  /** Resolves with `exit code 0`, `signal SIGKILL` or the like. */
+  /** Resolves with a description such as `exit code 0` or `signal SIGKILL`. */
   readonly exited: Promise<string>;
   private readonly child: ChildProcess;
   private readonly pending = new Map<number, Pending>();
@@ -29,7 +29,7 @@ export class MemberProcess {
     this.started = new Promise((resolve, reject) => {
       this.onStarted = (failure) => (failure === undefined ? resolve() : reject(failure));
     });
-    // Who stops a member that has not started yet does not wait for its start.
+    // A caller that stops the member during startup does not await this promise.
     this.started.catch(() => undefined);
     this.child = forkMember(launch);
     const { pid } = this.child;
@@ -47,12 +47,16 @@ export class MemberProcess {
     this.begin();
   }
 
-  /** `undefined` when it could not be started. */
+  /** `undefined` if the process could not be spawned. */
   get pid(): number | undefined {
     return this.child.pid;
   }
 
-  /** Whether the member leads the database. @throws Error when it ends or `signal` aborts first */
+  /**
+   * Whether the member is the database leader.
+   *
+   * @throws Error if the process exits or `signal` aborts first
+   */
   leads(signal: AbortSignal): Promise<boolean> {
     const request = this.nextRequest++;
     const answer = new Promise<boolean>((resolve, reject) => {
@@ -64,19 +68,19 @@ export class MemberProcess {
     return answer.finally(() => this.pending.delete(request));
   }
 
-  /** Asks the member to end, as a service manager would. */
+  /** Sends SIGTERM, as a service manager would. */
   terminate(): void {
     this.child.kill('SIGTERM');
   }
 
-  /** Signals everything that belongs to the member: its process, its database process, and what else they started. */
+  /** Signals the member's process group: its own process, its database process, and any children. */
   signalAll(signal: NodeJS.Signals): void {
     const { pid } = this.child;
     if (pid === undefined || this.child.exitCode !== null || this.child.signalCode !== null) return;
     try {
       process.kill(-pid, signal);
     } catch (error) {
-      // It has ended a moment ago.
+      // The process has just exited.
       if (!(types.isNativeError(error) && 'code' in error && error.code === 'ESRCH')) throw error;
     }
   }
@@ -118,7 +122,7 @@ export class MemberProcess {
   }
 
   private send(message: ToMember): void {
-    // How it ended is what everybody who waits is told.
+    // Send errors are ignored, because pending requests are rejected when the process exits.
     if (this.child.connected) this.child.send(message, () => undefined);
   }
 }
@@ -128,7 +132,7 @@ function forkMember({ plan, env, execArgv }: MemberLaunch): ChildProcess {
   const log = openSync(logFileOf(plan), 'a');
   try {
     return fork(entry, [], {
-      // A group of its own, which can be signalled as one.
+      // A separate process group, so that all its processes can be signaled together.
       detached: true,
       env: { ...process.env, ...env },
       execArgv: [...execArgv],

@@ -1,10 +1,10 @@
-/** What the test and the process of a member tell each other, and how it becomes typed where it arrives. */
+/** The IPC messages between the test and a member's process, and their parsers. */
 import type { Routes } from '@microcluster/nest/testing-seam';
 import type { MemberPlan } from '../cluster-member.js';
 import type { ProcessDaemonArgs } from './member-launch.js';
 import type { ModuleExports } from './module-file.js';
 
-/** The first message: what the process is for. */
+/** The first message, which says what the process should run. */
 export interface Start {
   readonly type: 'start';
   readonly plan: MemberPlan;
@@ -16,20 +16,20 @@ export interface Start {
 /** From the test to the member. */
 export type ToMember =
   | Start
-  /** Answers a question for an address. */
+  /** The response to an address request. */
   | { readonly type: 'address'; readonly purpose: string; readonly address: string }
-  /** Asks whether it leads the database. */
+  /** Requests whether the member is the database leader. */
   | { readonly type: 'leads'; readonly request: number };
 
 /** From the member to the test. */
 export type FromMember =
   | { readonly type: 'started' }
   | { readonly type: 'failed'; readonly reason: string }
-  /** Asks where to listen. */
+  /** Requests a listen address. */
   | { readonly type: 'address'; readonly purpose: string }
   | { readonly type: 'leads'; readonly request: number; readonly leads: boolean };
 
-/** @throws TypeError when it is no message to a member */
+/** @throws TypeError if `value` is not a valid message to a member */
 export function parseToMember(value: unknown): ToMember {
   const fields = fieldsOf(value);
   switch (fields['type']) {
@@ -50,7 +50,7 @@ export function parseToMember(value: unknown): ToMember {
           ...('override' in application && { override: textIn(application, 'override') }),
           ...('configure' in application && { configure: textIn(application, 'configure') }),
         },
-        // The daemon itself checks its settings, which may be any.
+        // The daemon validates its settings itself.
         daemon: fieldsOf(fields['daemon']),
         routes: textsIn(fieldsOf(fields['routes'])),
       };
@@ -68,7 +68,7 @@ export function parseToMember(value: unknown): ToMember {
   }
 }
 
-/** @throws TypeError when it is no message from a member */
+/** @throws TypeError if `value` is not a valid message from a member */
 export function parseFromMember(value: unknown): FromMember {
   const fields = fieldsOf(value);
   switch (fields['type']) {

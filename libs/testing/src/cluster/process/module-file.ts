@@ -1,28 +1,28 @@
-/** The root module of an application by the file that exports it, since a class cannot go to another process. */
+/** Identifies a root module by the file that exports it, because a class cannot be sent to another process. */
 import type { RunDaemonOptions } from '@microcluster/nest';
 import type { TestingModuleBuilder } from '@nestjs/testing';
 import type { MemberPlan } from '../cluster-member.js';
 import type { MemberModule } from '../member-modules.js';
 
-/** Where a process finds the module. */
+/** The location of a module that a member's process imports. */
 export interface ModuleFile {
-  /** What Node can import: compiled JavaScript, or TypeScript where `execArgv` names a loader for it. */
+  /** A file that Node can import: compiled JavaScript, or TypeScript if `execArgv` sets up a loader. */
   readonly file: URL;
-  /** Name of the export: a module, or a function that makes one for each member. Default `AppModule`. */
+  /** The name of the export, which is a module or a function that creates one for each member. Default `AppModule`. */
   readonly export?: string;
-  /** Name of an exported {@link MemberOverride}. Default: nothing is overridden. */
+  /** The name of an exported {@link MemberOverride}. Default: no overrides. */
   readonly override?: string;
-  /** Name of an exported function that is called as {@link ConfigureApplication}. Default: nothing is configured. */
+  /** The name of an exported {@link ConfigureApplication} function. Default: none. */
   readonly configure?: string;
 }
 
-/** Called with the application before it is initialised, as by `runDaemon`. */
+/** Called with the application before it is initialized, like the `configure` option of `runDaemon`. */
 export type ConfigureApplication = NonNullable<RunDaemonOptions['configure']>;
 
-/** Called with the builder of a member's application, for overrides of guards and providers. */
+/** Called with the builder of a member's application, to override guards and providers. */
 export type MemberOverride = (builder: TestingModuleBuilder, member: MemberPlan) => unknown;
 
-/** What a process is told of a {@link ModuleFile}. */
+/** The serializable form of a {@link ModuleFile}. */
 export interface ModuleExports {
   readonly url: string;
   readonly module: string;
@@ -30,12 +30,12 @@ export interface ModuleExports {
   readonly configure?: string;
 }
 
-/** Whether the application is named by its file. */
+/** Whether the application is given as a file. */
 export function isModuleFile(application: MemberModule | ModuleFile): application is ModuleFile {
   return typeof application === 'object' && 'file' in application;
 }
 
-/** The names that a process needs, with the default. */
+/** Converts a {@link ModuleFile} to its serializable form, filling in the default export name. */
 export function exportsOf({
   file,
   export: module = 'AppModule',
@@ -51,9 +51,9 @@ export function exportsOf({
 }
 
 /**
- * Imports what is named.
+ * Imports the named exports.
  *
- * @throws TypeError when the file does not export it, and whatever importing the file throws
+ * @throws TypeError if the file lacks one of them, or any error that the import throws
  */
 export async function importModule({ url, module, override, configure }: ModuleExports): Promise<{
   readonly module: MemberModule;
@@ -63,7 +63,7 @@ export async function importModule({ url, module, override, configure }: ModuleE
   const exported: Readonly<Record<string, unknown>> = await import(url);
   const missing = (what: string, name: string) => {
     const names = Object.keys(exported).join(', ') || 'nothing';
-    return new TypeError(`${url} exports no ${what} "${name}", but ${names}; name an export`);
+    return new TypeError(`${url} exports no ${what} "${name}". Use one of its exports: ${names}`);
   };
   const found = exported[module];
   if (!isMemberModule(found)) throw missing('module', module);
@@ -85,7 +85,7 @@ function isMemberModule(value: unknown): value is MemberModule {
   return typeof value === 'function' || isDynamic;
 }
 
-/** What it takes cannot be known; it is what the test has named. */
+/** The signature cannot be checked at run time, so the test is trusted to name the right function. */
 function isFunction<F extends (...args: never[]) => unknown>(value: unknown): value is F {
   return typeof value === 'function';
 }

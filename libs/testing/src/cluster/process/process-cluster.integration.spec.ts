@@ -1,4 +1,4 @@
-/** A cluster whose members have processes of their own: killed, stopped where they are, and coming back. */
+/** A cluster whose members run in separate processes, and are killed, paused and restarted. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { makeTemporaryDirectory, removeTemporaryDirectory } from '../../temporar
 import { TestCluster, type ProcessMember } from '../index.js';
 import { compileItems } from './compiled-items.fixture.js';
 
-/** An election on a busy machine. */
+/** Enough time for an election on a busy machine. */
 const LIMIT_MS = 60_000;
 
 let directory: string;
@@ -23,7 +23,7 @@ afterAll(async () => {
   await removeTemporaryDirectory(directory);
 });
 
-/** Whether anything of a process group is there. */
+/** Whether any process of the group exists. */
 function isAlive(group: number): boolean {
   try {
     process.kill(-group, 0);
@@ -65,7 +65,7 @@ describe('a cluster of processes', () => {
     }, LIMIT_MS);
   }
 
-  it('has members of their own names, addresses, directories and processes', async () => {
+  it('gives each member its own name, address, directory and process', async () => {
     const rows = await cluster.member(1).client.clusterMembers();
     expect(rows.map(({ name, address }) => ({ name, address }))).toEqual(
       cluster.members.map(({ name, address }) => ({ name, address })),
@@ -78,7 +78,7 @@ describe('a cluster of processes', () => {
     expect(cluster.member(2).logs()).toContain("to: 'ready'");
   });
 
-  it('goes on when the leader is killed, which comes back with what was written meanwhile', async () => {
+  it('fails over from a killed leader, which catches up after a restart', async () => {
     const killed = await cluster.leader(LIMIT_MS);
     await cluster.kill(killed.number);
     expect(killed).toMatchObject({ state: 'killed', pid: undefined });
@@ -91,7 +91,7 @@ describe('a cluster of processes', () => {
     await untilItHas(killed, 'ink');
   });
 
-  it('goes on when the leader stands still, which catches up when it goes on', async () => {
+  it('fails over from a paused leader, which catches up after it resumes', async () => {
     const paused = await cluster.leader(LIMIT_MS);
     cluster.pause(paused.number);
     expect(cluster.running).not.toContain(paused);
@@ -104,7 +104,7 @@ describe('a cluster of processes', () => {
     await untilItHas(paused, 'paper');
   });
 
-  it('has members that stop in good order', async () => {
+  it('stops a member gracefully', async () => {
     const stopped = await cluster.leader(LIMIT_MS);
     await cluster.stop(stopped.number);
     expect(stopped.state).toBe('stopped');
@@ -112,13 +112,13 @@ describe('a cluster of processes', () => {
     await cluster.start(stopped.number);
   });
 
-  it('knows that a member has ended by itself', async () => {
+  it('detects that a member has exited on its own', async () => {
     const member = cluster.member(3);
     await member.client.shutdown();
     await expect.poll(() => member.state).toBe('stopped');
   });
 
-  it('can be closed while a member stands still, and leaves nothing', async () => {
+  it('can be closed while a member is paused, and leaves nothing behind', async () => {
     cluster.pause(1);
     const groups = groupsOf(cluster);
     await cluster.close();
@@ -127,7 +127,7 @@ describe('a cluster of processes', () => {
   });
 });
 
-it('a member that cannot be started says why, and is gone', async () => {
+it('a member that fails to start reports the reason, and its logs are kept', async () => {
   vi.spyOn(process.stderr, 'write').mockReturnValueOnce(true);
   const starting = TestCluster.create({ file, export: 'NoModule' }, { members: 1 });
   const failure = await starting.catch(String);
@@ -139,8 +139,8 @@ it('a member that cannot be started says why, and is gone', async () => {
   await rm(kept, { recursive: true });
 });
 
-it('a member does not outlive the process of the test, not even when it stands still', async () => {
-  // A process that is killed removes no files.
+it('a member does not outlive the test process, even while it is paused', async () => {
+  // A killed process does not clean up its files.
   const TMPDIR = await makeTemporaryDirectory();
   onTestFinished(() => removeTemporaryDirectory(TMPDIR));
   const test = fork(new URL('./dying-test.fixture.mjs', import.meta.url), [file.href], {

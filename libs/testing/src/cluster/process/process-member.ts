@@ -1,4 +1,4 @@
-/** A member in a process of its own, which can really be killed and stopped. */
+/** A member in a separate process, which can really be killed and paused. */
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
 import type { MicroclusterClient } from '@microcluster/nest/client';
 import type { ClusterMember, MemberState } from '../cluster-member.js';
@@ -7,10 +7,10 @@ import { endOfLog, logFileOf } from '../member-log.js';
 import type { MemberLaunch } from './member-launch.js';
 import { MemberProcess } from './member-process.js';
 
-/** How long a member may take to end by itself, milliseconds. */
+/** The timeout of a graceful shutdown, in milliseconds. */
 const STOP_LIMIT_MS = 60_000;
 
-/** What it does is seen from outside: through its `client`, its listeners and its log. */
+/** A member in a separate process. Observe it through its `client`, its listeners and its log. */
 export class ProcessMember implements ClusterMember {
   readonly number: number;
   readonly name: string;
@@ -30,12 +30,12 @@ export class ProcessMember implements ClusterMember {
     this.client = clientOf(plan);
   }
 
-  /** `killed` also when its process ended by itself, with a signal or an exit code other than 0. */
+  /** It is also `killed` if the process ended on its own with a signal or a non-zero exit code. */
   get state(): MemberState {
     return this.current;
   }
 
-  /** Process id; `undefined` while it is stopped or killed. Also the id of its process group. */
+  /** The process ID, which is also its process group ID. `undefined` while the member is stopped or killed. */
   get pid(): number | undefined {
     return this.process?.pid;
   }
@@ -76,7 +76,7 @@ export class ProcessMember implements ClusterMember {
     this.current = 'running';
   }
 
-  /** @throws Error when it does not end by itself, or not well; it is killed then */
+  /** @throws Error if the process exits with a failure, or has to be killed because it does not exit in time */
   async stop(): Promise<void> {
     const ending = this.process;
     if (ending === undefined) return;
@@ -87,7 +87,7 @@ export class ProcessMember implements ClusterMember {
     clearTimeout(impatience);
     if (how !== 'exit code 0') {
       throw new Error(
-        `Member ${this.name} did not stop in good order: its process ended with ${how}`,
+        `Member ${this.name} did not shut down gracefully: its process ended with ${how}`,
       );
     }
   }
@@ -107,7 +107,7 @@ export class ProcessMember implements ClusterMember {
     }
   }
 
-  /** Knows how it ended before anybody else who waits for its end. */
+  /** Updates the state when the process exits. It subscribes first, so other waiters see the new state. */
   private async follow(run: MemberProcess): Promise<void> {
     const how = await run.exited;
     this.process = undefined;
