@@ -98,7 +98,7 @@ describe('inject', () => {
       'The application has no listener "aditional-api"; it has unix, core, pre-init, additional-api',
     );
     await expect(inject(app, { peer: 'trusted', url: '/' })).rejects.toThrow(
-      'On the control socket nobody shows who he is',
+      'The control socket does not identify its callers',
     );
   });
 });

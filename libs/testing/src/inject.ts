@@ -36,13 +36,13 @@ export interface InjectRequest extends InjectOptions {
 const PASSING_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64) };
 
 /**
- * Answers a request as the application would on that listener, to that caller: the same routes exist, the
- * same checks decide, and guards and decorators see the same context.
+ * Handles a request as if that caller had sent it to that listener. The same routes exist, the same access checks run,
+ * and guards and decorators see the same context.
  *
  * @example
- * const answer = await inject(app, { listener: 'core', peer: 'untrusted', url: '/1.0/items' });
- * expect(answer.statusCode).toBe(403);
- * @throws TypeError for a listener that the application cannot have, and for a peer on the control socket
+ * const response = await inject(app, { listener: 'core', peer: 'untrusted', url: '/1.0/items' });
+ * expect(response.statusCode).toBe(403);
+ * @throws TypeError if the application has no such listener, or if `peer` is set for the control socket
  */
 export async function inject(
   app: INestApplication,

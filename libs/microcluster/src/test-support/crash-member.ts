@@ -1,20 +1,19 @@
-/** Ends a member as a power failure would, as far as that is possible for one that shares its process with others. */
+/** Simulates a power failure, as far as that is possible for a member that shares its process with others. */
 import type { INestApplicationContext } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { isSystemError } from '../errors/system-error.js';
 import { ListenerSet } from '../http/listeners/listener-set.js';
 
-/** Process id of the member's database process; `undefined` when it has none. */
+/** The ID of the member's database process, or `undefined` if none is running. */
 export function databaseProcessOf(app: INestApplicationContext): number | undefined {
   const runtime = app.get(MemberRuntime, { strict: false });
   return runtime.isOpen ? runtime.opened.processId : undefined;
 }
 
 /**
- * Kills the database process, cuts every connection, and stops what runs in this process, without handing
- * anything over or telling anybody. The state directory is left as it is and can be opened again once the
- * application is closed, too.
+ * Kills the database process, destroys all connections and stops the daemon, without transferring leadership or
+ * notifying other members. The state directory is not touched, and can be reopened once the application is closed.
  */
 export async function crashMember(app: INestApplicationContext): Promise<void> {
   const id = databaseProcessOf(app);
@@ -24,12 +23,12 @@ export async function crashMember(app: INestApplicationContext): Promise<void> {
   await Promise.all([listeners.closeAll({ drainMs: 0 }), daemon.stop({ handover: false })]);
 }
 
-/** Calls `listener` when the daemon wants to end. The listener must close the application. */
+/** Calls `listener` when the daemon requests to exit. The listener must close the application. */
 export function stopRequests(app: INestApplicationContext, listener: () => void): void {
   app.get(Daemon, { strict: false }).onExitRequest(listener);
 }
 
-/** It may have ended by itself a moment ago. */
+/** Ignores a process that has already exited. */
 function kill(id: number): void {
   try {
     process.kill(id, 'SIGKILL');

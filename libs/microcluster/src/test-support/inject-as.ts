@@ -1,4 +1,4 @@
-/** Injects requests as if they had come in on a certain listener, from a certain caller. */
+/** Injects requests that simulate a listener and a caller. */
 import type { INestApplicationContext } from '@nestjs/common';
 import type { InjectOptions, LightMyRequestResponse } from 'fastify';
 import { injectRequest } from '../compat/fastify/inject-request.js';
@@ -7,15 +7,15 @@ import { INJECTED, markRequest, type AssumedCaller } from '../http/listeners/lis
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';
 
-/** Where an injected request counts as coming from. */
+/** The listener and caller to simulate. */
 export interface AssumedOrigin {
-  /** Name of the listener. */
+  /** The name of the listener. */
   readonly listener: string;
-  /** Default: what the listener makes of a caller without a certificate. */
+  /** Default: a caller without a certificate. */
   readonly caller?: AssumedCaller;
 }
 
-/** Answers `request` as the adapter would on that listener. */
+/** Handles `request` as if it had arrived from `origin`. */
 export async function injectAs(
   adapter: MicroclusterAdapter,
   origin: AssumedOrigin,
@@ -36,7 +36,7 @@ export async function injectAs(
   }, request);
 }
 
-/** The names of all listeners that the application may have, open or not. */
+/** The names of all listeners that the application can have, whether or not they are open. */
 export function listenerNames(app: INestApplicationContext): string[] {
   const servers = app.get(DeclaredServers, { strict: false }).additional;
   return [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER, ...servers.map((server) => server.name)];

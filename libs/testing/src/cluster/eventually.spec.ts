@@ -17,12 +17,12 @@ describe('eventually', () => {
       throw new Error('sunshine');
     });
     await expect(waiting).rejects.toThrow(
-      new WaitedInVain('Waited 60 ms in vain for rain: sunshine'),
+      new WaitedInVain('Timed out after 60 ms waiting for rain: sunshine'),
     );
   });
 
   it('does not wait for an attempt that hangs', async () => {
-    const waiting = eventually('an answer', 60, () => new Promise<undefined>(() => undefined));
-    await expect(waiting).rejects.toThrow('the last attempt did not end');
+    const waiting = eventually('a response', 60, () => new Promise<undefined>(() => undefined));
+    await expect(waiting).rejects.toThrow('the last attempt did not finish');
   });
 });

@@ -106,9 +106,9 @@ describe('a cluster with a simulated network', () => {
   });
 
   it('rejects invalid arguments', () => {
-    expect(() => cluster.partition([1, 4])).toThrow('There is no member 4 to separate');
-    expect(() => cluster.partition([1, 2], [2, 3])).toThrow('one group of a partition only');
-    expect(() => cluster.slow(1, { delayMs: -1 })).toThrow('milliseconds from 0');
+    expect(() => cluster.partition([1, 4])).toThrow('Cannot partition member 4');
+    expect(() => cluster.partition([1, 2], [2, 3])).toThrow('only one group of a partition');
+    expect(() => cluster.slow(1, { delayMs: -1 })).toThrow('must be at least 0 ms');
   });
 
   it('can be closed while one member is paused and another is partitioned', () => {
@@ -121,8 +121,8 @@ describe('a cluster with a simulated network', () => {
 describe('a cluster without a simulated network', () => {
   it('explains how to enable faults', async () => {
     await using plain = await TestCluster.create(ItemsAppModule, { members: 1, form: false });
-    expect(() => plain.partition([1])).toThrow('make the cluster with { network: true }');
-    expect(() => plain.pause(1)).toThrow('make the cluster with { network: true }');
+    expect(() => plain.partition([1])).toThrow('Create the cluster with { network: true }');
+    expect(() => plain.pause(1)).toThrow('Create the cluster with { network: true }');
     expect(plain.member(1).state).toBe('running');
   });
 });

@@ -5,9 +5,9 @@ const nested = (depth: number) => `{"a":${'['.repeat(depth - 1)}${']'.repeat(dep
 
 describe('decoding a JSON body', () => {
   it.each([
-    ['nested as deep as is allowed', nested(500)],
+    ['nested to the maximum depth', nested(500)],
     ['wide', `[${Array(1_000).fill('[[]]').join(',')}]`],
-    ['with brackets in its texts', JSON.stringify(['['.repeat(1_000), `\\"${'{'.repeat(1_000)}`])],
+    ['full of brackets inside strings', JSON.stringify(['['.repeat(1_000), `\\"${'{'.repeat(1_000)}`])],
   ])('accepts JSON that is %s', (_what, text) => {
     expect(jsonTextOf(Buffer.from(text))).toBe(text);
   });
@@ -16,7 +16,7 @@ describe('decoding a JSON body', () => {
     'rejects deeper nesting, even if the body is not valid JSON',
     (text) => {
       expect(() => jsonTextOf(Buffer.from(text))).toThrow(
-        'it has more than 500 arrays and objects in each other; send flatter JSON',
+        'it is nested more than 500 levels deep; send flatter JSON',
       );
     },
   );

@@ -59,9 +59,9 @@ const overTls = (options: RequestOptions) =>
 describe('a body that the server does not read completely', () => {
   it.each([
     ['too large for the Core API, over the socket', overUnix, '/core/1.0/sink', 413],
-    ['of a stranger, over TLS', overTls, '/core/1.0/sink', 403],
-    ["too large for a user's route, over the socket", overUnix, '/sink', 413],
-    ["of a stranger for a user's route, over TLS", overTls, '/sink', 403],
+    ['from an untrusted client, over TLS', overTls, '/core/1.0/sink', 403],
+    ["too large for an application route, over the socket", overUnix, '/sink', 413],
+    ["from an untrusted client for an application route, over TLS", overTls, '/sink', 403],
     ['for no route, over TLS', overTls, '/core/nothing', 404],
   ])('%s', async (_, open, path, status) => {
     // Losing the response is a race, so try several times.

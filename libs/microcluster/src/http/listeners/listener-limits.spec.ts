@@ -49,25 +49,25 @@ const statusAfter =
 
 const CASES: readonly Case[] = [
   {
-    what: 'cut a client that says nothing',
+    what: 'disconnect a client that sends nothing',
     limits: { headersTimeoutMs: SHORT_MS },
     abuse: statusAfter(''),
     outcome: 408,
   },
   {
-    what: 'cut a client that sends half a request line',
+    what: 'disconnect a client that sends half a request line',
     limits: { headersTimeoutMs: SHORT_MS },
     abuse: statusAfter('GET /core'),
     outcome: 408,
   },
   {
-    what: 'cut a client that never ends its headers',
+    what: 'disconnect a client that never finishes its headers',
     limits: { headersTimeoutMs: SHORT_MS },
     abuse: statusAfter('GET /core/1.0 HTTP/1.1\r\nHost: x\r\n'),
     outcome: 408,
   },
   {
-    what: 'cut a client that sends its headers byte by byte',
+    what: 'disconnect a client that sends its headers byte by byte',
     limits: { headersTimeoutMs: SHORT_MS },
     async abuse(socket) {
       const drip = setInterval(() => socket.write('x'), 20);
@@ -79,7 +79,7 @@ const CASES: readonly Case[] = [
     outcome: 408,
   },
   {
-    what: 'cut a client that never ends its body',
+    what: 'disconnect a client that never finishes its body',
     limits: { headersTimeoutMs: SHORT_MS, requestTimeoutMs: SHORT_MS },
     async abuse(socket) {
       const head = 'GET /core/1.0 HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n';
@@ -89,7 +89,7 @@ const CASES: readonly Case[] = [
     outcome: true,
   },
   {
-    what: 'end a connection that idles',
+    what: 'close an idle connection',
     limits: { keepAliveTimeoutMs: SHORT_MS },
     async abuse(socket) {
       const answer = await exchange(socket, requestText('GET', '/core/1.0', { Connection: '' }));
@@ -99,7 +99,7 @@ const CASES: readonly Case[] = [
     outcome: { answer: expect.stringMatching(/^HTTP\/1\.1 (200|404) /), isEnded: true },
   },
   {
-    what: 'refuse too many headers, also to a client that goes on sending them',
+    what: 'reject oversized headers, even while the client is still sending them',
     limits: {},
     async abuse(socket) {
       const big = requestText('GET', '/core/1.0', { 'X-Big': 'x'.repeat(1_000_000) });

@@ -258,7 +258,7 @@ describe('a network listener', () => {
       maxVersion: 'TLSv1.2',
     });
     await expect(once(old, 'secureConnect')).rejects.toThrow(/protocol/i);
-    expect(() => daemon.listeners.setKeyPair('nobody', next)).toThrow(/No listener named "nobody"/);
+    expect(() => daemon.listeners.setKeyPair('unknown', next)).toThrow(/No listener named "unknown"/);
   });
 });
 
@@ -269,9 +269,9 @@ describe('limits', () => {
   };
 
   it.each([
-    ['says nothing', Buffer.alloc(0)],
-    ['stops inside its ClientHello', Buffer.from([0x16, 3, 1, 2, 0, 1])],
-    ['speaks something else', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
+    ['sends nothing', Buffer.alloc(0)],
+    ['stalls inside its ClientHello', Buffer.from([0x16, 3, 1, 2, 0, 1])],
+    ['does not speak TLS', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
   ])('disconnect a network client that %s', async (_what, bytes) => {
     await restart({ clientHelloTimeoutMs: SHORT_MS });
     const port = await daemon.openTls('core');
@@ -311,7 +311,7 @@ describe('a request that Node would reject without a body', () => {
   it.each([
     ['lacks the Host header', 400, /no Host header/, 'GET /core/1.0 HTTP/1.1\r\n\r\n'],
     [
-      'expects what nobody knows',
+      'has an unknown Expect header',
       417,
       /100-continue/,
       'GET /core/1.0 HTTP/1.1\r\nHost: x\r\nExpect: mercy\r\n\r\n',
@@ -355,7 +355,7 @@ describe('above the limit, untrusted connections', () => {
   });
 
   it.each([
-    ['say nothing', (port: number) => dialPlain({ port, host: '127.0.0.1' })],
+    ['send nothing', (port: number) => dialPlain({ port, host: '127.0.0.1' })],
     ['finished their handshakes', (port: number) => dialSecure({ port, host: '127.0.0.1' })],
   ])('that %s evict the oldest connection, never the newest', async (_what, dial) => {
     const port = await daemon.openTls('core');
@@ -454,7 +454,7 @@ describe('waitForRequests', () => {
     const answer = exchange(busy, slow, /\}\n$/);
     await expect.poll(() => endpoints.started).toBe(1);
     expect(await daemon.listeners.settle('unix', 0)).toBe(0);
-    expect(await daemon.listeners.settle('nobody', LONG_MS)).toBe(0);
+    expect(await daemon.listeners.settle('unknown', LONG_MS)).toBe(0);
     endpoints.release?.();
     expect(parseAnswer(await answer).status).toBe(200);
   });
@@ -543,7 +543,7 @@ describe('closing', () => {
   };
 
   it.each([
-    ['at once without a drain time', 0],
+    ['immediately without a drain timeout', 0],
     ['at its deadline', 150],
   ])('all listeners shortens the drain of a retired listener: %s', async (_when, drainMs) => {
     const { answer } = await retireBusy(3_600_000);

@@ -116,7 +116,7 @@ describe('over TLS', () => {
 
   it.each<[string, Record<string, string>, number, string]>([
     [
-      'a version that is no number',
+      'a version that is not a number',
       { 'X-Dqlite-Version': 'one' },
       400,
       'Invalid dqlite version: \\"one\\" is not an integer',

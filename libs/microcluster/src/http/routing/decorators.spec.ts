@@ -158,7 +158,7 @@ describe('access decorators', () => {
       @Get() get() {
         return 'here';
       }
-      @Get('refused') @AccessHandler(() => false) refused() {
+      @Get('rejected') @AccessHandler(() => false) refused() {
         return 'here';
       }
     }
@@ -180,7 +180,7 @@ describe('access decorators', () => {
     expect(await ask(member, '/method/to?target=c4')).toEqual([200, 'from c4']);
     expect(await ask(stranger, '/method/to?target=c4')).toEqual([200, 'here']);
     expect(await ask(unix, '/method/not?target=c4')).toEqual([200, 'here']);
-    expect(await ask(unix, '/class/refused?target=c4')).toEqual([403, 'not authorized']);
+    expect(await ask(unix, '/class/rejected?target=c4')).toEqual([403, 'not authorized']);
     expect(forwarded).toEqual(['c3', 'c4']);
   });
 });
@@ -224,8 +224,8 @@ describe('@AccessHandler()', () => {
     both() {
       return 'both';
     }
-    @Get('stranger') @AllowUntrusted() @AccessHandler(({ peer }) => peer === undefined) stranger() {
-      return 'strangers only';
+    @Get('untrusted') @AllowUntrusted() @AccessHandler(({ peer }) => peer === undefined) stranger() {
+      return 'untrusted only';
     }
     @Post('own')
     @AccessHandler(() => {
@@ -268,8 +268,8 @@ describe('@AccessHandler()', () => {
 
   it('runs for untrusted callers on a route that allows them', async () => {
     await start();
-    expect(await ask(stranger, '/guarded/stranger')).toEqual([200, 'strangers only']);
-    expect((await ask(member, '/guarded/stranger'))[0]).toBe(403);
+    expect(await ask(stranger, '/guarded/untrusted')).toEqual([200, 'untrusted only']);
+    expect((await ask(member, '/guarded/untrusted'))[0]).toBe(403);
   });
 
   it('can throw a custom error', async () => {

@@ -46,7 +46,7 @@ afterEach(async () => {
 });
 
 /** The status, message and code that a client receives when the handler throws `error`. */
-async function answerTo(error: unknown, caller: 'trusted' | 'stranger'): Promise<unknown[]> {
+async function answerTo(error: unknown, caller: 'trusted' | 'untrusted'): Promise<unknown[]> {
   escaping = error;
   const origin = { listener: 'core', caller: { trusted: caller === 'trusted' } };
   const answer = await injectAs(daemon.adapter, origin, { url: '/volumes?token=secret' });
@@ -61,12 +61,12 @@ const failedQuery = (error: Error) => new QueryFailedError('SELECT owner', ['a p
 describe('an application error', () => {
   it.each<[string, unknown, string]>([
     ['a missing file', missingFile, 'ENOENT'],
-    ['a refused file', failure({ code: 'EACCES' }), 'of a library'],
+    ['a permission error', failure({ code: 'EACCES' }), 'of a library'],
     ['an error with a status', failure({ status: 404 }), 'of a library'],
-    ['no error at all', 'thrown text', 'thrown text'],
+    ['a thrown string', 'thrown text', 'thrown text'],
     ['a missing entity', new EntityNotFoundError('Volume', { owner: 'o' }), '"owner": "o"'],
     [
-      'a wrong statement',
+      'an invalid statement',
       failedQuery(new DqliteError('SQL', { address: '/state/db', reason: 'no such table: x' })),
       'no such table: x',
     ],
@@ -123,7 +123,7 @@ describe('a framework error', () => {
       'Service Unavailable',
     ],
     [
-      'that repeats the text of another one',
+      'that repeats the message of another error',
       new MicroclusterError('FAILED', { reason: 'ENOENT /secret' }, { status: 404 }),
       404,
       'FAILED',
@@ -131,7 +131,7 @@ describe('a framework error', () => {
       'Not Found',
     ],
     [
-      'that leaves open whether a write was done',
+      'that has an unknown write outcome',
       new DqliteError('OUTCOME_UNKNOWN', { address: members, reason: 'cut' }),
       500,
       'OUTCOME_UNKNOWN',
@@ -139,7 +139,7 @@ describe('a framework error', () => {
       'Internal server error',
     ],
     [
-      'about what the client asks for',
+      'about the requested resource',
       new MicroclusterError('RECORD_NOT_FOUND', { what: 'Cluster member "c9"' }),
       404,
       'RECORD_NOT_FOUND',
@@ -147,7 +147,7 @@ describe('a framework error', () => {
       'Cluster member "c9" not found',
     ],
     [
-      'about what the client has sent',
+      'about the client input',
       new InvalidValueError('The name must be text'),
       400,
       'BAD_REQUEST',
@@ -180,23 +180,23 @@ describe('a framework error', () => {
     ],
   ])('%s has its status and code', async (_what, error, status, code, trusted, stranger) => {
     expect(await answerTo(error, 'trusted')).toEqual([status, trusted, code]);
-    expect(await answerTo(error, 'stranger')).toEqual([status, stranger, code]);
+    expect(await answerTo(error, 'untrusted')).toEqual([status, stranger, code]);
   });
 
   it('is logged in one line if its message was hidden from the client', async () => {
     const outage = new DqliteError('NO_LEADER', { servers: members, reason: 'refused' });
     await answerTo(outage, 'trusted');
-    await answerTo(new MicroclusterError('RECORD_NOT_FOUND', { what: 'It' }), 'stranger');
+    await answerTo(new MicroclusterError('RECORD_NOT_FOUND', { what: 'It' }), 'untrusted');
     expect(logged).toEqual([]);
-    await answerTo(outage, 'stranger');
-    expect(logged).toEqual([`warn GET /volumes was answered 503: ${noLeader}`]);
+    await answerTo(outage, 'untrusted');
+    expect(logged).toEqual([`warn GET /volumes failed with status 503: ${noLeader}`]);
   });
 });
 
 it.each([
   ['an HttpException', new NotFoundException('no such volume'), 404, 'no such volume'],
   ['http-errors', failure({ status: 410, statusCode: 410, expose: true }), 410, 'of a library'],
-  ['hidden ones', failure({ status: 502, statusCode: 502, expose: false }), 502, 'Bad Gateway'],
+  ['http-errors with expose: false', failure({ status: 502, statusCode: 502, expose: false }), 502, 'Bad Gateway'],
 ])('an HTTP error keeps its status and message: %s', async (_what, error, status, text) => {
-  expect(await answerTo(error, 'stranger')).toEqual([status, text, undefined]);
+  expect(await answerTo(error, 'untrusted')).toEqual([status, text, undefined]);
 });

@@ -120,5 +120,5 @@ function logDefect(what: string, exception: unknown): void {
 
 /** Logs the details of an error for which the client received only the generic status text. */
 function logUnread(what: string, { status, text }: UncaughtErrorReport): void {
-  logger.warn(`${what} was answered ${status}: ${text}`);
+  logger.warn(`${what} failed with status ${status}: ${text}`);
 }

@@ -65,7 +65,7 @@ beforeEach(async () => {
 });
 afterEach(() => daemon.close());
 
-it.each(['has nothing to do with it', 'throws it', 'passes it on'])(
+it.each(['is not involved', 'throws it', 'passes it on'])(
   'an error has the format of its route when middleware %s',
   async (middleware) => {
     const ask = async (route: string, error: string) => {

@@ -197,7 +197,7 @@ describe('bodies', () => {
 
   it.each([
     ['no content type', {}],
-    ['a content type of its own', { 'Content-Type': 'application/x-www-form-urlencoded' }],
+    ['another content type', { 'Content-Type': 'application/x-www-form-urlencoded' }],
     ['a broken content type', { 'Content-Type': ';;' }],
     ['JSON', { 'Content-Type': 'application/json; charset=utf-8' }],
   ])('reads JSON with %s', async (_what, headers) => {

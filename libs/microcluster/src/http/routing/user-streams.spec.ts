@@ -262,10 +262,10 @@ describe('a rejected WebSocket', () => {
   };
 
   it.each([
-    ['that strangers may not open', 'core', '/echo/everywhere', 403],
+    ['from an untrusted caller', 'core', '/echo/everywhere', 403],
     ['that its listener does not serve', 'side', '/echo/everywhere', 404],
-    ['for a path that no route has', 'unix', '/echo/nobody', 404],
-    ['for a path that has other methods alone', 'unix', '/streams/upload', 501],
+    ['for a path without a route', 'unix', '/echo/unknown', 404],
+    ['for a path that has only other methods', 'unix', '/streams/upload', 501],
   ])('%s gets Connection: close and is disconnected', async (_, listener, path, status) => {
     const { socket, answer } = await refused(listener, path);
     expect(answer).toEqual([status, 'close']);

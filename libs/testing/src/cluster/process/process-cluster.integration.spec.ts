@@ -132,7 +132,7 @@ it('a member that fails to start reports the reason, and its logs are kept', asy
   const starting = TestCluster.create({ file, export: 'NoModule' }, { members: 1 });
   const failure = await starting.catch(String);
   expect(failure).toMatch(
-    /Member n1 could not be started: file:.* exports no module "NoModule", but .*ItemsAppModule/,
+    /Member n1 could not be started: file:.* exports no module "NoModule"\. Use one of its exports: .*ItemsAppModule/,
   );
   const [, kept = ''] = /Logs and state of the members are in (\S+)/.exec(String(failure)) ?? [];
   expect(existsSync(kept)).toBe(true);
