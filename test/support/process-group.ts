@@ -1,7 +1,7 @@
 /** Tracks process groups: a daemon and its children. */
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
-import { keep } from '../../libs/testing/src/cluster/process/keeper.js';
+import { startWatchdog } from '../../libs/testing/src/cluster/process/watchdog.js';
 import { eventually } from './eventually.js';
 
 const END_LIMIT_MS = 120_000;
@@ -16,7 +16,7 @@ export class ProcessGroups {
 
   /** @param leader a process that was spawned with `detached` */
   add(leader: ChildProcess): void {
-    if (leader.pid !== undefined) this.groups.set(leader.pid, keep(leader.pid));
+    if (leader.pid !== undefined) this.groups.set(leader.pid, startWatchdog(leader.pid));
   }
 
   /** Waits until all groups have exited, and forgets them, because their ids can be reused. */

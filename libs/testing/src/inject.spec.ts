@@ -23,7 +23,7 @@ afterAll(async () => {
   await app.close();
 });
 
-async function answer(request: InjectRequest): Promise<{ status: number; body: unknown }> {
+async function send(request: InjectRequest): Promise<{ status: number; body: unknown }> {
   const reply = await inject(app, request);
   return { status: reply.statusCode, body: reply.json() };
 }
@@ -38,7 +38,7 @@ describe('inject', () => {
     [{ listener: 'core', peer: { name: 'n1' } }, 'core', true, 'n1'],
     [{ listener: 'core', peer: { name: 'elsewhere' } }, 'core', true, 'elsewhere'],
   ] as const)('shows the handler the context of %j', async (origin, listener, trusted, peer) => {
-    expect(await answer({ ...origin, url: CALLER })).toMatchObject({
+    expect(await send({ ...origin, url: CALLER })).toMatchObject({
       status: 200,
       body: { metadata: { listener, trusted, peer } },
     });
@@ -48,8 +48,8 @@ describe('inject', () => {
     'gets 403 on the Core API listener as %j, unless the route allows untrusted callers',
     async (origin) => {
       const core = { listener: 'core', ...origin };
-      expect(await answer({ ...core, url: CALLER })).toMatchObject({ status: 403 });
-      expect(await answer({ ...core, url: '/1.0/items/where' })).toMatchObject({
+      expect(await send({ ...core, url: CALLER })).toMatchObject({ status: 403 });
+      expect(await send({ ...core, url: '/1.0/items/where' })).toMatchObject({
         status: 200,
         body: { metadata: { name: 'n1', address: app.get(ClusterState).address } },
       });
@@ -58,32 +58,32 @@ describe('inject', () => {
 
   it('finds only the routes of the simulated listener', async () => {
     const additional = { listener: 'additional-api' };
-    expect(await answer({ ...additional, url: '/reports' })).toMatchObject({
+    expect(await send({ ...additional, url: '/reports' })).toMatchObject({
       body: { metadata: ['annual'] },
     });
-    expect(await answer({ url: '/reports' })).toMatchObject({ status: 404 });
-    expect(await answer({ ...additional, url: CALLER })).toMatchObject({ status: 404 });
-    expect(await answer({ ...additional, url: '/reports/secret' })).toMatchObject({ status: 403 });
-    expect(await answer({ ...additional, peer: 'trusted', url: '/reports/secret' })).toMatchObject({
+    expect(await send({ url: '/reports' })).toMatchObject({ status: 404 });
+    expect(await send({ ...additional, url: CALLER })).toMatchObject({ status: 404 });
+    expect(await send({ ...additional, url: '/reports/secret' })).toMatchObject({ status: 403 });
+    expect(await send({ ...additional, peer: 'trusted', url: '/reports/secret' })).toMatchObject({
       body: { metadata: 'secret' },
     });
   });
 
   it('applies the same rules to the Core API', async () => {
     const members = { url: '/core/1.0/cluster', listener: 'core' };
-    expect(await answer({ ...members, peer: 'untrusted' })).toMatchObject({ status: 403 });
-    expect(await answer({ ...members, peer: 'trusted' })).toMatchObject({
+    expect(await send({ ...members, peer: 'untrusted' })).toMatchObject({ status: 403 });
+    expect(await send({ ...members, peer: 'trusted' })).toMatchObject({
       body: { metadata: [{ name: 'n1' }] },
     });
     const control = { method: 'GET', url: '/core/control/tokens' } as const;
-    expect(await answer({ ...control, listener: 'core', peer: 'trusted' })).toMatchObject({
+    expect(await send({ ...control, listener: 'core', peer: 'trusted' })).toMatchObject({
       status: 404,
     });
-    expect(await answer(control)).toMatchObject({ status: 200 });
+    expect(await send(control)).toMatchObject({ status: 200 });
   });
 
   it('sends methods, headers and payloads', async () => {
-    const created = await answer({
+    const created = await send({
       listener: 'core',
       peer: 'trusted',
       method: 'POST',

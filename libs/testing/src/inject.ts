@@ -33,7 +33,7 @@ export interface InjectRequest extends InjectOptions {
 /**
  * A simulated member that is not in the trust store. Its address is from a range that is reserved for documentation.
  */
-const PASSING_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64) };
+const SIMULATED_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64) };
 
 /**
  * Handles a request as if that caller had sent it to that listener. The same routes exist, the same access checks run,
@@ -84,7 +84,7 @@ function originOf(
       : trustedMembers.find((trusted) => trusted.name === peer.name);
   const caller: RequestPeer =
     member === undefined
-      ? { ...PASSING_MEMBER, name: peer === 'trusted' ? 'trusted' : peer.name }
+      ? { ...SIMULATED_MEMBER, name: peer === 'trusted' ? 'trusted' : peer.name }
       : {
           name: member.name,
           address: member.address,

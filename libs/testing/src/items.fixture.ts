@@ -110,7 +110,7 @@ export class ReportsController {
 
 /** Records the cluster hooks that ran on one member. */
 @Injectable()
-export class Diary {
+export class HookLog {
   readonly entries: string[] = [];
 
   @OnPostBootstrap() bootstrapped(_context: HookContext, config: InitConfig): void {
@@ -144,6 +144,6 @@ export class Diary {
     TypeOrmModule.forFeature([Item]),
   ],
   controllers: [ItemsController, ReportsController],
-  providers: [Diary],
+  providers: [HookLog],
 })
 export class ItemsAppModule {}

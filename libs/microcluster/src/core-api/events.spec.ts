@@ -209,8 +209,8 @@ describe('access', () => {
     };
     expect(await statusLine(daemon.memberPair, false, /connected/)).toBe('HTTP/1.1 200');
     expect(await statusLine(daemon.memberPair, true, /\r\n\r\n/)).toBe('HTTP/1.1 101');
-    expect(await statusLine(daemon.strangerPair, false, /not authorized/)).toBe('HTTP/1.1 403');
-    expect(await statusLine(daemon.strangerPair, true, /not authorized/)).toBe('HTTP/1.1 403');
+    expect(await statusLine(daemon.untrustedPair, false, /not authorized/)).toBe('HTTP/1.1 403');
+    expect(await statusLine(daemon.untrustedPair, true, /not authorized/)).toBe('HTTP/1.1 403');
 
     daemon.preInitTrusts = true;
     const early = await daemon.openTls('pre-init');

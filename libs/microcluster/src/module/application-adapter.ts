@@ -1,7 +1,7 @@
 /** Gives the daemon access to the application's HTTP adapter. */
 import type { HttpAdapterHost } from '@nestjs/core';
 import { ConfigurationError } from '../errors/expected-failure.js';
-import type { RequestTaker } from '../http/listeners/http-front.js';
+import type { ListenerAdapter } from '../http/listeners/cluster-http-server.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 
 /**
@@ -24,7 +24,7 @@ export function adapterOf(host: HttpAdapterHost): MicroclusterAdapter {
  * Dispatches the listeners' requests to the adapter. It is resolved lazily, because a testing module creates its
  * providers before its adapter.
  */
-export function lazyDispatcher(host: HttpAdapterHost): RequestTaker {
+export function lazyDispatcher(host: HttpAdapterHost): ListenerAdapter {
   let known: MicroclusterAdapter | undefined;
   const adapter = (): MicroclusterAdapter => (known ??= adapterOf(host));
   return {

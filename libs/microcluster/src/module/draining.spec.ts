@@ -10,7 +10,7 @@ import { ListenerSet } from '../http/listeners/listener-set.js';
 import {
   dialPlain,
   exchange,
-  parseAnswer,
+  parseResponse,
   readUntil,
   requestText,
 } from '../http/listeners/raw-client.fixture.js';
@@ -65,7 +65,7 @@ async function start(drainConnectionsTimeout: number): Promise<void> {
 }
 
 const dial = (): Promise<Socket> => dialPlain({ path: application.socketPath });
-const send = async (request: string) => parseAnswer(await exchange(await dial(), request));
+const send = async (request: string) => parseResponse(await exchange(await dial(), request));
 
 /** Starts a request whose handler has run its first query and is paused before its second. */
 async function queryInFlight() {
@@ -89,7 +89,7 @@ async function restoreInFlight() {
     )
     .toBe(true);
   return {
-    response: readUntil(socket).then(parseAnswer),
+    response: readUntil(socket).then(parseResponse),
     resume: () => void socket.write(bytes.subarray(-1)),
   };
 }

@@ -25,8 +25,9 @@ export class ClusterFaults {
   partition(groups: readonly (readonly number[])[]): void {
     const network = this.required('partition');
     const numbers = groups.flat();
-    const strange = numbers.find((number) => !this.members.some((m) => m.number === number));
-    if (strange !== undefined) throw new RangeError(`Cannot partition member ${strange}, because it does not exist`);
+    const unknown = numbers.find((number) => !this.members.some((m) => m.number === number));
+    if (unknown !== undefined)
+      throw new RangeError(`Cannot partition member ${unknown}, because it does not exist`);
     if (new Set(numbers).size < numbers.length) {
       throw new RangeError('A member can be in only one group of a partition');
     }

@@ -23,13 +23,13 @@ export class ClusterFiles {
 
   /** Keeps the files, and adds the end of each member's log to the error message. */
   explain(error: unknown): Error {
-    if (error instanceof Explained) return error;
+    if (error instanceof TestClusterError) return error;
     this.keep();
     const logs = this.members.map(
       (member) => `--- ${member.name} (${member.state})\n${member.logs(SHOWN_LINES)}`,
     );
     const message = error instanceof Error ? error.message : String(error);
-    return new Explained(
+    return new TestClusterError(
       `${message}\n\nLogs and state of the members are in ${this.directory}\n${logs.join('\n')}`,
       { cause: error },
     );
@@ -47,6 +47,6 @@ export class ClusterFiles {
 }
 
 /** An error that already includes the logs. */
-class Explained extends Error {
+class TestClusterError extends Error {
   override readonly name = 'TestClusterError';
 }

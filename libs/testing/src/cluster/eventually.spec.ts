@@ -1,6 +1,6 @@
 /** Polling with a timeout. */
 import { describe, expect, it } from 'vitest';
-import { WaitedInVain, eventually } from './eventually.js';
+import { WaitTimeoutError, eventually } from './eventually.js';
 
 describe('eventually', () => {
   it('retries until the attempt returns a value', async () => {
@@ -17,7 +17,7 @@ describe('eventually', () => {
       throw new Error('sunshine');
     });
     await expect(waiting).rejects.toThrow(
-      new WaitedInVain('Timed out after 60 ms waiting for rain: sunshine'),
+      new WaitTimeoutError('Timed out after 60 ms waiting for rain: sunshine'),
     );
   });
 

@@ -2,11 +2,11 @@
 import { performance, sleep as delay } from '@microcluster/dqlite/timers';
 
 /** The interval between attempts, in milliseconds. */
-const PAUSE_MS = 25;
+const POLL_INTERVAL_MS = 25;
 
 /** The wait timed out. The cause is the error of the last attempt. */
-export class WaitedInVain extends Error {
-  override readonly name = 'WaitedInVain';
+export class WaitTimeoutError extends Error {
+  override readonly name = 'WaitTimeoutError';
 }
 
 /**
@@ -18,10 +18,10 @@ export class WaitedInVain extends Error {
  */
 export async function eventually<T>(
   what: string,
-  limitMs: number,
+  timeoutMs: number,
   attempt: () => Promise<T | undefined>,
 ): Promise<T> {
-  const deadline = performance.now() + limitMs;
+  const deadline = performance.now() + timeoutMs;
   let failure: unknown;
   for (;;) {
     try {
@@ -31,24 +31,26 @@ export async function eventually<T>(
     } catch (error) {
       failure = error;
     }
-    if (performance.now() + PAUSE_MS >= deadline) break;
-    await delay(PAUSE_MS);
+    if (performance.now() + POLL_INTERVAL_MS >= deadline) break;
+    await delay(POLL_INTERVAL_MS);
   }
   const reason = failure instanceof Error ? `: ${failure.message}` : '';
-  throw new WaitedInVain(`Timed out after ${limitMs} ms waiting for ${what}${reason}`, { cause: failure });
+  throw new WaitTimeoutError(`Timed out after ${timeoutMs} ms waiting for ${what}${reason}`, {
+    cause: failure,
+  });
 }
 
 /** Enforces the timeout even if an attempt hangs. */
-async function within<T>(limitMs: number, attempt: Promise<T>): Promise<T> {
-  const given = new AbortController();
+async function within<T>(timeoutMs: number, attempt: Promise<T>): Promise<T> {
+  const finished = new AbortController();
   try {
     return await Promise.race([
       attempt,
-      delay(Math.max(limitMs, 0), undefined, { signal: given.signal }).then(() => {
+      delay(Math.max(timeoutMs, 0), undefined, { signal: finished.signal }).then(() => {
         throw new Error('the last attempt did not finish');
       }),
     ]);
   } finally {
-    given.abort();
+    finished.abort();
   }
 }

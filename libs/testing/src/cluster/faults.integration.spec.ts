@@ -8,7 +8,7 @@ import { Item, ItemsAppModule } from '../items.fixture.js';
 import { TestCluster, type TestMember } from './index.js';
 
 /** Enough time for an election on a busy machine. */
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** In milliseconds. It is less than the 20 s for which a partitioned member searches for the leader. */
 const SOONER_MS = 15_000;
 
@@ -32,7 +32,7 @@ async function leaderOtherThan(before: TestMember): Promise<TestMember> {
   await cluster.until(async () => {
     leader = await cluster.leader();
     return leader.number !== before.number;
-  }, LIMIT_MS);
+  }, TIMEOUT_MS);
   return leader;
 }
 
@@ -41,7 +41,7 @@ async function write(member: TestMember, name: string): Promise<void> {
   await cluster.until(async () => {
     await itemsOf(member).save({ name });
     return true;
-  }, LIMIT_MS);
+  }, TIMEOUT_MS);
 }
 
 describe('a cluster with a simulated network', () => {
@@ -56,18 +56,20 @@ describe('a cluster with a simulated network', () => {
   });
 
   it('fails over from a partitioned leader, which catches up after the partition heals', async () => {
-    const cutOff = await cluster.leader();
-    const others = cluster.members.map(({ number }) => number).filter((n) => n !== cutOff.number);
-    cluster.partition([cutOff.number], others);
-    const next = await leaderOtherThan(cutOff);
+    const partitioned = await cluster.leader();
+    const others = cluster.members
+      .map(({ number }) => number)
+      .filter((n) => n !== partitioned.number);
+    cluster.partition([partitioned.number], others);
+    const next = await leaderOtherThan(partitioned);
     await write(next, 'pen');
 
-    expect(next.number).not.toBe(cutOff.number);
+    expect(next.number).not.toBe(partitioned.number);
 
     cluster.heal();
     await cluster.until(
-      async () => (await itemsOf(cutOff).countBy({ name: 'pen' })) >= 1,
-      LIMIT_MS,
+      async () => (await itemsOf(partitioned).countBy({ name: 'pen' })) >= 1,
+      TIMEOUT_MS,
     );
   });
 
@@ -90,7 +92,7 @@ describe('a cluster with a simulated network', () => {
     cluster.resume(paused.number);
     await cluster.until(
       async () => (await itemsOf(paused).countBy({ name: 'ink' })) >= 1,
-      LIMIT_MS,
+      TIMEOUT_MS,
     );
   });
 
@@ -102,7 +104,7 @@ describe('a cluster with a simulated network', () => {
     // One delay for the leader's entry, and one for the follower's acknowledgment.
     expect(performance.now() - began).toBeGreaterThan(80);
     cluster.heal();
-    expect(await leader.get(ClusterState).isLeader(AbortSignal.timeout(LIMIT_MS))).toBe(true);
+    expect(await leader.get(ClusterState).isLeader(AbortSignal.timeout(TIMEOUT_MS))).toBe(true);
   });
 
   it('rejects invalid arguments', () => {

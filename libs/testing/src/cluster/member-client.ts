@@ -4,12 +4,12 @@ import { MicroclusterClient } from '@microcluster/nest/client';
 import type { MemberPlan } from './cluster-member.js';
 
 /** The request timeout, in milliseconds. */
-const CALL_LIMIT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
 /** Creates a client of the member's control socket. The caller must close it. */
 export function clientOf({ stateDir }: MemberPlan): MicroclusterClient {
   return new MicroclusterClient({
     socketPath: path.join(stateDir, 'control.socket'),
-    timeoutMs: CALL_LIMIT_MS,
+    timeoutMs: REQUEST_TIMEOUT_MS,
   });
 }

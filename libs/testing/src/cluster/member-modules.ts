@@ -13,12 +13,12 @@ export async function resolveModule(
   module: MemberModule,
   plan: MemberPlan,
 ): Promise<Type | DynamicModule> {
-  return isMaker(module) ? module(plan) : module;
+  return isModuleFactory(module) ? module(plan) : module;
 }
 
-type Maker = Extract<MemberModule, (member: MemberPlan) => unknown>;
+type ModuleFactory = Extract<MemberModule, (member: MemberPlan) => unknown>;
 
 /** A class is also a function, but it must not be called. */
-function isMaker(module: MemberModule): module is Maker {
+function isModuleFactory(module: MemberModule): module is ModuleFactory {
   return typeof module === 'function' && !/^class\b/.test(Function.prototype.toString.call(module));
 }

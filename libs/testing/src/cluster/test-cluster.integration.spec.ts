@@ -2,7 +2,7 @@
 import { getRepositoryToken } from '@nestjs/typeorm';
 import { Repository } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Diary, Item, ItemsAppModule } from '../items.fixture.js';
+import { HookLog, Item, ItemsAppModule } from '../items.fixture.js';
 import { TestCluster } from './index.js';
 
 let cluster: TestCluster;
@@ -30,7 +30,7 @@ describe('a test cluster', () => {
   });
 
   it("runs the application's hooks", () => {
-    expect(cluster.member(1).get(Diary).entries).toEqual([
+    expect(cluster.member(1).get(HookLog).entries).toEqual([
       'bootstrapped north',
       'n2 joined',
       'n3 joined',
@@ -40,10 +40,10 @@ describe('a test cluster', () => {
   it('replicates what one member writes', async () => {
     await itemsOf(2).save({ name: 'pen' });
     await cluster.until(async () => (await itemsOf(3).countBy({ name: 'pen' })) === 1);
-    const answer = await cluster
+    const response = await cluster
       .member(3)
       .inject({ listener: 'core', peer: { name: 'n2' }, url: '/1.0/items' });
-    expect(answer.json()).toMatchObject({ metadata: [{ name: 'pen' }] });
+    expect(response.json()).toMatchObject({ metadata: [{ name: 'pen' }] });
   });
 
   it('elects another leader after a kill, and restarts the killed member', async () => {

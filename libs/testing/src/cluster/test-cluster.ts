@@ -7,7 +7,7 @@ import { ClusterFaults } from './cluster-faults.js';
 import { ClusterFiles } from './cluster-files.js';
 import type { ClusterMember } from './cluster-member.js';
 import { eventually } from './eventually.js';
-import { membersHere, membersInProcesses, type MemberMaker } from './make-members.js';
+import { inProcessMembers, childProcessMembers, type MemberFactory } from './member-factories.js';
 import type { MemberModule } from './member-modules.js';
 import { planOf } from './member-plan.js';
 import { isModuleFile, type ModuleFile, type ProcessMember } from './process/index.js';
@@ -20,10 +20,10 @@ import type {
 import type { TestMember } from './test-member.js';
 
 /** The default timeout of a wait, in milliseconds. */
-const LIMIT_MS = 60_000;
-const FORM_LIMIT_MS = 120_000;
+const TIMEOUT_MS = 60_000;
+const FORM_TIMEOUT_MS = 120_000;
 /** The timeout of one bootstrap or join, in milliseconds. It allows for a busy machine. */
-const INITIALISE_LIMIT_MS = 120_000;
+const INITIALIZE_TIMEOUT_MS = 120_000;
 
 /** A test that runs against a cluster. */
 type ClusterTest<M extends ClusterMember, T> = (cluster: TestCluster<M>) => Promise<T>;
@@ -73,15 +73,15 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     options: TestClusterOptions | ProcessClusterOptions = {},
   ): Promise<TestCluster | TestCluster<ProcessMember>> {
     return isModuleFile(application)
-      ? TestCluster.of(membersInProcesses(application, options), options)
-      : TestCluster.of(membersHere(application, options), options);
+      ? TestCluster.of(childProcessMembers(application, options), options)
+      : TestCluster.of(inProcessMembers(application, options), options);
   }
 
   private static async of<Member extends ClusterMember>(
-    make: MemberMaker<Member>,
+    createMember: MemberFactory<Member>,
     options: ClusterOptions,
   ): Promise<TestCluster<Member>> {
-    const { members: count = 3, form = true, config = {}, limitMs = FORM_LIMIT_MS } = options;
+    const { members: count = 3, form = true, config = {}, limitMs = FORM_TIMEOUT_MS } = options;
     if (!Number.isInteger(count) || count < 1) {
       throw new TypeError(`The number of members must be an integer of at least 1, not ${count}`);
     }
@@ -93,7 +93,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
       options.network === true
         ? await TestNetwork.between(plans.map(({ address }) => address))
         : undefined;
-    const members = plans.map((plan) => make(plan, network));
+    const members = plans.map((plan) => createMember(plan, network));
     const faults = new ClusterFaults(members, network);
     const files = new ClusterFiles(directory, members);
     const cluster = new TestCluster(members, { ...config }, faults, files);
@@ -168,12 +168,12 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
    *
    * @param limitMs the timeout in milliseconds. Default 60,000.
    */
-  async leader(limitMs = LIMIT_MS): Promise<M> {
+  async leader(limitMs = TIMEOUT_MS): Promise<M> {
     const found = new AbortController();
     const signal = AbortSignal.any([found.signal, timeLimit(limitMs)]);
     let leader: M | undefined;
     // Poll each member independently, because a partitioned member takes a long time to respond.
-    const asked = this.members.map((member) =>
+    const polls = this.members.map((member) =>
       eventually('a leader', limitMs, async () => {
         if (leader === undefined && member.state === 'running') {
           const leads = await member.leads(signal).catch(() => false);
@@ -183,7 +183,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
       }),
     );
     try {
-      return await this.watched(Promise.race(asked));
+      return await this.withLogs(Promise.race(polls));
     } finally {
       found.abort();
     }
@@ -197,9 +197,9 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
    */
   async until(
     condition: (cluster: TestCluster<M>) => boolean | Promise<boolean>,
-    limitMs = LIMIT_MS,
+    limitMs = TIMEOUT_MS,
   ): Promise<void> {
-    await this.watched(
+    await this.withLogs(
       eventually(`the condition ${inOneLine(condition)}`, limitMs, async () =>
         (await condition(this)) ? true : undefined,
       ),
@@ -210,7 +210,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   async bootstrap(number: number): Promise<void> {
     const { name, address, client } = this.member(number);
     const control = { bootstrap: true, join_token: '', name, address, config: this.config };
-    await client.control(control, { timeoutMs: INITIALISE_LIMIT_MS });
+    await client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS });
   }
 
   /**
@@ -222,7 +222,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
     const { name, address, client } = this.member(number);
     const token = await this.member(through).client.issueToken({ name, expire_after: 0n });
     const control = { bootstrap: false, join_token: token, name, address, config: this.config };
-    await client.control(control, { timeoutMs: INITIALISE_LIMIT_MS });
+    await client.control(control, { timeoutMs: INITIALIZE_TIMEOUT_MS });
   }
 
   /** Shuts a member down gracefully, as SIGTERM would. It transfers leadership and runs its hooks. */
@@ -316,7 +316,7 @@ export class TestCluster<M extends ClusterMember = TestMember> implements AsyncD
   }
 
   /** Adds the members' logs to the error if `waiting` rejects. */
-  private async watched<T>(waiting: Promise<T>): Promise<T> {
+  private async withLogs<T>(waiting: Promise<T>): Promise<T> {
     try {
       return await waiting;
     } catch (error) {

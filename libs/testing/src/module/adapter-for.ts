@@ -6,7 +6,7 @@ import { DAEMON_ARGS_ADJUSTMENT, fastifyOptionsOf } from '@microcluster/nest/tes
 import { forwardAdapter } from '../compat/forward-adapter.js';
 
 /** Options that belong to the original instance's server, logger or router, and cannot be copied as they are. */
-const OF_ITS_SERVER = [
+const INSTANCE_OPTIONS = [
   'frameworkErrors',
   'http2',
   'https',
@@ -17,7 +17,7 @@ const OF_ITS_SERVER = [
 ];
 
 /** Router options, which Fastify also stores at the top level. */
-const OF_ROUTER = [
+const ROUTER_OPTIONS = [
   'allowUnsafeRegex',
   'caseSensitive',
   'constraints',
@@ -54,11 +54,11 @@ export function hasDaemon(module: TestingModule): boolean {
 function optionsOf(adapter: FastifyAdapter): MicroclusterAdapterOptions {
   const options = fastifyOptionsOf(adapter.getInstance());
   const routerOptions: unknown = Reflect.get(options, 'routerOptions');
-  const elsewhere = new Set([...OF_ITS_SERVER, ...OF_ROUTER]);
+  const elsewhere = new Set([...INSTANCE_OPTIONS, ...ROUTER_OPTIONS]);
   return {
     ...select(options, (name) => !elsewhere.has(name)),
     ...(isObject(routerOptions) && {
-      routerOptions: select(routerOptions, (name) => OF_ROUTER.includes(name)),
+      routerOptions: select(routerOptions, (name) => ROUTER_OPTIONS.includes(name)),
     }),
   };
 }

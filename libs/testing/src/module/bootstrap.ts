@@ -33,14 +33,14 @@ export class BootstrapOnStart implements OnApplicationBootstrap {
     if (!(adapter instanceof MicroclusterAdapter)) {
       throw new TypeError('The application under test must have a MicroclusterAdapter');
     }
-    const answer = await adapter.inject({
+    const response = await adapter.inject({
       method: 'POST',
       url: '/core/control',
       payload: { bootstrap: true, name, address, config },
     });
-    if (answer.statusCode !== 200) {
+    if (response.statusCode !== 200) {
       throw new Error(
-        `The application under test could not be bootstrapped as ${name} at ${address}: ${answer.body.trim()}`,
+        `The application under test could not be bootstrapped as ${name} at ${address}: ${response.body.trim()}`,
       );
     }
   }

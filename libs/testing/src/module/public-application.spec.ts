@@ -56,8 +56,8 @@ describe('an ordinary application under test', () => {
   it('responds to injected requests', async () => {
     await app.init();
     await app.getHttpAdapter().getInstance().ready();
-    const answer = await app.inject({ method: 'GET', url: '/' });
-    expect([answer.statusCode, answer.payload]).toEqual([200, 'Hello World!']);
+    const response = await app.inject({ method: 'GET', url: '/' });
+    expect([response.statusCode, response.payload]).toEqual([200, 'Hello World!']);
     expect((await app.inject({ method: 'POST', url: '/api/cats' })).statusCode).toBe(201);
     expect((await app.inject('/nowhere')).json()).toEqual({
       message: 'Cannot GET /nowhere',
@@ -68,8 +68,8 @@ describe('an ordinary application under test', () => {
 
   it('listens on the address that the test chooses', async () => {
     await app.listen(0, '127.0.0.1');
-    const answer = await fetch(`${await app.getUrl()}/api/cats`, { method: 'POST' });
-    expect([answer.status, await answer.json()]).toEqual([201, { id: 1 }]);
+    const response = await fetch(`${await app.getUrl()}/api/cats`, { method: 'POST' });
+    expect([response.status, await response.json()]).toEqual([201, { id: 1 }]);
   });
 
   it('keeps the Fastify options that the test passes', async () => {
@@ -95,9 +95,9 @@ it('the application uses the adapter that the test created, and its Fastify inst
     });
     await app.init();
 
-    const answer = await adapter.inject('/plain');
-    expect(answer.json()).toEqual({ has: true });
-    expect(answer.headers).toMatchObject({ 'x-hook': 'ran', 'x-adapter': 'ran' });
+    const response = await adapter.inject('/plain');
+    expect(response.json()).toEqual({ has: true });
+    expect(response.headers).toMatchObject({ 'x-hook': 'ran', 'x-adapter': 'ran' });
     expect((await fastify.inject('/')).body).toBe('Hello World!');
   } finally {
     await app.close();
@@ -118,8 +118,8 @@ describe("a plugin's WebSockets under test", () => {
       const url = (await app.getUrl()).replace('http', 'ws');
       const client = how === 'injected' ? await fastify.injectWS('/echo') : await opened(url);
       client.send('hello');
-      const [answer] = await once(client, 'message');
-      expect(String(answer)).toBe('echo hello');
+      const [response] = await once(client, 'message');
+      expect(String(response)).toBe('echo hello');
       client.terminate();
     } finally {
       await app.close();

@@ -6,7 +6,7 @@ import { ClusterState, MicroclusterModule } from '@microcluster/nest';
 import { Repository } from 'typeorm';
 import { afterEach, describe, expect, it } from 'vitest';
 import { inject } from '../inject.js';
-import { Diary, Item, ItemsAppModule, KeyGuard } from '../items.fixture.js';
+import { HookLog, Item, ItemsAppModule, KeyGuard } from '../items.fixture.js';
 import { Test, type TestingOptions } from './index.js';
 
 let app: INestApplication | undefined;
@@ -40,7 +40,7 @@ describe('a testing module', () => {
     await items.save({ name: 'pen' });
     expect(await items.find()).toEqual([{ id: 1, name: 'pen' }]);
     expect(started.get(ClusterState).name).toBe('first');
-    expect(started.get(Diary).entries).toEqual(['bootstrapped north']);
+    expect(started.get(HookLog).entries).toEqual(['bootstrapped north']);
   });
 
   it('removes its directory when the application is closed', async () => {

@@ -14,7 +14,7 @@ import { BootstrapOnStart, type BootstrapRequest } from './bootstrap.js';
 /** The builder's additions to Nest's options. */
 export interface BuilderDeps {
   /** Prepares the environment of one compiled module. */
-  readonly prepare: () => Promise<Surroundings>;
+  readonly prepare: () => Promise<TestEnvironment>;
   /** Bootstraps a cluster instead of leaving the daemon uninitialized. */
   readonly bootstrap?: BootstrapRequest;
   /** The source of free addresses. */
@@ -25,7 +25,7 @@ export interface BuilderDeps {
 }
 
 /** The environment that a compiled module runs in. */
-export interface Surroundings {
+export interface TestEnvironment {
   readonly adjustment: DaemonArgsAdjustment;
   /** Called when the module or its application closes, and if compilation fails. */
   readonly dispose: () => Promise<void>;
@@ -49,10 +49,10 @@ export class ClusterTestingModuleBuilder extends TestingModuleBuilder {
 
   /** @throws any error from the application's providers, after cleaning up */
   override async compile(options?: CompileOptions): Promise<TestingModule> {
-    const surroundings = await this.prepare();
+    const environment = await this.prepare();
     const releaseImmediates = holdRealImmediates();
-    const dispose = () => surroundings.dispose().finally(releaseImmediates);
-    this.overrideProvider(DAEMON_ARGS_ADJUSTMENT).useValue(surroundings.adjustment);
+    const dispose = () => environment.dispose().finally(releaseImmediates);
+    this.overrideProvider(DAEMON_ARGS_ADJUSTMENT).useValue(environment.adjustment);
     try {
       const module = await super.compile(options);
       useMicroclusterAdapter(module, dispose, this.configure);

@@ -49,7 +49,7 @@ export class LinkState {
    *
    * @throws Error if `signal` aborts
    */
-  async passage(due: number, signal: AbortSignal): Promise<void> {
+  async waitUntilDue(due: number, signal: AbortSignal): Promise<void> {
     const left = due - performance.now();
     if (left > 0) await wait(left, undefined, { signal });
     while (this.holders.size > 0) await once(this.events, 'release', { signal });

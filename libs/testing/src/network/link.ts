@@ -45,26 +45,26 @@ export class Link {
     await once(this.server, 'close');
   }
 
-  private async carry(near: Socket): Promise<void> {
-    this.keep(near);
+  private async carry(client: Socket): Promise<void> {
+    this.track(client);
     try {
-      await this.state.passage(this.state.dueTime(), this.ended.signal);
-      if (near.destroyed) return;
-      const far = connect({ ...this.target, allowHalfOpen: true, noDelay: true });
-      this.keep(far);
-      await once(far, 'connect');
+      await this.state.waitUntilDue(this.state.dueTime(), this.ended.signal);
+      if (client.destroyed) return;
+      const upstream = connect({ ...this.target, allowHalfOpen: true, noDelay: true });
+      this.track(upstream);
+      await once(upstream, 'connect');
       await Promise.all([
-        pipeline(near, new Passage(this.state), far),
-        pipeline(far, new Passage(this.state), near),
+        pipeline(client, new DelayedStream(this.state), upstream),
+        pipeline(upstream, new DelayedStream(this.state), client),
       ]);
     } catch {
       // One side has disconnected, which ends the connection.
     } finally {
-      near.destroy();
+      client.destroy();
     }
   }
 
-  private keep(socket: Socket): void {
+  private track(socket: Socket): void {
     this.sockets.add(socket);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => this.sockets.delete(socket));
@@ -72,8 +72,8 @@ export class Link {
 }
 
 /** One direction of a connection. It forwards data in order, when it is due. */
-class Passage extends Transform {
-  private readonly gone = new AbortController();
+class DelayedStream extends Transform {
+  private readonly closing = new AbortController();
   private last: Promise<void> = Promise.resolve();
   private inFlight = 0;
 
@@ -83,7 +83,7 @@ class Passage extends Transform {
 
   override _transform(chunk: Buffer, _encoding: BufferEncoding, done: TransformCallback): void {
     this.inFlight += chunk.length;
-    this.last = this.handOn(chunk, this.last, this.state.dueTime());
+    this.last = this.forward(chunk, this.last, this.state.dueTime());
     // The error is reported by the next chunk that awaits this promise, or when the stream ends.
     this.last.catch(() => undefined);
     if (this.inFlight < IN_FLIGHT_BYTES) done();
@@ -91,23 +91,23 @@ class Passage extends Transform {
   }
 
   override _flush(done: TransformCallback): void {
-    void reported(this.inTurn(this.last, this.state.dueTime()), done);
+    void reported(this.waitInOrder(this.last, this.state.dueTime()), done);
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
-    this.gone.abort();
+    this.closing.abort();
     done(error);
   }
 
-  private async handOn(chunk: Buffer, before: Promise<void>, due: number): Promise<void> {
-    await this.inTurn(before, due);
+  private async forward(chunk: Buffer, before: Promise<void>, due: number): Promise<void> {
+    await this.waitInOrder(before, due);
     this.inFlight -= chunk.length;
     this.push(chunk);
   }
 
-  private async inTurn(before: Promise<void>, due: number): Promise<void> {
+  private async waitInOrder(before: Promise<void>, due: number): Promise<void> {
     await before;
-    await this.state.passage(due, this.gone.signal);
+    await this.state.waitUntilDue(due, this.closing.signal);
   }
 }
 

@@ -40,10 +40,10 @@ function dial(from: number, to: number): Socket {
 }
 
 async function echo(socket: Socket, text: string): Promise<string> {
-  const answered = once(socket, 'data');
+  const responded = once(socket, 'data');
   socket.write(text);
-  const [answer]: unknown[] = await answered;
-  return String(answer);
+  const [response]: unknown[] = await responded;
+  return String(response);
 }
 
 /** Whether `socket` receives nothing while `other` completes several round trips. */
@@ -83,9 +83,9 @@ describe('a network', () => {
     const late = dial(1, 3);
     expect(await isSilent(cut, kept)).toBe(true);
     expect(await isSilent(late, kept)).toBe(true);
-    const answers = Promise.all([once(cut, 'data'), once(late, 'data')]);
+    const responses = Promise.all([once(cut, 'data'), once(late, 'data')]);
     network.heal();
-    expect(await answers).toEqual([['?'], ['?']]);
+    expect(await responses).toEqual([['?'], ['?']]);
   });
 
   it('keeps a paused member disconnected when a partition heals', async () => {
@@ -95,9 +95,9 @@ describe('a network', () => {
     network.partition([[1], [2, 3]]);
     network.heal();
     expect(await isSilent(paused, kept)).toBe(true);
-    const answer = once(paused, 'data');
+    const response = once(paused, 'data');
     network.connect(1);
-    expect(await answer).toEqual(['?']);
+    expect(await response).toEqual(['?']);
   });
 
   it('delays bytes in both directions, and keeps their order', async () => {

@@ -28,7 +28,7 @@ function daemonOf(restart: BringUp, happened: string[], deps: Partial<DaemonDeps
     state: { controlSocketPath: '/run/control.socket', close: done },
     identity: { address: '10.0.0.1:8443', hasCluster: true },
     trust: { byFingerprint: never, close: done },
-    listeners: { openUnix: done, settle: none, closeAll: none },
+    listeners: { openUnix: done, waitForRequests: none, closeAll: none },
     servers: { checkCoreAddress: never, openBeforeInit: done, retirePreInit: never },
     runtime: { handOver: done, closeListeners: done, closeDatabase: done },
     hooks,
@@ -84,7 +84,7 @@ it('opens its control socket only once it knows that it is not a member and can 
     isInitialized: () => initialized,
     listeners: {
       openUnix: () => Promise.resolve(void whenOpened.push(daemon.accepts({ type: 'start' }))),
-      settle: none,
+      waitForRequests: none,
       closeAll: none,
     },
   });
@@ -112,7 +112,7 @@ describe('a member that stops', () => {
       args: { socketGroup: undefined, drainConnectionsTimeout },
       listeners: {
         openUnix: done,
-        settle: (name, limitMs) => step(`wait ${limitMs} ms for ${name}`).then(none),
+        waitForRequests: (name, limitMs) => step(`wait ${limitMs} ms for ${name}`).then(none),
         closeAll: none,
       },
       runtime: {

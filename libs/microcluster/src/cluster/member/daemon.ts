@@ -32,7 +32,7 @@ export interface DaemonDeps {
   readonly state: Pick<StateDirectory, 'controlSocketPath' | 'close'>;
   readonly identity: Pick<MemberIdentity, 'address' | 'hasCluster'>;
   readonly trust: Pick<TrustStore, 'byFingerprint' | 'close'>;
-  readonly listeners: Pick<ListenerSet, 'openUnix' | 'settle' | 'closeAll'>;
+  readonly listeners: Pick<ListenerSet, 'openUnix' | 'waitForRequests' | 'closeAll'>;
   /** All listeners other than the control socket and the Core API's. */
   readonly servers: Pick<ServerListeners, 'checkCoreAddress' | 'openBeforeInit' | 'retirePreInit'>;
   readonly runtime: Pick<MemberRuntime, 'handOver' | 'closeListeners' | 'closeDatabase'>;
@@ -356,7 +356,7 @@ export class Daemon implements DaemonView {
   /** Drains the control socket, whose requests need the database just as network requests do. */
   private async settleControlSocket(drainMs: number): Promise<void> {
     const { listeners, logger } = this.deps;
-    const connections = await listeners.settle(UNIX_LISTENER, drainMs);
+    const connections = await listeners.waitForRequests(UNIX_LISTENER, drainMs);
     if (connections > 0) {
       logger.warn({ event: 'connections-cut', listener: UNIX_LISTENER, connections });
     }

@@ -7,11 +7,11 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { Consistency } from './consistency.decorator.js';
 
 /** The consistency level of each statement that the engine ran. */
-const asked: SqlCallOptions['consistency'][] = [];
+const calls: SqlCallOptions['consistency'][] = [];
 
-class NotingEngine extends SqliteEngine {
+class RecordingEngine extends SqliteEngine {
   override run(...args: Parameters<SqliteEngine['run']>): ReturnType<SqliteEngine['run']> {
-    asked.push(args[2]?.consistency);
+    calls.push(args[2]?.consistency);
     return super.run(...args);
   }
 }
@@ -48,7 +48,7 @@ class Handlers {
     {
       provide: DqliteDataSource,
       useFactory: () =>
-        new DqliteDataSource({ engine: new NotingEngine({ file: ':memory:' }) }).initialize(),
+        new DqliteDataSource({ engine: new RecordingEngine({ file: ':memory:' }) }).initialize(),
     },
   ],
 })
@@ -65,17 +65,17 @@ afterAll(async () => {
   await app.close();
 });
 beforeEach(() => {
-  asked.length = 0;
+  calls.length = 0;
 });
 
 it.each([
   ['/plain', undefined],
   ['/fresh', 'linearizable'],
 ])('GET %s reads at the level %s', async (url, level) => {
-  const answer = await app.inject({ method: 'GET', url });
+  const response = await app.inject({ method: 'GET', url });
 
-  expect(answer.json()).toEqual([{ one: 1 }]);
-  expect(asked).toEqual([level]);
+  expect(response.json()).toEqual([{ one: 1 }]);
+  expect(calls).toEqual([level]);
 });
 
 it('concurrent requests each keep their own level', async () => {
@@ -83,5 +83,5 @@ it('concurrent requests each keep their own level', async () => {
     ['/fresh', '/plain', '/fresh'].map((url) => app.inject({ method: 'GET', url })),
   );
 
-  expect(asked.sort()).toEqual(['linearizable', 'linearizable', undefined]);
+  expect(calls.sort()).toEqual(['linearizable', 'linearizable', undefined]);
 });

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { CLOSED_RULE } from './access-rule.js';
 import { decideAccess, type AccessInput } from './decide-access.js';
 
-const calm: AccessInput = {
+const baseline: AccessInput = {
   listener: 'core',
   method: 'GET',
   hasHandler: true,
@@ -15,106 +15,110 @@ const calm: AccessInput = {
 };
 const closed = { open: false, text: 'Database is not yet initialized' };
 const waiting = { open: false, transactions: true, text: 'Database is waiting for an upgrade' };
-const rule = (changes: Partial<AccessInput['rule']>) => ({ ...calm.rule, ...changes });
+const rule = (changes: Partial<AccessInput['rule']>) => ({ ...baseline.rule, ...changes });
 
 interface Row {
   readonly what: string;
   readonly input: Partial<AccessInput>;
-  readonly answer: readonly [number, string] | 'allow';
+  readonly response: readonly [number, string] | 'allow';
 }
 
 const rows: readonly Row[] = [
-  { what: 'a trusted caller of an open daemon', input: {}, answer: 'allow' },
-  { what: 'another listener', input: { listener: 'unix' }, answer: [404, 'not found'] },
+  { what: 'a trusted caller of an open daemon', input: {}, response: 'allow' },
+  { what: 'another listener', input: { listener: 'unix' }, response: [404, 'not found'] },
   {
     what: 'another listener during shutdown',
     input: { listener: 'unix', isShuttingDown: true },
-    answer: [404, 'not found'],
+    response: [404, 'not found'],
   },
-  { what: 'a shutdown', input: { isShuttingDown: true }, answer: [503, 'Daemon is shutting down'] },
+  {
+    what: 'a shutdown',
+    input: { isShuttingDown: true },
+    response: [503, 'Daemon is shutting down'],
+  },
   {
     what: 'a shutdown, on a route that allows it',
     input: { isShuttingDown: true, rule: rule({ allowedDuringShutdown: true }) },
-    answer: 'allow',
+    response: 'allow',
   },
   {
     what: 'a shutdown before initialization',
     input: { isShuttingDown: true, database: closed },
-    answer: [503, 'Daemon is shutting down'],
+    response: [503, 'Daemon is shutting down'],
   },
   {
     what: 'a closed database',
     input: { database: closed },
-    answer: [503, 'Database is not yet initialized'],
+    response: [503, 'Database is not yet initialized'],
   },
   {
     what: 'a closed database, allowed before initialization',
     input: { database: closed, rule: rule({ allowedBeforeInit: true }) },
-    answer: 'allow',
+    response: 'allow',
   },
   {
     what: 'a database that waits for an upgrade, allowed while it does',
     input: { database: waiting, rule: rule({ allowedWhileWaiting: true }) },
-    answer: 'allow',
+    response: 'allow',
   },
   {
     what: 'a database that waits for an upgrade',
     input: { database: waiting },
-    answer: [503, waiting.text],
+    response: [503, waiting.text],
   },
   {
     what: 'a database that is closed, allowed while it waits for an upgrade',
     input: { database: closed, rule: rule({ allowedWhileWaiting: true }) },
-    answer: [503, closed.text],
+    response: [503, closed.text],
   },
   {
     what: 'a closed database and an untrusted caller',
     input: { database: closed, trusted: false },
-    answer: [503, 'Database is not yet initialized'],
+    response: [503, 'Database is not yet initialized'],
   },
   {
     what: 'HEAD',
     input: { method: 'HEAD', hasHandler: false },
-    answer: [404, "Method 'HEAD' not found"],
+    response: [404, "Method 'HEAD' not found"],
   },
   {
     what: 'OPTIONS from an untrusted caller',
     input: { method: 'OPTIONS', hasHandler: false, trusted: false },
-    answer: [404, "Method 'OPTIONS' not found"],
+    response: [404, "Method 'OPTIONS' not found"],
   },
   {
     what: 'HEAD that the application declares',
     input: { method: 'HEAD', hasHandler: true },
-    answer: 'allow',
+    response: 'allow',
   },
-  { what: 'a missing handler', input: { hasHandler: false }, answer: [501, 'not implemented'] },
+  { what: 'a missing handler', input: { hasHandler: false }, response: [501, 'not implemented'] },
   {
     what: 'a missing handler, an untrusted caller',
     input: { hasHandler: false, trusted: false },
-    answer: [501, 'not implemented'],
+    response: [501, 'not implemented'],
   },
   {
     what: 'a missing handler of the database path, an untrusted caller',
     input: { hasHandler: false, trusted: false, trustBeforeHandler: true },
-    answer: [403, 'not authorized'],
+    response: [403, 'not authorized'],
   },
   {
     what: 'a missing handler of the database path, a member',
     input: { hasHandler: false, trustBeforeHandler: true },
-    answer: [501, 'not implemented'],
+    response: [501, 'not implemented'],
   },
-  { what: 'an untrusted caller', input: { trusted: false }, answer: [403, 'not authorized'] },
+  { what: 'an untrusted caller', input: { trusted: false }, response: [403, 'not authorized'] },
   {
     what: 'an untrusted caller on a route that allows it',
     input: { trusted: false, rule: rule({ allowUntrusted: true }) },
-    answer: 'allow',
+    response: 'allow',
   },
 ];
 
 describe('decideAccess', () => {
-  it.each(rows)('decides for $what', ({ input, answer }) => {
-    const decision = decideAccess({ ...calm, ...input });
-    expect(decision.allow ? 'allow' : [decision.status, decision.text]).toEqual(answer);
+  it.each(rows)('decides for $what', ({ input, response }) => {
+    const decision = decideAccess({ ...baseline, ...input });
+    expect(decision.allow ? 'allow' : [decision.status, decision.text]).toEqual(response);
   });
 
   it('never allows an untrusted caller unless the rule does', () => {
@@ -131,7 +135,7 @@ describe('decideAccess', () => {
         }),
         ({ open, allowedBeforeInit, allowedDuringShutdown, ...input }) => {
           const decision = decideAccess({
-            ...calm,
+            ...baseline,
             ...input,
             trusted: false,
             database: { open, text: 'closed' },

@@ -66,14 +66,14 @@ describe('decideTrust', () => {
   });
 
   it('does not check the Host header of a caller without a certificate', () => {
-    const stranger: TrustInput = {
+    const untrusted: TrustInput = {
       ...member,
       certificate: undefined,
       get ownAddresses(): string[] {
         throw new Error('the addresses were read');
       },
     };
-    expect(decideTrust(stranger).trusted).toBe(false);
+    expect(decideTrust(untrusted).trusted).toBe(false);
   });
 
   it('identifies the calling member', () => {

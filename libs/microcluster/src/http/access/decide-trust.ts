@@ -30,7 +30,7 @@ export interface TrustDecision {
   readonly peer?: TrustedPeer & { readonly fingerprint: string };
 }
 
-const STRANGER: TrustDecision = { trusted: false };
+const UNTRUSTED: TrustDecision = { trusted: false };
 
 /**
  * Implements the rules of protocol.md, "Trust". Before initialization, the pre-init listener trusts every caller. No
@@ -42,14 +42,14 @@ export function decideTrust(input: TrustInput): TrustDecision {
     return { trusted: true };
   const { certificate } = input;
   // Most untrusted callers present no certificate and may use any host name, so their Host header is not parsed.
-  if (certificate === undefined) return STRANGER;
-  if (!isOwnHost(input.host, input.ownAddresses)) return STRANGER;
+  if (certificate === undefined) return UNTRUSTED;
+  if (!isOwnHost(input.host, input.ownAddresses)) return UNTRUSTED;
   const { now } = input;
   // Written as a positive test because every comparison with an invalid date is false.
   const isValid = now >= certificate.notBefore && now <= certificate.notAfter;
-  if (!isValid) return STRANGER;
+  if (!isValid) return UNTRUSTED;
   const member = input.trustedMember(certificate.fingerprint);
-  if (member === undefined) return STRANGER;
+  if (member === undefined) return UNTRUSTED;
   return {
     trusted: true,
     peer: { name: member.name, address: member.address, fingerprint: certificate.fingerprint },

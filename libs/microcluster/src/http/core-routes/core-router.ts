@@ -11,8 +11,8 @@ import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
 import type { RequestContext } from '../access/request-context.js';
 import { INJECTED, listenerOf } from '../listeners/listener-identity.js';
-import { noteOutlasting } from '../listeners/outlasting-requests.js';
-import { noteRoute } from '../listeners/request-observer.js';
+import { exemptFromDrain } from '../listeners/long-lived-requests.js';
+import { recordRoute } from '../listeners/request-observer.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 import { CorePath } from './core-path.js';
 import { type CoreRequest, type CoreRouteDefinition, RawReply } from './core-route.js';
@@ -115,8 +115,8 @@ export class CoreRouter {
       const method = request.method ?? '';
       const found = this.find(method, target.path, context.listener);
       const { route, params } = found;
-      noteRoute(request, route.path);
-      if (route.outlastsDrain) noteOutlasting(request);
+      recordRoute(request, route.path);
+      if (route.outlastsDrain) exemptFromDrain(request);
       this.decide(method, found, context, view);
       const rawBody = route.streamsBody
         ? Buffer.alloc(0)
@@ -131,7 +131,7 @@ export class CoreRouter {
         rawBody,
         bodyStream: route.streamsBody ? request : undefined,
         context,
-        signal: clientGone(response),
+        signal: abortOnDisconnect(response),
         draining: (listenerOf(request) ?? INJECTED).draining,
         afterReply: (action) => {
           after.push(action);
@@ -206,7 +206,7 @@ export class CoreRouter {
 }
 
 /** A signal that aborts if the connection closes before the response is complete. */
-function clientGone(response: ServerResponse): AbortSignal {
+function abortOnDisconnect(response: ServerResponse): AbortSignal {
   const controller = new AbortController();
   response.once('close', () => {
     if (!response.writableFinished) {

@@ -7,7 +7,10 @@ describe('decoding a JSON body', () => {
   it.each([
     ['nested to the maximum depth', nested(500)],
     ['wide', `[${Array(1_000).fill('[[]]').join(',')}]`],
-    ['full of brackets inside strings', JSON.stringify(['['.repeat(1_000), `\\"${'{'.repeat(1_000)}`])],
+    [
+      'full of brackets inside strings',
+      JSON.stringify(['['.repeat(1_000), `\\"${'{'.repeat(1_000)}`]),
+    ],
   ])('accepts JSON that is %s', (_what, text) => {
     expect(jsonTextOf(Buffer.from(text))).toBe(text);
   });

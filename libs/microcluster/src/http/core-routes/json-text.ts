@@ -9,7 +9,7 @@ import { decodeWithoutLoss } from '../../protocol/operator-input/decode-text.js'
 /**
  * The maximum nesting depth of arrays and objects. Deeper JSON takes many times longer to parse than its size suggests.
  */
-const DEEPEST = 500;
+const MAX_DEPTH = 500;
 
 /**
  * Decodes a JSON body to a string.
@@ -19,10 +19,8 @@ const DEEPEST = 500;
  */
 export function jsonTextOf(body: Uint8Array): string {
   const text = decodeWithoutLoss(body, 'it');
-  if (!isNestedDeeper(text, DEEPEST)) return text;
-  throw new InvalidValueError(
-    `it is nested more than ${DEEPEST} levels deep; send flatter JSON`,
-  );
+  if (!isNestedDeeper(text, MAX_DEPTH)) return text;
+  throw new InvalidValueError(`it is nested more than ${MAX_DEPTH} levels deep; send flatter JSON`);
 }
 
 /** Adds the same checks to the parser of the application's JSON bodies. */

@@ -5,7 +5,13 @@ import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { AllowUntrusted, CoreApi, ServeUnix } from '../access/decorators.js';
 import { CoreRoute, type CoreRequest } from '../core-routes/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
-import { dialPlain, dialSecure, exchange, parseAnswer, requestText } from './raw-client.fixture.js';
+import {
+  dialPlain,
+  dialSecure,
+  exchange,
+  parseResponse,
+  requestText,
+} from './raw-client.fixture.js';
 
 class Server {
   @CoreRoute('GET', '/core/1.0', { allowedBeforeInit: true, allowUntrusted: true })
@@ -72,10 +78,10 @@ afterAll(async () => {
 });
 
 const unix = async (text: string) =>
-  parseAnswer(await exchange(await dialPlain({ path: daemon.socketPath }), text));
+  parseResponse(await exchange(await dialPlain({ path: daemon.socketPath }), text));
 
 const tls = async (text: string, pair?: { certificate: string; privateKey: string }) =>
-  parseAnswer(
+  parseResponse(
     await exchange(
       await dialSecure({
         port,
@@ -88,10 +94,10 @@ const tls = async (text: string, pair?: { certificate: string; privateKey: strin
 
 describe('one application on the control socket and on TLS', () => {
   it('serves the Core API on the control socket with the exact envelope', async () => {
-    const answer = await unix(requestText('GET', '/core/1.0'));
-    expect(answer.status).toBe(200);
-    expect(answer.headers['content-type']).toBe('application/json');
-    expect(answer.body).toBe(
+    const response = await unix(requestText('GET', '/core/1.0'));
+    expect(response.status).toBe(200);
+    expect(response.headers['content-type']).toBe('application/json');
+    expect(response.body).toBe(
       '{"type":"sync","status":"Success","status_code":200,"operation":"","error_code":0,"error":"","metadata":{"name":"c1","trusted":true,"peer":""}}\n',
     );
   });
@@ -100,7 +106,7 @@ describe('one application on the control socket and on TLS', () => {
     const host = { Host: `127.0.0.1:${port}` };
     const text = requestText('GET', '/core/1.0', host);
     expect((await tls(text, daemon.memberPair)).body).toContain('"trusted":true,"peer":"c2"');
-    expect((await tls(text, daemon.strangerPair)).body).toContain('"trusted":false');
+    expect((await tls(text, daemon.untrustedPair)).body).toContain('"trusted":false');
     expect((await tls(text)).body).toContain('"trusted":false');
     const elsewhere = requestText('GET', '/core/1.0', { Host: 'example.com' });
     expect((await tls(elsewhere, daemon.memberPair)).body).toContain('"trusted":false');
@@ -131,15 +137,15 @@ describe('one application on the control socket and on TLS', () => {
 
   it('rejects untrusted callers before reading their body', async () => {
     const text = requestText('POST', '/1.0/items', { 'Content-Type': 'application/json' }, '{');
-    const refused = await tls(text);
-    expect(refused.status).toBe(403);
-    expect(refused.body).toContain('"error":"not authorized"');
+    const rejected = await tls(text);
+    expect(rejected.status).toBe(403);
+    expect(rejected.body).toContain('"error":"not authorized"');
     expect((await tls(requestText('GET', '/1.0/items/open'))).body).toContain('"metadata":"ok"');
   });
 
   it('counts app.inject as the control socket', async () => {
-    const answer = await daemon.adapter.inject({ url: '/1.0/items' });
-    expect(answer.statusCode).toBe(200);
+    const response = await daemon.adapter.inject({ url: '/1.0/items' });
+    expect(response.statusCode).toBe(200);
     const core = await daemon.adapter.inject('/core/1.0');
     expect(core.body).toContain('"trusted":true');
   });

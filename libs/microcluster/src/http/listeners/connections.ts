@@ -3,7 +3,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { clearTimeout, performance, setImmediate, setTimeout } from '@microcluster/dqlite/timers';
-import { isEndless, isWebSocketOfApplication, outlastsDrain } from './outlasting-requests.js';
+import {
+  isApplicationEventStream,
+  isApplicationWebSocket,
+  outlastsDrain,
+} from './long-lived-requests.js';
 import { RoutedRequest } from './request-observer.js';
 
 /** The WebSocket close frame with status 1001, "going away" (RFC 6455, 5.5.1 and 7.4.1). */
@@ -85,7 +89,7 @@ export class Connections {
     // Node emits `close` once for every response, right after `finish` if the response completed.
     response.on('close', () => {
       connection.responses.delete(response);
-      if (request instanceof RoutedRequest) request.onceOver?.();
+      if (request instanceof RoutedRequest) request.onComplete?.();
       if (this.draining && connection.responses.size === 0 && !connection.upgraded) {
         // The response either had `Connection: close`, or sent its headers before the drain began.
         endSoon(connection.raw);
@@ -103,7 +107,7 @@ export class Connections {
     const connection = this.byStream.get(stream);
     if (connection === undefined) return undefined;
     connection.upgraded = true;
-    if (isWebSocketOfApplication(request)) connection.webSocket = stream;
+    if (isApplicationWebSocket(request)) connection.webSocket = stream;
     return connection.raw;
   }
 
@@ -120,19 +124,19 @@ export class Connections {
     for (const connection of this.all.values()) {
       if (deadlineMs > 0) connection.webSocket?.write(GOING_AWAY);
       if (connection.responses.size === 0 && !connection.upgraded) {
-        if (deadlineMs > 0) endUnlessUsed(connection);
+        if (deadlineMs > 0) closeIdle(connection);
         else connection.raw.destroy();
       }
       for (const response of connection.responses) {
         if (!response.headersSent) response.setHeader('Connection', 'close');
         // The client will reconnect, to another member if necessary.
-        else if (isEndless(response)) response.socket?.destroySoon();
+        else if (isApplicationEventStream(response)) response.socket?.destroySoon();
       }
     }
     if (deadlineMs > 0) await this.empty(deadlineMs);
-    const cut = this.all.size;
+    const destroyed = this.all.size;
     for (const { raw } of this.all.values()) raw.destroy();
-    return cut;
+    return destroyed;
   }
 
   /** Makes a drain in progress end within `deadlineMs` milliseconds. It never extends the deadline. */
@@ -152,11 +156,11 @@ export class Connections {
    * @param timeoutMs how long to wait, in milliseconds. With 0, it does nothing.
    * @returns the number of connections that were destroyed
    */
-  async settle(limitMs: number): Promise<number> {
+  async waitForRequests(timeoutMs: number): Promise<number> {
     const unfinished = this.awaitedRequests();
-    if (limitMs === 0 || unfinished.size === 0) return 0;
+    if (timeoutMs === 0 || unfinished.size === 0) return 0;
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, limitMs);
+      const timer = setTimeout(resolve, timeoutMs);
       for (const response of unfinished.keys()) {
         const end = () => {
           if (!unfinished.delete(response) || unfinished.size > 0) return;
@@ -195,16 +199,16 @@ export class Connections {
 }
 
 /** Closes an idle connection. A new connection first gets time to send its first request. */
-function endUnlessUsed(connection: Connection): void {
+function closeIdle(connection: Connection): void {
   const { raw, used, since } = connection;
-  const patienceMs = used ? 0 : since + FIRST_REQUEST_MS - performance.now();
-  if (patienceMs <= 0) {
+  const graceMs = used ? 0 : since + FIRST_REQUEST_MS - performance.now();
+  if (graceMs <= 0) {
     raw.destroy();
     return;
   }
   const timer = setTimeout(() => {
     if (!connection.used && !connection.upgraded) raw.destroy();
-  }, patienceMs);
+  }, graceMs);
   raw.once('close', () => clearTimeout(timer));
 }
 

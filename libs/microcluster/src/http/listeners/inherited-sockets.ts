@@ -30,8 +30,8 @@ export class InheritedSockets {
   ) {}
 
   /** Whether the address of any inherited socket matches. */
-  has(isMeant: (address: string) => boolean): boolean {
-    return this.sockets.some(({ address }) => isMeant(address));
+  has(matches: (address: string) => boolean): boolean {
+    return this.sockets.some(({ address }) => matches(address));
   }
 
   /**
@@ -42,8 +42,8 @@ export class InheritedSockets {
    * @param matches whether a bound address is the listener's address
    * @returns `undefined` if no socket matches. A socket with this name but a different address is then logged.
    */
-  descriptorFor(name: string, isMeant: (address: string) => boolean): number | undefined {
-    const bound = this.sockets.filter(({ address }) => isMeant(address));
+  descriptorFor(name: string, matches: (address: string) => boolean): number | undefined {
+    const bound = this.sockets.filter(({ address }) => matches(address));
     const found = bound.find((socket) => socket.name === name) ?? bound[0];
     if (found !== undefined) return duplicateDescriptor(found.descriptor);
     for (const { address } of this.sockets.filter((socket) => socket.name === name)) {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
 import { CoreRoute } from '../core-routes/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
-import { dialPlain, parseAnswer, readUntil } from './raw-client.fixture.js';
+import { dialPlain, parseResponse, readUntil } from './raw-client.fixture.js';
 
 const BODY = ' '.repeat(6 * 1024 * 1024);
 
@@ -44,9 +44,9 @@ afterAll(() => daemon.close());
 async function send(open: (options: RequestOptions) => ClientRequest, path: string) {
   const headers = { 'Content-Type': 'application/json', 'Content-Length': BODY.length };
   const outgoing = open({ method: 'POST', path, headers, agent: false });
-  const answered = once(outgoing, 'response');
+  const responded = once(outgoing, 'response');
   outgoing.end(BODY);
-  const [incoming] = await answered;
+  const [incoming] = await responded;
   // Pending writes may fail when the test ends and closes its listeners.
   outgoing.on('error', () => undefined);
   return { status: Number(incoming.statusCode), body: await text(incoming) };
@@ -60,15 +60,15 @@ describe('a body that the server does not read completely', () => {
   it.each([
     ['too large for the Core API, over the socket', overUnix, '/core/1.0/sink', 413],
     ['from an untrusted client, over TLS', overTls, '/core/1.0/sink', 403],
-    ["too large for an application route, over the socket", overUnix, '/sink', 413],
-    ["from an untrusted client for an application route, over TLS", overTls, '/sink', 403],
+    ['too large for an application route, over the socket', overUnix, '/sink', 413],
+    ['from an untrusted client for an application route, over TLS', overTls, '/sink', 403],
     ['for no route, over TLS', overTls, '/core/nothing', 404],
   ])('%s', async (_, open, path, status) => {
     // Losing the response is a race, so try several times.
     for (let attempt = 0; attempt < 5; attempt += 1) {
-      const answer = await send(open, path);
-      expect(answer.status).toBe(status);
-      expect(JSON.parse(answer.body)).toMatchObject({ type: 'error', error_code: status });
+      const response = await send(open, path);
+      expect(response.status).toBe(status);
+      expect(JSON.parse(response.body)).toMatchObject({ type: 'error', error_code: status });
     }
   });
 
@@ -84,8 +84,8 @@ describe('a body that the server does not read completely', () => {
     socket.on('drain', feed);
     socket.write(head);
     feed();
-    const answered = parseAnswer(await readUntil(socket, /"error_code":413/));
-    expect(answered.status).toBe(413);
+    const responded = parseResponse(await readUntil(socket, /"error_code":413/));
+    expect(responded.status).toBe(413);
     if (!socket.destroyed) await once(socket, 'close');
     expect(sent).toBeLessThan(64 * 1024 * 1024);
   });

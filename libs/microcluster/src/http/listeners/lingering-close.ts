@@ -32,36 +32,36 @@ export function lingerOnClose(request: IncomingMessage): void {
  *
  * @param socket a socket for which Node's parser has reported an error
  */
-export function endLingering(socket: Duplex, answer: string): void {
+export function endLingering(socket: Duplex, rawResponse: string): void {
   // The parser would report each further chunk as another error.
   socket.removeAllListeners('data');
-  readAway(socket, socket);
-  socket.end(answer);
+  discardInput(socket, socket);
+  socket.end(rawResponse);
 }
 
 function linger(request: IncomingMessage, socket: Socket): void {
-  readAway(request, socket);
+  discardInput(request, socket);
   socket.end();
 }
 
 /** Discards the rest of `source`, up to the time and size limits, and then destroys `socket`. */
-function readAway(source: Readable, socket: Duplex): void {
+function discardInput(source: Readable, socket: Duplex): void {
   let received = 0;
-  const cut = () => {
+  const destroy = () => {
     socket.destroy();
   };
-  let timer = setTimeout(cut, LINGER_MS);
+  let timer = setTimeout(destroy, LINGER_MS);
   socket.once('close', () => {
     clearTimeout(timer);
   });
   source.on('data', (chunk: Buffer) => {
     received += chunk.length;
-    if (received > LINGER_BYTES) cut();
+    if (received > LINGER_BYTES) destroy();
   });
   source.once('end', () => {
     clearTimeout(timer);
-    timer = setTimeout(cut, GRACE_MS);
+    timer = setTimeout(destroy, GRACE_MS);
   });
-  source.on('error', cut);
+  source.on('error', destroy);
   source.resume();
 }

@@ -22,7 +22,7 @@ export function parseAddress(text: string): Address {
  * @throws MicroclusterError `LISTENER_ALREADY_RUNNING` if the address accepts connections, or `LISTEN_FAILED` if the IP
  * does not belong to this machine. That check comes first, because another machine might accept the connection.
  */
-export async function refuseAccepting(address: Address): Promise<void> {
+export async function requireNotAccepting(address: Address): Promise<void> {
   await tryListening({ host: address.host, port: 0 }).catch((cause: unknown) => {
     if (isSystemError(cause, 'EADDRNOTAVAIL')) throw listenFailed(cause);
   });

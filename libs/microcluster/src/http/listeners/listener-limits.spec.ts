@@ -7,7 +7,7 @@ import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   readUntil,
   requestText,
 } from './raw-client.fixture.js';
@@ -20,7 +20,7 @@ class Endpoints {
 }
 
 /** Timeouts that even a busy machine does not reach. */
-const PATIENT = {
+const LONG_TIMEOUTS = {
   headersTimeoutMs: 120_000,
   requestTimeoutMs: 120_000,
   keepAliveTimeoutMs: 120_000,
@@ -36,7 +36,7 @@ const LISTENERS = ['unix', ...SERVERS] as const;
 
 interface Case {
   readonly what: string;
-  readonly limits: Partial<typeof PATIENT>;
+  readonly limits: Partial<typeof LONG_TIMEOUTS>;
   /** Misuses a connection, and returns how the listener reacted. */
   readonly abuse: (socket: Socket) => Promise<unknown>;
   readonly outcome: unknown;
@@ -45,7 +45,7 @@ interface Case {
 const statusAfter =
   (bytes: string) =>
   async (socket: Socket): Promise<number> =>
-    parseAnswer(await exchange(socket, bytes)).status;
+    parseResponse(await exchange(socket, bytes)).status;
 
 const CASES: readonly Case[] = [
   {
@@ -72,9 +72,9 @@ const CASES: readonly Case[] = [
     async abuse(socket) {
       const drip = setInterval(() => socket.write('x'), 20);
       socket.write('GET /core/1.0 HTTP/1.1\r\nX-Slow: ');
-      const answer = await readUntil(socket);
+      const response = await readUntil(socket);
       clearInterval(drip);
-      return parseAnswer(answer).status;
+      return parseResponse(response).status;
     },
     outcome: 408,
   },
@@ -92,18 +92,18 @@ const CASES: readonly Case[] = [
     what: 'close an idle connection',
     limits: { keepAliveTimeoutMs: SHORT_MS },
     async abuse(socket) {
-      const answer = await exchange(socket, requestText('GET', '/core/1.0', { Connection: '' }));
-      return { answer, isEnded: socket.readableEnded };
+      const response = await exchange(socket, requestText('GET', '/core/1.0', { Connection: '' }));
+      return { response, isEnded: socket.readableEnded };
     },
     // An additional server does not have this endpoint and responds with 404.
-    outcome: { answer: expect.stringMatching(/^HTTP\/1\.1 (200|404) /), isEnded: true },
+    outcome: { response: expect.stringMatching(/^HTTP\/1\.1 (200|404) /), isEnded: true },
   },
   {
     what: 'reject oversized headers, even while the client is still sending them',
     limits: {},
     async abuse(socket) {
       const big = requestText('GET', '/core/1.0', { 'X-Big': 'x'.repeat(1_000_000) });
-      const { status, body } = parseAnswer(await exchange(socket, big));
+      const { status, body } = parseResponse(await exchange(socket, big));
       return { status, body: JSON.parse(body) as unknown };
     },
     outcome: { status: 431, body: expect.objectContaining({ type: 'error', error_code: 431 }) },
@@ -118,7 +118,7 @@ describe.each(CASES)('limits $what', ({ limits, abuse, outcome }) => {
     daemon = await TestDaemon.create(
       {},
       {
-        listeners: { limits: { ...PATIENT, ...limits } },
+        listeners: { limits: { ...LONG_TIMEOUTS, ...limits } },
         prepare: (adapter) => adapter.serveCore(new Endpoints()),
       },
     );

@@ -12,13 +12,13 @@ import { generateKeyPair } from '../../state/certificates/generate.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { CoreRoute, RawReply } from '../core-routes/core-route.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
-import { refuseAccepting } from './listen-address.js';
+import { requireNotAccepting } from './listen-address.js';
 import type { ListenerSetOptions } from './listener-set.js';
 import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   readUntil,
   requestText,
 } from './raw-client.fixture.js';
@@ -55,7 +55,7 @@ class Endpoints {
 }
 
 /** Timeouts that even a busy machine does not reach. */
-const PATIENT = {
+const LONG_TIMEOUTS = {
   headersTimeoutMs: 120_000,
   requestTimeoutMs: 120_000,
   keepAliveTimeoutMs: 120_000,
@@ -119,7 +119,7 @@ describe('the control socket', () => {
     );
     await other.close();
     expect(
-      parseAnswer(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
+      parseResponse(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
     ).toBe(200);
   });
 
@@ -136,7 +136,7 @@ describe('the control socket', () => {
     await link(copy, daemon.socketPath);
     await daemon.openUnix();
     expect(
-      parseAnswer(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
+      parseResponse(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
     ).toBe(200);
   });
 
@@ -178,10 +178,10 @@ describe('a network listener', () => {
     const foreign = await dialSecure({
       port,
       host: '127.0.0.1',
-      cert: daemon.strangerPair.certificate,
-      key: daemon.strangerPair.privateKey,
+      cert: daemon.untrustedPair.certificate,
+      key: daemon.untrustedPair.privateKey,
     });
-    expect(parseAnswer(await exchange(foreign, ok)).status).toBe(200);
+    expect(parseResponse(await exchange(foreign, ok)).status).toBe(200);
   });
 
   it('uses HTTP/1.1 with a client that offers no ALPN protocol, http/1.1, or both h2 and http/1.1', async () => {
@@ -193,7 +193,7 @@ describe('a network listener', () => {
         ...(ALPNProtocols && { ALPNProtocols }),
       });
       expect(socket.alpnProtocol).toBe(ALPNProtocols === undefined ? false : 'http/1.1');
-      expect(parseAnswer(await exchange(socket, ok)).status).toBe(200);
+      expect(parseResponse(await exchange(socket, ok)).status).toBe(200);
     }
   });
 
@@ -210,7 +210,7 @@ describe('a network listener', () => {
 
   it("does not mistake another machine's address for a local listener", async () => {
     // No connection is attempted, because binding the address fails first.
-    await expect(refuseAccepting(Address.parse('203.0.113.1:1'))).rejects.toMatchObject({
+    await expect(requireNotAccepting(Address.parse('203.0.113.1:1'))).rejects.toMatchObject({
       code: 'LISTEN_FAILED',
     });
   });
@@ -249,7 +249,7 @@ describe('a network listener', () => {
     const third = await dialSecure({ port, host: '127.0.0.1' });
     expect(third.getPeerX509Certificate()?.fingerprint256).not.toBe(shown);
     for (const socket of [first, second, third]) {
-      expect(parseAnswer(await exchange(socket, ok)).status).toBe(200);
+      expect(parseResponse(await exchange(socket, ok)).status).toBe(200);
     }
     const old = connectTls({
       port,
@@ -258,14 +258,16 @@ describe('a network listener', () => {
       maxVersion: 'TLSv1.2',
     });
     await expect(once(old, 'secureConnect')).rejects.toThrow(/protocol/i);
-    expect(() => daemon.listeners.setKeyPair('unknown', next)).toThrow(/No listener named "unknown"/);
+    expect(() => daemon.listeners.setKeyPair('unknown', next)).toThrow(
+      /No listener named "unknown"/,
+    );
   });
 });
 
 describe('limits', () => {
-  const restart = async (limits: Partial<typeof PATIENT>) => {
+  const restart = async (limits: Partial<typeof LONG_TIMEOUTS>) => {
     await daemon.close();
-    await start({ limits: { ...PATIENT, ...limits } });
+    await start({ limits: { ...LONG_TIMEOUTS, ...limits } });
   };
 
   it.each([
@@ -301,7 +303,7 @@ describe('limits', () => {
     socket.on('drain', send);
     socket.write('GET /core/1.0 HTTP/1.1\r\nHost: x\r\nX-Big: ');
     send();
-    expect(parseAnswer(await readUntil(socket, /\n\n$/)).status).toBe(431);
+    expect(parseResponse(await readUntil(socket, /\n\n$/)).status).toBe(431);
     await expect.poll(() => socket.destroyed).toBe(true);
     expect(sent).toBeLessThan(64 * 1024 * 1024);
   });
@@ -318,11 +320,11 @@ describe('a request that Node would reject without a body', () => {
     ],
   ])('gets an error envelope if it %s', async (_what, status, text, request) => {
     const port = await daemon.openTls('core');
-    const answer = parseAnswer(
+    const response = parseResponse(
       await exchange(await dialSecure({ port, host: '127.0.0.1' }), request),
     );
-    expect([answer.status, answer.headers['connection']]).toEqual([status, 'close']);
-    expect(JSON.parse(answer.body)).toMatchObject({
+    expect([response.status, response.headers['connection']]).toEqual([status, 'close']);
+    expect(JSON.parse(response.body)).toMatchObject({
       type: 'error',
       error_code: status,
       error: expect.stringMatching(text),
@@ -332,8 +334,8 @@ describe('a request that Node would reject without a body', () => {
   it('is served over HTTP/1.0, which does not require a Host header', async () => {
     const port = await daemon.openTls('core');
     const socket = await dialSecure({ port, host: '127.0.0.1' });
-    const answer = await exchange(socket, 'GET /core/1.0 HTTP/1.0\r\n\r\n');
-    expect(parseAnswer(answer).status).toBe(200);
+    const response = await exchange(socket, 'GET /core/1.0 HTTP/1.0\r\n\r\n');
+    expect(parseResponse(response).status).toBe(200);
   });
 });
 
@@ -364,7 +366,7 @@ describe('above the limit, untrusted connections', () => {
     const newest = await dialSecure({ port, host: '127.0.0.1' });
     expect(await readUntil(oldest)).toBe('');
     expect(kept.some(({ readableEnded, destroyed }) => readableEnded || destroyed)).toBe(false);
-    expect(parseAnswer(await exchange(newest, ok)).status).toBe(200);
+    expect(parseResponse(await exchange(newest, ok)).status).toBe(200);
     for (const socket of kept) socket.destroy();
   });
 
@@ -376,7 +378,7 @@ describe('above the limit, untrusted connections', () => {
     await exchange(active, keepAlive, /\}\n$/);
     const newest = await dial();
     expect(await readUntil(quiet)).toBe('');
-    expect(parseAnswer(await exchange(active, ok)).status).toBe(200);
+    expect(parseResponse(await exchange(active, ok)).status).toBe(200);
     for (const socket of [other, newest]) socket.destroy();
   });
 
@@ -385,12 +387,12 @@ describe('above the limit, untrusted connections', () => {
     members.add(fingerprintOf(daemon.memberPair.certificate));
     const { certificate: cert, privateKey: key } = daemon.memberPair;
     const member = await dialSecure({ port, host: '127.0.0.1', cert, key });
-    const strangers: Socket[] = [];
+    const untrusted: Socket[] = [];
     for (let count = 0; count < 8; count += 1) {
-      strangers.push(await dialSecure({ port, host: '127.0.0.1' }));
+      untrusted.push(await dialSecure({ port, host: '127.0.0.1' }));
     }
-    expect(parseAnswer(await exchange(member, ok)).status).toBe(200);
-    for (const socket of strangers) socket.destroy();
+    expect(parseResponse(await exchange(member, ok)).status).toBe(200);
+    for (const socket of untrusted) socket.destroy();
   });
 });
 
@@ -402,36 +404,36 @@ describe('waitForRequests', () => {
 
   it('waits for in-flight requests and continues to serve others', async () => {
     const busy = await dial();
-    const answer = exchange(busy, slow, /\}\n$/);
+    const response = exchange(busy, slow, /\}\n$/);
     await expect.poll(() => endpoints.started).toBe(1);
     let isSettled = false;
-    const settled = daemon.listeners.settle('unix', LONG_MS).finally(() => {
+    const settled = daemon.listeners.waitForRequests('unix', LONG_MS).finally(() => {
       isSettled = true;
     });
-    expect(parseAnswer(await exchange(await dial(), ok)).status).toBe(200);
+    expect(parseResponse(await exchange(await dial(), ok)).status).toBe(200);
     expect(isSettled).toBe(false);
     endpoints.release?.();
-    expect(parseAnswer(await answer).status).toBe(200);
+    expect(parseResponse(await response).status).toBe(200);
     expect(await settled).toBe(0);
-    expect(parseAnswer(await exchange(busy, ok)).status).toBe(200);
+    expect(parseResponse(await exchange(busy, ok)).status).toBe(200);
   });
 
   it('destroys only the connections of requests that exceed the timeout', async () => {
     const idle = await dial();
     await exchange(idle, keepAlive, /\}\n$/);
     const busy = await dial();
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
-    expect(await daemon.listeners.settle('unix', 50)).toBe(1);
-    expect(await answer).toBe('');
-    expect(parseAnswer(await exchange(idle, ok)).status).toBe(200);
+    expect(await daemon.listeners.waitForRequests('unix', 50)).toBe(1);
+    expect(await response).toBe('');
+    expect(parseResponse(await exchange(idle, ok)).status).toBe(200);
   });
 
   it('resolves when the client disconnects', async () => {
     const busy = await dial();
     busy.write(slow);
     await expect.poll(() => endpoints.started).toBe(1);
-    const settled = daemon.listeners.settle('unix', LONG_MS);
+    const settled = daemon.listeners.waitForRequests('unix', LONG_MS);
     busy.destroy();
     expect(await settled).toBe(0);
   });
@@ -442,21 +444,21 @@ describe('waitForRequests', () => {
     await expect.poll(() => endpoints.started).toBe(1);
     const stream = await dial();
     await exchange(stream, requestText('GET', '/core/1.0/stream'), /: connected/);
-    expect(await daemon.listeners.settle('unix', LONG_MS)).toBe(0);
+    expect(await daemon.listeners.waitForRequests('unix', LONG_MS)).toBe(0);
     endpoints.release?.();
-    expect(parseAnswer(await readUntil(last)).status).toBe(200);
+    expect(parseResponse(await readUntil(last)).status).toBe(200);
     expect(stream.destroyed).toBe(false);
     stream.destroy();
   });
 
   it('does nothing with a zero timeout or an unknown listener', async () => {
     const busy = await dial();
-    const answer = exchange(busy, slow, /\}\n$/);
+    const response = exchange(busy, slow, /\}\n$/);
     await expect.poll(() => endpoints.started).toBe(1);
-    expect(await daemon.listeners.settle('unix', 0)).toBe(0);
-    expect(await daemon.listeners.settle('unknown', LONG_MS)).toBe(0);
+    expect(await daemon.listeners.waitForRequests('unix', 0)).toBe(0);
+    expect(await daemon.listeners.waitForRequests('unknown', LONG_MS)).toBe(0);
     endpoints.release?.();
-    expect(parseAnswer(await answer).status).toBe(200);
+    expect(parseResponse(await response).status).toBe(200);
   });
 });
 
@@ -464,10 +466,10 @@ describe('closing', () => {
   it('destroys all connections immediately without a drain timeout', async () => {
     await daemon.openUnix();
     const busy = await dialPlain({ path: daemon.socketPath });
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
     expect(await daemon.listeners.close('unix', { drainMs: 0 })).toBe(1);
-    expect(await answer).toBe('');
+    expect(await response).toBe('');
   });
 
   it('finishes in-flight requests, closes idle and unused connections, and accepts no new ones', async () => {
@@ -476,7 +478,7 @@ describe('closing', () => {
     const idle = await dialSecure({ port, host: '127.0.0.1' });
     await exchange(idle, keepAlive, /\}\n$/);
     const busy = await dialSecure({ port, host: '127.0.0.1' });
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
 
     const closed = daemon.listeners.close('core', { drainMs: 10_000 });
@@ -484,7 +486,7 @@ describe('closing', () => {
     expect(await readUntil(silent)).toBe('');
     await expect(dialPlain({ port, host: '127.0.0.1' })).rejects.toThrow(/ECONNREFUSED/);
     endpoints.release?.();
-    const { status, headers, body } = parseAnswer(await answer);
+    const { status, headers, body } = parseResponse(await response);
     expect([status, headers['connection']]).toEqual([200, 'close']);
     expect(body).toContain('"metadata":"done"');
     expect(await closed).toBe(0);
@@ -494,7 +496,7 @@ describe('closing', () => {
     const port = await daemon.openTls('core');
     const fresh = await dialSecure({ port, host: '127.0.0.1' });
     const closed = daemon.listeners.close('core', { drainMs: 10_000 });
-    const { status, headers } = parseAnswer(await exchange(fresh, keepAlive));
+    const { status, headers } = parseResponse(await exchange(fresh, keepAlive));
     expect([status, headers['connection']]).toEqual([200, 'close']);
     expect(await closed).toBe(0);
   });
@@ -502,16 +504,16 @@ describe('closing', () => {
   it('destroys the remaining connections at the deadline', async () => {
     const port = await daemon.openTls('core', '127.0.0.1:0', 150);
     const busy = await dialSecure({ port, host: '127.0.0.1' });
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
     expect(await daemon.listeners.close('core')).toBe(1);
-    expect(await answer).toBe('');
+    expect(await response).toBe('');
   });
 
   it('retires a listener while one of its requests is in flight', async () => {
     const port = await daemon.openTls('pre-init');
     const busy = await dialSecure({ port, host: '127.0.0.1' });
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
     daemon.listeners.retire('pre-init', { drainMs: 10_000 });
     expect(daemon.listeners.has('pre-init')).toBe(false);
@@ -524,7 +526,7 @@ describe('closing', () => {
       )
       .toBe(true);
     endpoints.release?.();
-    expect(parseAnswer(await answer).status).toBe(200);
+    expect(parseResponse(await response).status).toBe(200);
     expect(await daemon.listeners.closeAll({ drainMs: 10_000 })).toBe(0);
   });
 
@@ -536,25 +538,25 @@ describe('closing', () => {
   const retireBusy = async (drainMs: number) => {
     const port = await daemon.openTls('pre-init');
     const busy = await dialSecure({ port, host: '127.0.0.1' });
-    const answer = exchange(busy, slow);
+    const response = exchange(busy, slow);
     await expect.poll(() => endpoints.started).toBe(1);
     daemon.listeners.retire('pre-init', { drainMs });
-    return { answer };
+    return { response };
   };
 
   it.each([
     ['immediately without a drain timeout', 0],
     ['at its deadline', 150],
   ])('all listeners shortens the drain of a retired listener: %s', async (_when, drainMs) => {
-    const { answer } = await retireBusy(3_600_000);
+    const { response } = await retireBusy(3_600_000);
     expect(await daemon.listeners.closeAll({ drainMs })).toBe(1);
-    expect(await answer).toBe('');
+    expect(await response).toBe('');
   });
 
   it('all listeners keeps the deadline of a retired listener if that is earlier', async () => {
-    const { answer } = await retireBusy(150);
+    const { response } = await retireBusy(150);
     expect(await daemon.listeners.closeAll({ drainMs: 3_600_000 })).toBe(1);
-    expect(await answer).toBe('');
+    expect(await response).toBe('');
   });
 
   it('is idempotent', async () => {
@@ -564,7 +566,7 @@ describe('closing', () => {
     ).toEqual([0, 0]);
     await daemon.openUnix();
     expect(
-      parseAnswer(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
+      parseResponse(await exchange(await dialPlain({ path: daemon.socketPath }), ok)).status,
     ).toBe(200);
   });
 });

@@ -5,12 +5,12 @@ import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
-import type { RequestTaker } from './http-front.js';
+import type { ListenerAdapter } from './cluster-http-server.js';
 import {
   isAccepting,
   listenFailed,
   parseAddress,
-  refuseAccepting,
+  requireNotAccepting,
   tryListening,
 } from './listen-address.js';
 import { DEFAULT_LISTENER_LIMITS, type ListenerLimits } from './listener-limits.js';
@@ -67,8 +67,8 @@ export interface ListenerSetOptions {
   readonly isMember?: (fingerprint: string) => boolean;
   /** Listening sockets from socket activation. See `InheritedSockets`. */
   readonly inherited?: {
-    has(isMeant: (address: string) => boolean): boolean;
-    descriptorFor(name: string, isMeant: (address: string) => boolean): number | undefined;
+    has(matches: (address: string) => boolean): boolean;
+    descriptorFor(name: string, matches: (address: string) => boolean): number | undefined;
   };
 }
 
@@ -78,14 +78,14 @@ export class ListenerSet {
   private readonly limits: ListenerLimits;
   /** Listeners that are draining in the background. Their names are free for reuse. */
   private readonly retiring = new Set<Listener>();
-  private takeDqlite: ((socket: Socket, head: Buffer) => void) | undefined;
+  private dqliteHandler: ((socket: Socket, head: Buffer) => void) | undefined;
 
   /**
    * @param sink the adapter that handles the requests
    * @throws MicroclusterError `INCOMPATIBLE_DEPENDENCY` if this version of Node is not supported
    */
   constructor(
-    private readonly sink: RequestTaker,
+    private readonly sink: ListenerAdapter,
     private readonly options: ListenerSetOptions = {},
   ) {
     checkNodeApis();
@@ -96,8 +96,8 @@ export class ListenerSet {
    * Sets the handler for connections that offer the dqlite ALPN protocol. It receives them before the TLS handshake. It
    * applies to listeners that are opened later.
    */
-  onDqliteSocket(take: (socket: Socket, head: Buffer) => void): void {
-    this.takeDqlite = take;
+  onDqliteSocket(handler: (socket: Socket, head: Buffer) => void): void {
+    this.dqliteHandler = handler;
   }
 
   /** Whether a listener of that name is open. */
@@ -168,7 +168,7 @@ export class ListenerSet {
       name,
       (bound) => Address.tryParse(bound)?.covers(address) === true,
     );
-    if (fd === undefined) await refuseAccepting(address);
+    if (fd === undefined) await requireNotAccepting(address);
     try {
       await listener.open(fd === undefined ? { host: address.host, port: address.port } : { fd });
     } catch (cause) {
@@ -192,7 +192,7 @@ export class ListenerSet {
     const address = parseAddress(text);
     const { inherited } = this.options;
     if (inherited?.has((bound) => Address.tryParse(bound)?.covers(address) === true)) return;
-    await refuseAccepting(address);
+    await requireNotAccepting(address);
     try {
       await tryListening({ host: address.host, port: address.port });
     } catch (cause) {
@@ -235,8 +235,8 @@ export class ListenerSet {
    * @param timeoutMs how long to wait, in milliseconds. With 0, it does nothing.
    * @returns the number of connections that were destroyed, or 0 if the listener is not open
    */
-  async settle(name: string, limitMs: number): Promise<number> {
-    return (await this.open.get(name)?.settle(limitMs)) ?? 0;
+  async waitForRequests(name: string, timeoutMs: number): Promise<number> {
+    return (await this.open.get(name)?.waitForRequests(timeoutMs)) ?? 0;
   }
 
   /**
@@ -259,8 +259,10 @@ export class ListenerSet {
   async closeAll(options: CloseListenerOptions = {}): Promise<number> {
     const listeners = [...this.open.values(), ...this.retiring];
     this.open.clear();
-    const cut = await Promise.all(listeners.map((listener) => listener.close(options.drainMs)));
-    return cut.reduce((sum, count) => sum + count, 0);
+    const destroyed = await Promise.all(
+      listeners.map((listener) => listener.close(options.drainMs)),
+    );
+    return destroyed.reduce((sum, count) => sum + count, 0);
   }
 
   private create(settings: {
@@ -276,7 +278,7 @@ export class ListenerSet {
       ...settings,
       limits: this.limits,
       sink: this.sink,
-      onDqlite: this.takeDqlite,
+      onDqlite: this.dqliteHandler,
       isMember: this.options.isMember ?? (() => false),
     });
   }

@@ -6,10 +6,14 @@ import { inRootContext } from '@microcluster/dqlite/root-context';
 import { nextTurn } from '@microcluster/dqlite/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
-import { createHttpFront, type RequestSink, type RequestTaker } from './http-front.js';
+import {
+  createClusterHttpServer,
+  type RequestSink,
+  type ListenerAdapter,
+} from './cluster-http-server.js';
 import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';
-import { createPublicFront } from './public-front.js';
+import { createPublicHttpServer } from './public-http-server.js';
 import { TlsTerminator, type ListenerKeyPair } from './tls-terminator.js';
 import { UntrustedConnections } from './untrusted-connections.js';
 
@@ -17,7 +21,7 @@ import { UntrustedConnections } from './untrusted-connections.js';
 const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 3_000 } as const;
 
 /** Where to listen. `fd` is an existing listening socket, which the listener then owns and closes. */
-export type ListenPlace = ListenOptions & { readonly fd?: number };
+export type BindOptions = ListenOptions & { readonly fd?: number };
 
 export interface ListenerSettings {
   readonly name: string;
@@ -26,7 +30,7 @@ export interface ListenerSettings {
   /** The default timeout of {@link Listener.close}, in milliseconds. */
   readonly drainTimeoutMs: number;
   readonly limits: ListenerLimits;
-  readonly sink: RequestTaker;
+  readonly sink: ListenerAdapter;
   /** Whether it belongs to a public server, which does not request client certificates. Default `false`. */
   readonly isPublic?: boolean;
   /** Receives the connections from other members that are meant for the database node. */
@@ -61,14 +65,14 @@ export class Listener {
     // The HTTP server starts an interval that checks the timeouts of its connections.
     this.http = inRootContext(() =>
       isPublic
-        ? createPublicFront(sink.application, this.observing(sink))
-        : createHttpFront(this.observing(sink), limits),
+        ? createPublicHttpServer(sink.application, this.observing(sink))
+        : createClusterHttpServer(this.observing(sink), limits),
     );
     this.tls =
       keyPair === undefined
         ? undefined
         : new TlsTerminator(name, keyPair, this.http, limits, {
-            asksForCertificate: !isPublic,
+            requestsCertificate: !isPublic,
             onSecure: (raw, secure) => {
               if (this.isMember(secure)) this.untrusted.release(raw);
               this.serve(raw, secure);
@@ -95,12 +99,12 @@ export class Listener {
    *
    * @throws the system error if the address cannot be bound
    */
-  open(where: ListenPlace): Promise<void> {
+  open(where: BindOptions): Promise<void> {
     // Every connection inherits the async context in which its server began to listen.
     return inRootContext(() => this.listen(where));
   }
 
-  private async listen(where: ListenPlace): Promise<void> {
+  private async listen(where: BindOptions): Promise<void> {
     try {
       await new Promise<void>((resolve, reject) => {
         this.acceptor.once('error', reject);
@@ -135,25 +139,25 @@ export class Listener {
    */
   close(drainMs?: number): Promise<number> {
     if (this.closing === undefined) {
-      this.closing = this.shut(drainMs ?? this.settings.drainTimeoutMs);
+      this.closing = this.drainAndClose(drainMs ?? this.settings.drainTimeoutMs);
     } else if (drainMs !== undefined) this.connections.shortenDrain(drainMs);
     return this.closing;
   }
 
   /** See {@link ListenerSet.waitForRequests}. */
-  settle(limitMs: number): Promise<number> {
-    return this.connections.settle(limitMs);
+  waitForRequests(timeoutMs: number): Promise<number> {
+    return this.connections.waitForRequests(timeoutMs);
   }
 
-  private async shut(drainMs: number): Promise<number> {
+  private async drainAndClose(drainMs: number): Promise<number> {
     this.draining.abort();
     // Do not wait for the callback, which would also wait for sockets that were passed to another process.
     this.acceptor.close();
-    const cut = await this.connections.drain(drainMs);
+    const destroyed = await this.connections.drain(drainMs);
     this.http.close();
     // The system has released the address by the next iteration of the event loop.
     await nextTurn();
-    return cut;
+    return destroyed;
   }
 
   private accept(socket: Socket): void {
@@ -165,7 +169,7 @@ export class Listener {
     socket.on('error', () => {
       // The peer reset the connection. The `close` handler cleans up.
     });
-    if (this.isUnixSocket) callFromLoopback(socket);
+    if (this.isUnixSocket) reportLoopbackAddress(socket);
     if (this.tls === undefined) {
       this.serve(socket, socket);
       return;
@@ -178,17 +182,17 @@ export class Listener {
   private observing(next: RequestSink): RequestSink {
     return {
       dispatch: (request, response) => {
-        this.noteActivity(this.connections.begin(request, response));
+        this.recordActivity(this.connections.begin(request, response));
         next.dispatch(request, response);
       },
       dispatchUpgrade: (request, socket, head) => {
-        this.noteActivity(this.connections.upgrade(request, socket));
+        this.recordActivity(this.connections.upgrade(request, socket));
         next.dispatchUpgrade(request, socket, head);
       },
     };
   }
 
-  private noteActivity(raw: Socket | undefined): void {
+  private recordActivity(raw: Socket | undefined): void {
     if (raw !== undefined) this.untrusted.touch(raw);
   }
 
@@ -208,11 +212,11 @@ export class Listener {
  * A Unix socket connection has no remote address, but rate limiters, loggers and `trustProxy` need one. Loopback is
  * accurate, because the client is on this machine.
  */
-function callFromLoopback(socket: Socket): void {
+function reportLoopbackAddress(socket: Socket): void {
   Object.defineProperty(socket, 'remoteAddress', { value: '127.0.0.1' });
 }
 
-function boundAddress(server: Server, where: ListenPlace): string {
+function boundAddress(server: Server, where: BindOptions): string {
   const address = server.address();
   if (address === null || typeof address === 'string') return where.path ?? '';
   return address.family === 'IPv6'

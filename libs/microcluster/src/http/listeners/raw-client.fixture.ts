@@ -47,7 +47,7 @@ export async function dialSecure(options: ConnectionOptions): Promise<TLSSocket>
 }
 
 /** Parses the status, headers and body of one complete response. */
-export function parseAnswer(text: string): {
+export function parseResponse(text: string): {
   status: number;
   headers: Record<string, string>;
   body: string;

@@ -22,15 +22,15 @@ class Items {
 }
 
 let daemon: TestDaemon;
-let told: FinishedRequest[];
+let reports: FinishedRequest[];
 
 beforeEach(async () => {
-  told = [];
+  reports = [];
   daemon = await TestDaemon.create(
     { controllers: [Items] },
     {
       prepare: (adapter) => {
-        adapter.observeRequests((finished) => told.push(finished));
+        adapter.observeRequests((finished) => reports.push(finished));
         adapter.addCoreRoute(
           defineCoreRoute('DELETE', '/core/1.0/tokens/{name}', { listeners: ['unix'] }, () => {}),
         );
@@ -44,13 +44,13 @@ afterEach(() => daemon.close());
 async function send(method: string, path: string): Promise<void> {
   const sent = request({ socketPath: daemon.socketPath, method, path });
   sent.end();
-  const [answer] = await once(sent, 'response');
-  answer.resume();
-  await once(answer, 'end');
+  const [response] = await once(sent, 'response');
+  response.resume();
+  await once(response, 'end');
 }
 
 const seen = () =>
-  told.map(({ listener, method, route, status }) => ({ listener, method, route, status }));
+  reports.map(({ listener, method, route, status }) => ({ listener, method, route, status }));
 
 it.each([
   ['GET', '/items/17?verbose=1', '/items/:id', 200],
@@ -62,7 +62,7 @@ it.each([
 ])('%s %s is reported as the route %s with status %i', async (method, path, route, status) => {
   await send(method, path);
   await expect.poll(seen).toEqual([{ listener: 'unix', method, route, status }]);
-  expect(told[0]?.durationMs).toBeGreaterThan(0);
+  expect(reports[0]?.durationMs).toBeGreaterThan(0);
 });
 
 it('reports no status if the client disconnects before the response', async () => {

@@ -12,7 +12,7 @@ export class RoutedRequest extends ListenerRequest {
   /**
    * Called when the response is complete. The connection tracking calls it, which saves an event listener per request.
    */
-  onceOver: (() => void) | undefined;
+  onComplete: (() => void) | undefined;
 }
 
 /** A completed request. */
@@ -41,7 +41,7 @@ export function observeRequest(
   observer: RequestObserver,
 ): void {
   const startedAt = performance.now();
-  const tell = (): void => {
+  const report = (): void => {
     observer({
       listener,
       method: request.method ?? '',
@@ -50,11 +50,11 @@ export function observeRequest(
       durationMs: performance.now() - startedAt,
     });
   };
-  if (request instanceof RoutedRequest) request.onceOver = tell;
-  else response.on('close', tell);
+  if (request instanceof RoutedRequest) request.onComplete = report;
+  else response.on('close', report);
 }
 
 /** Records the route pattern that a request matched. */
-export function noteRoute(request: IncomingMessage, pattern: string): void {
+export function recordRoute(request: IncomingMessage, pattern: string): void {
   if (request instanceof RoutedRequest) request.route = pattern;
 }

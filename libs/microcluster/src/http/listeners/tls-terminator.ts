@@ -24,9 +24,9 @@ export interface ListenerKeyPair {
 }
 
 /** Determines how accepted TCP connections are handled. */
-export interface TlsOutcome {
+export interface TlsHandlers {
   /** Whether to request a client certificate. A browser would prompt its user for one. */
-  readonly asksForCertificate: boolean;
+  readonly requestsCertificate: boolean;
   /** Called when the handshake is complete. */
   onSecure(raw: Socket, secure: TLSSocket): void;
   /**
@@ -49,7 +49,7 @@ export class TlsTerminator {
     keyPair: ListenerKeyPair,
     private readonly http: HttpServer,
     private readonly limits: ListenerLimits,
-    private readonly outcome: TlsOutcome,
+    private readonly handlers: TlsHandlers,
   ) {
     this.context = this.contextFor(keyPair);
   }
@@ -69,13 +69,13 @@ export class TlsTerminator {
       const { alpn, head } = await readClientHello(raw, {
         deadlineMs: this.limits.clientHelloTimeoutMs,
       });
-      const { onDqlite } = this.outcome;
+      const { onDqlite } = this.handlers;
       if (onDqlite !== undefined && alpn.includes(DQLITE_ALPN)) {
         onDqlite(raw, head);
         return;
       }
       raw.unshift(head);
-      this.shakeHands(raw);
+      this.startHandshake(raw);
     } catch {
       // A health probe, a scanner or a slow client. There is nothing for an operator to act on.
       raw.destroy();
@@ -86,16 +86,16 @@ export class TlsTerminator {
     return secureContext(
       this.name,
       keyPair,
-      this.outcome.asksForCertificate ? BETWEEN_MEMBERS : {},
+      this.handlers.requestsCertificate ? CLUSTER_TLS_OPTIONS : {},
     );
   }
 
-  private shakeHands(raw: Socket): void {
+  private startHandshake(raw: Socket): void {
     const secure = new TLSSocket(raw, {
       isServer: true,
       server: this.http,
       secureContext: this.context,
-      requestCert: this.outcome.asksForCertificate,
+      requestCert: this.handlers.requestsCertificate,
       rejectUnauthorized: false,
       ALPNProtocols: ['http/1.1'],
     });
@@ -112,13 +112,13 @@ export class TlsTerminator {
     onTlsError(secure, abort);
     secure.once('secure', () => {
       clearTimeout(deadline);
-      this.outcome.onSecure(raw, secure);
+      this.handlers.onSecure(raw, secure);
     });
   }
 }
 
 /** Session resumption is disabled, so that every connection presents its certificate. */
-const BETWEEN_MEMBERS: SecureContextOptions = {
+const CLUSTER_TLS_OPTIONS: SecureContextOptions = {
   minVersion: 'TLSv1.3',
   secureOptions: constants.SSL_OP_NO_TICKET,
   sessionIdContext: 'microcluster',

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
-import { dialPlain, dialSecure, exchange, parseAnswer, readUntil } from './raw-client.fixture.js';
+import { dialPlain, dialSecure, exchange, parseResponse, readUntil } from './raw-client.fixture.js';
 import type { Tunnel } from './tunnel.js';
 
 const GRANTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
@@ -71,8 +71,8 @@ const goRequest = (host: string, changes: Readonly<Record<string, string>> = {})
 describe('over TLS', () => {
   it('accepts a member that omits Connection: Upgrade, and sends the exact 101 response', async () => {
     const socket = await dialMember();
-    const answer = await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/);
-    expect(answer).toBe(GRANTED);
+    const response = await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/);
+    expect(response).toBe(GRANTED);
     expect(tunnels[0]?.peerCertificate).toBe(daemon.memberPair.certificate);
     expect(tunnels[0]?.context.peer?.name).toBe('c2');
     expect(await exchange(socket, 'ping', /.{8}/)).toBe('pingping');
@@ -88,14 +88,14 @@ describe('over TLS', () => {
   it('accepts an upgrade on a connection that has already served requests', async () => {
     const socket = await dialMember();
     const before = `GET /core/1.0 HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\n\r\n`;
-    expect(parseAnswer(await exchange(socket, before, /\n\n$/)).status).toBe(404);
+    expect(parseResponse(await exchange(socket, before, /\n\n$/)).status).toBe(404);
     expect(await exchange(socket, goRequest(`127.0.0.1:${port}`), /\r\n\r\n/)).toBe(GRANTED);
   });
 
   it('forwards bytes that arrived together with the request', async () => {
     const socket = await dialMember();
-    const answer = await exchange(socket, `${goRequest(`127.0.0.1:${port}`)}early`, /earlyearly/);
-    expect(answer).toBe(`${GRANTED}earlyearly`);
+    const response = await exchange(socket, `${goRequest(`127.0.0.1:${port}`)}early`, /earlyearly/);
+    expect(response).toBe(`${GRANTED}earlyearly`);
   });
 
   it('carries a large payload in both directions', async () => {
@@ -127,9 +127,9 @@ describe('over TLS', () => {
   ])('rejects %s', async (_what, changes, status, text) => {
     const socket = await dialMember();
     const request = goRequest(`127.0.0.1:${port}`, { Connection: 'close', ...changes });
-    const answer = parseAnswer(await exchange(socket, request));
-    expect(answer.status).toBe(status);
-    expect(answer.body).toContain(`"error":"${text}"`);
+    const response = parseResponse(await exchange(socket, request));
+    expect(response.status).toBe(status);
+    expect(response.body).toContain(`"error":"${text}"`);
     expect(tunnels).toEqual([]);
   });
 
@@ -142,13 +142,13 @@ describe('over TLS', () => {
   it('rejects an untrusted caller before checking the headers', async () => {
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     const request = goRequest(`127.0.0.1:${port}`, { 'X-Dqlite-Version': 'x' });
-    expect(parseAnswer(await exchange(socket, request)).status).toBe(403);
+    expect(parseResponse(await exchange(socket, request)).status).toBe(403);
   });
 
   it('responds with 503 during shutdown', async () => {
     daemon.shuttingDown = true;
     const socket = await dialMember();
-    expect(parseAnswer(await exchange(socket, goRequest(`127.0.0.1:${port}`))).status).toBe(503);
+    expect(parseResponse(await exchange(socket, goRequest(`127.0.0.1:${port}`))).status).toBe(503);
   });
 
   it('stays open during a drain, and is destroyed at the deadline', async () => {
@@ -170,10 +170,10 @@ describe('over the control socket', () => {
 
   it('rejects an invalid request with an ordinary response', async () => {
     const socket = await dialPlain({ path: daemon.socketPath });
-    const answer = parseAnswer(
+    const response = parseResponse(
       await exchange(socket, goRequest('x', { 'X-Dqlite-Version': '1.5' })),
     );
-    expect(answer.status).toBe(400);
+    expect(response.status).toBe(400);
   });
 });
 
@@ -202,8 +202,8 @@ describe('other upgrades', () => {
   it.each(['h2c', 'websocket', 'TLS/1.0'])('get an ordinary response: %s', async (protocol) => {
     const socket = await dialPlain({ path: daemon.socketPath });
     const request = `GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`;
-    const answer = await exchange(socket, request, /\n$/);
-    expect(parseAnswer(answer).body).toContain('"metadata":["/1.0"]');
+    const response = await exchange(socket, request, /\n$/);
+    expect(parseResponse(response).body).toContain('"metadata":["/1.0"]');
     socket.destroy();
   });
 });

@@ -10,35 +10,35 @@ import type { Socket } from 'node:net';
  * completes.
  */
 export class UntrustedConnections {
-  private readonly quietestFirst = new Set<Socket>();
+  private readonly leastRecentFirst = new Set<Socket>();
 
   /** @param limit the maximum number of connections, at least 1 */
   constructor(private readonly limit: number) {}
 
   get size(): number {
-    return this.quietestFirst.size;
+    return this.leastRecentFirst.size;
   }
 
   /** Tracks an accepted socket until it closes. At the limit, it destroys the least recently used socket first. */
   add(raw: Socket): void {
-    const [quietest] = this.quietestFirst;
-    if (quietest !== undefined && this.size >= this.limit) {
-      this.quietestFirst.delete(quietest);
-      quietest.destroy();
+    const [leastRecent] = this.leastRecentFirst;
+    if (leastRecent !== undefined && this.size >= this.limit) {
+      this.leastRecentFirst.delete(leastRecent);
+      leastRecent.destroy();
     }
-    this.quietestFirst.add(raw);
+    this.leastRecentFirst.add(raw);
     raw.once('close', () => {
-      this.quietestFirst.delete(raw);
+      this.leastRecentFirst.delete(raw);
     });
   }
 
   /** Records that a request has started on the socket. */
   touch(raw: Socket): void {
-    if (this.quietestFirst.delete(raw)) this.quietestFirst.add(raw);
+    if (this.leastRecentFirst.delete(raw)) this.leastRecentFirst.add(raw);
   }
 
   /** Stops tracking a socket whose client is a member, or that was passed to another process. */
   release(raw: Socket): void {
-    this.quietestFirst.delete(raw);
+    this.leastRecentFirst.delete(raw);
   }
 }

@@ -38,8 +38,8 @@ export class ControllerPlacements {
 
   /** Adds to the placement from the class's decorators. */
   assign(controller: object, placement: Placement): void {
-    const together = mergePlacements(this.assigned.get(controller) ?? {}, placement);
-    this.assigned.set(controller, together);
+    const merged = mergePlacements(this.assigned.get(controller) ?? {}, placement);
+    this.assigned.set(controller, merged);
     this.placementOf(controller);
     identifyController(controller);
   }
@@ -141,8 +141,8 @@ export class ControllerPlacements {
   }
 
   private placementOf(controller: object): ResolvedPlacement {
-    const own = mergePlacements(placementOn(controller), this.assigned.get(controller) ?? {});
-    return this.servers.resolve(controller, own);
+    const decorated = mergePlacements(placementOn(controller), this.assigned.get(controller) ?? {});
+    return this.servers.resolve(controller, decorated);
   }
 }
 

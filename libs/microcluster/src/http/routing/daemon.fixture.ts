@@ -22,7 +22,7 @@ export class TestDaemon {
     readonly directory: string,
     readonly serverPair: KeyPair,
     readonly memberPair: KeyPair,
-    readonly strangerPair: KeyPair,
+    readonly untrustedPair: KeyPair,
   ) {}
 
   app: INestApplication | undefined;
@@ -37,10 +37,10 @@ export class TestDaemon {
     } = {},
   ): Promise<TestDaemon> {
     const adapter = new MicroclusterAdapter(options.adapter);
-    const [serverPair, memberPair, strangerPair] = await Promise.all([
+    const [serverPair, memberPair, untrustedPair] = await Promise.all([
       generateKeyPair({ commonName: 'cluster' }),
       generateKeyPair({ commonName: 'member' }),
-      generateKeyPair({ commonName: 'stranger' }),
+      generateKeyPair({ commonName: 'untrusted' }),
     ]);
     const directory = await mkdtemp(path.join(tmpdir(), 'listeners-'));
     const daemon = new TestDaemon(
@@ -49,7 +49,7 @@ export class TestDaemon {
       directory,
       serverPair,
       memberPair,
-      strangerPair,
+      untrustedPair,
     );
     adapter.attach({
       isShuttingDown: () => daemon.shuttingDown,

@@ -39,16 +39,16 @@ const filter = { provide: APP_FILTER, useClass: EnvelopeExceptionFilter };
 const c2: RequestPeer = { name: 'c2', address: '10.0.0.2:1', fingerprint: 'f2' };
 
 /** Sends a request and returns its status with the metadata or the error. */
-async function ask(origin: AssumedOrigin, request: InjectOptions | string) {
+async function send(origin: AssumedOrigin, request: InjectOptions | string) {
   const options = typeof request === 'string' ? { url: request } : request;
-  const answer = await injectAs(daemon.adapter, origin, options);
-  const body: { metadata?: unknown; error?: string } = answer.json();
-  return [answer.statusCode, body.error === '' ? body.metadata : (body.error ?? body)];
+  const response = await injectAs(daemon.adapter, origin, options);
+  const body: { metadata?: unknown; error?: string } = response.json();
+  return [response.statusCode, body.error === '' ? body.metadata : (body.error ?? body)];
 }
 
 const unix: AssumedOrigin = { listener: 'unix' };
 const member: AssumedOrigin = { listener: 'core', caller: { trusted: true, peer: c2 } };
-const stranger: AssumedOrigin = { listener: 'core', caller: { trusted: false } };
+const untrusted: AssumedOrigin = { listener: 'core', caller: { trusted: false } };
 const on = (listener: string, trusted = true): AssumedOrigin => ({ listener, caller: { trusted } });
 
 describe('placement decorators', () => {
@@ -83,8 +83,8 @@ describe('placement decorators', () => {
     });
     const served = async (path: string) => {
       const listeners = ['unix', 'core', 'pre-init', 'one', 'two', 'three'];
-      const answers = await Promise.all(listeners.map((name) => ask(on(name), path)));
-      return listeners.filter((_, at) => answers[at]?.[0] === 200);
+      const responses = await Promise.all(listeners.map((name) => send(on(name), path)));
+      return listeners.filter((_, at) => responses[at]?.[0] === 200);
     };
     expect(await served('/all')).toEqual(['unix', 'core', 'pre-init']);
     expect(await served('/core-only')).toEqual(['core']);
@@ -129,13 +129,13 @@ describe('access decorators', () => {
     daemon = await TestDaemon.create({ controllers: [OnClass, OnMethod], providers: [filter] });
     const paths = ['class', 'method/untrusted', 'method/before', 'method/during', 'method/none'];
     const allowed = async (origin: AssumedOrigin) => {
-      const answers = await Promise.all(paths.map((path) => ask(origin, `/${path}`)));
-      return paths.filter((_, at) => answers[at]?.[0] === 200);
+      const responses = await Promise.all(paths.map((path) => send(origin, `/${path}`)));
+      return paths.filter((_, at) => responses[at]?.[0] === 200);
     };
-    expect(await ask(unix, '/class')).toEqual([200, { raw: true }]);
-    expect(await ask(unix, '/method/raw')).toEqual([200, { raw: true }]);
+    expect(await send(unix, '/class')).toEqual([200, { raw: true }]);
+    expect(await send(unix, '/method/raw')).toEqual([200, { raw: true }]);
     expect(await allowed(unix)).toEqual(paths);
-    expect(await allowed(stranger)).toEqual(['class', 'method/untrusted']);
+    expect(await allowed(untrusted)).toEqual(['class', 'method/untrusted']);
     daemon.database = { open: false, text: 'closed' };
     expect(await allowed(unix)).toEqual(['class', 'method/before', 'method/during']);
     daemon.shuttingDown = true;
@@ -158,7 +158,7 @@ describe('access decorators', () => {
       @Get() get() {
         return 'here';
       }
-      @Get('rejected') @AccessHandler(() => false) refused() {
+      @Get('rejected') @AccessHandler(() => false) rejected() {
         return 'here';
       }
     }
@@ -176,11 +176,11 @@ describe('access decorators', () => {
       controllers: [OnClass, OnMethod],
       providers: [filter, forward],
     });
-    expect(await ask(unix, '/class?target=c3')).toEqual([200, 'from c3']);
-    expect(await ask(member, '/method/to?target=c4')).toEqual([200, 'from c4']);
-    expect(await ask(stranger, '/method/to?target=c4')).toEqual([200, 'here']);
-    expect(await ask(unix, '/method/not?target=c4')).toEqual([200, 'here']);
-    expect(await ask(unix, '/class/rejected?target=c4')).toEqual([403, 'not authorized']);
+    expect(await send(unix, '/class?target=c3')).toEqual([200, 'from c3']);
+    expect(await send(member, '/method/to?target=c4')).toEqual([200, 'from c4']);
+    expect(await send(untrusted, '/method/to?target=c4')).toEqual([200, 'here']);
+    expect(await send(unix, '/method/not?target=c4')).toEqual([200, 'here']);
+    expect(await send(unix, '/class/rejected?target=c4')).toEqual([403, 'not authorized']);
     expect(forwarded).toEqual(['c3', 'c4']);
   });
 });
@@ -197,12 +197,12 @@ describe('@AccessHandler()', () => {
       return this.names.allowed.has(callerOf(context).peer?.name ?? '');
     }
   }
-  const asked: string[] = [];
+  const calls: string[] = [];
 
   @CoreApi()
   @ServeUnix()
   @AccessHandler(async ({ listener }) => {
-    asked.push('class');
+    calls.push('class');
     return listener !== 'unix';
   })
   @Controller('guarded')
@@ -216,7 +216,7 @@ describe('@AccessHandler()', () => {
     @Get('both')
     @AccessHandler(
       () => {
-        asked.push('method');
+        calls.push('method');
         return true;
       },
       (_caller, request) => request.headers['x-key'] === '1',
@@ -224,7 +224,10 @@ describe('@AccessHandler()', () => {
     both() {
       return 'both';
     }
-    @Get('untrusted') @AllowUntrusted() @AccessHandler(({ peer }) => peer === undefined) stranger() {
+    @Get('untrusted')
+    @AllowUntrusted()
+    @AccessHandler(({ peer }) => peer === undefined)
+    untrusted() {
       return 'untrusted only';
     }
     @Post('own')
@@ -237,7 +240,7 @@ describe('@AccessHandler()', () => {
   }
 
   const start = async () => {
-    asked.length = 0;
+    calls.length = 0;
     daemon = await TestDaemon.create({
       controllers: [Guarded],
       providers: [filter, Names],
@@ -246,36 +249,36 @@ describe('@AccessHandler()', () => {
 
   it('rejects with 403, and runs only after the trust check has passed', async () => {
     await start();
-    expect(await ask(member, '/guarded')).toEqual([200, 'open']);
-    expect(await ask(unix, '/guarded')).toEqual([403, 'not authorized']);
-    const before = asked.length;
-    expect(await ask(stranger, '/guarded')).toEqual([403, 'not authorized']);
-    expect(asked.length).toBe(before);
+    expect(await send(member, '/guarded')).toEqual([200, 'open']);
+    expect(await send(unix, '/guarded')).toEqual([403, 'not authorized']);
+    const before = calls.length;
+    expect(await send(untrusted, '/guarded')).toEqual([403, 'not authorized']);
+    expect(calls.length).toBe(before);
   });
 
   it('accepts functions and guards with dependencies, and runs those on the class first', async () => {
     await start();
-    expect(await ask(member, '/guarded/named')).toEqual([200, 'named']);
-    expect((await ask(on('core'), '/guarded/named'))[0]).toBe(403);
-    asked.length = 0;
-    expect(await ask(member, { url: '/guarded/both', headers: { 'x-key': '1' } })).toEqual([
+    expect(await send(member, '/guarded/named')).toEqual([200, 'named']);
+    expect((await send(on('core'), '/guarded/named'))[0]).toBe(403);
+    calls.length = 0;
+    expect(await send(member, { url: '/guarded/both', headers: { 'x-key': '1' } })).toEqual([
       200,
       'both',
     ]);
-    expect(asked).toEqual(['class', 'method']);
-    expect(await ask(member, '/guarded/both')).toEqual([403, 'not authorized']);
+    expect(calls).toEqual(['class', 'method']);
+    expect(await send(member, '/guarded/both')).toEqual([403, 'not authorized']);
   });
 
   it('runs for untrusted callers on a route that allows them', async () => {
     await start();
-    expect(await ask(stranger, '/guarded/untrusted')).toEqual([200, 'untrusted only']);
-    expect((await ask(member, '/guarded/untrusted'))[0]).toBe(403);
+    expect(await send(untrusted, '/guarded/untrusted')).toEqual([200, 'untrusted only']);
+    expect((await send(member, '/guarded/untrusted'))[0]).toBe(403);
   });
 
   it('can throw a custom error', async () => {
     await start();
     const own = { method: 'POST', url: '/guarded/own' } as const;
-    expect(await ask(member, own)).toEqual([418, 'not today']);
+    expect(await send(member, own)).toEqual([418, 'not today']);
   });
 });
 
@@ -307,15 +310,15 @@ describe('parameter decorators', () => {
   it('inject the caller, the listener and the notification flag', async () => {
     daemon = await TestDaemon.create({ controllers: [Who], providers: [filter] });
     const headers = { 'user-agent': 'lxd-cluster-notifier' };
-    expect(await ask(unix, '/who')).toEqual([
+    expect(await send(unix, '/who')).toEqual([
       200,
       { peer: null, listener: 'unix', isNotification: false },
     ]);
-    expect(await ask(member, { url: '/who', headers })).toEqual([
+    expect(await send(member, { url: '/who', headers })).toEqual([
       200,
       { peer: 'c2', listener: 'core', isNotification: true },
     ]);
-    expect(await ask(stranger, { url: '/who', headers })).toEqual([
+    expect(await send(untrusted, { url: '/who', headers })).toEqual([
       200,
       { peer: null, listener: 'core', isNotification: false },
     ]);

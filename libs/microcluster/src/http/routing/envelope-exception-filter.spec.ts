@@ -46,12 +46,12 @@ afterEach(async () => {
 });
 
 /** The status, message and code that a client receives when the handler throws `error`. */
-async function answerTo(error: unknown, caller: 'trusted' | 'untrusted'): Promise<unknown[]> {
+async function responseTo(error: unknown, caller: 'trusted' | 'untrusted'): Promise<unknown[]> {
   escaping = error;
   const origin = { listener: 'core', caller: { trusted: caller === 'trusted' } };
-  const answer = await injectAs(daemon.adapter, origin, { url: '/volumes?token=secret' });
-  const { error: text }: { error?: string } = answer.json();
-  return [answer.statusCode, text, answer.headers['x-microcluster-error']];
+  const response = await injectAs(daemon.adapter, origin, { url: '/volumes?token=secret' });
+  const { error: text }: { error?: string } = response.json();
+  return [response.statusCode, text, response.headers['x-microcluster-error']];
 }
 
 const missingFile: unknown = await readFile('/secret').catch((error: unknown) => error);
@@ -71,14 +71,17 @@ describe('an application error', () => {
       'no such table: x',
     ],
   ])('becomes a 500 without details and is logged once: %s', async (_what, error, detail) => {
-    expect((await answerTo(error, 'trusted')).slice(0, 2)).toEqual([500, 'Internal server error']);
+    expect((await responseTo(error, 'trusted')).slice(0, 2)).toEqual([
+      500,
+      'Internal server error',
+    ]);
     expect(logged).toEqual([expect.stringContaining('error GET /volumes failed: ')]);
     expect(logged[0]).toContain(detail);
   });
 
   it('is logged with the stacks of its causes, but without query parameters', async () => {
     const query = failedQuery(new DqliteError('SQL', { address: 'a', reason: 'b' }));
-    await answerTo(new Error('outer', { cause: query }), 'trusted');
+    await responseTo(new Error('outer', { cause: query }), 'trusted');
     const stacks = logged.join().match(/^(?:caused by )?\w*Error: .*\n +at /gm);
     expect(stacks).toHaveLength(3);
     expect(logged.join()).not.toMatch(/a parameter|token/);
@@ -178,17 +181,17 @@ describe('a framework error', () => {
       'Bad Request',
       'Bad Request',
     ],
-  ])('%s has its status and code', async (_what, error, status, code, trusted, stranger) => {
-    expect(await answerTo(error, 'trusted')).toEqual([status, trusted, code]);
-    expect(await answerTo(error, 'untrusted')).toEqual([status, stranger, code]);
+  ])('%s has its status and code', async (_what, error, status, code, trusted, untrusted) => {
+    expect(await responseTo(error, 'trusted')).toEqual([status, trusted, code]);
+    expect(await responseTo(error, 'untrusted')).toEqual([status, untrusted, code]);
   });
 
   it('is logged in one line if its message was hidden from the client', async () => {
     const outage = new DqliteError('NO_LEADER', { servers: members, reason: 'refused' });
-    await answerTo(outage, 'trusted');
-    await answerTo(new MicroclusterError('RECORD_NOT_FOUND', { what: 'It' }), 'untrusted');
+    await responseTo(outage, 'trusted');
+    await responseTo(new MicroclusterError('RECORD_NOT_FOUND', { what: 'It' }), 'untrusted');
     expect(logged).toEqual([]);
-    await answerTo(outage, 'untrusted');
+    await responseTo(outage, 'untrusted');
     expect(logged).toEqual([`warn GET /volumes failed with status 503: ${noLeader}`]);
   });
 });
@@ -196,7 +199,12 @@ describe('a framework error', () => {
 it.each([
   ['an HttpException', new NotFoundException('no such volume'), 404, 'no such volume'],
   ['http-errors', failure({ status: 410, statusCode: 410, expose: true }), 410, 'of a library'],
-  ['http-errors with expose: false', failure({ status: 502, statusCode: 502, expose: false }), 502, 'Bad Gateway'],
+  [
+    'http-errors with expose: false',
+    failure({ status: 502, statusCode: 502, expose: false }),
+    502,
+    'Bad Gateway',
+  ],
 ])('an HTTP error keeps its status and message: %s', async (_what, error, status, text) => {
-  expect(await answerTo(error, 'untrusted')).toEqual([status, text, undefined]);
+  expect(await responseTo(error, 'untrusted')).toEqual([status, text, undefined]);
 });

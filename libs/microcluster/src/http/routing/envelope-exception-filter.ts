@@ -57,7 +57,7 @@ export class EnvelopeExceptionFilter extends BaseExceptionFilter<unknown> {
     const [path] = (adapter.getRequestUrl?.(request) ?? '').split('?', 1);
     const what = `${adapter.getRequestMethod?.(request)} ${path}`;
     if (known === undefined || known.status === 500) logDefect(what, exception);
-    else if (known.text !== body.message) logUnread(what, known);
+    else if (known.text !== body.message) logHiddenDetails(what, known);
     if (adapter.isHeadersSent(response)) adapter.end(response);
     else adapter.reply(response, body, body.statusCode);
   }
@@ -119,6 +119,6 @@ function logDefect(what: string, exception: unknown): void {
 }
 
 /** Logs the details of an error for which the client received only the generic status text. */
-function logUnread(what: string, { status, text }: UncaughtErrorReport): void {
+function logHiddenDetails(what: string, { status, text }: UncaughtErrorReport): void {
   logger.warn(`${what} failed with status ${status}: ${text}`);
 }

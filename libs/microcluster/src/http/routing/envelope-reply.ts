@@ -18,11 +18,11 @@ export interface BodyReport extends ErrorReport {
 const STANDARD_FIELDS = new Set(['statusCode', 'message', 'error']);
 
 /** Whether the response uses the envelope. Public servers, `@RawResponse()` and routes without a controller do not. */
-export function takesEnvelope(request: FastifyRequest, reply: FastifyReply): boolean {
+export function usesEnvelope(request: FastifyRequest, reply: FastifyReply): boolean {
   if (publicServerOf(request) !== undefined) return false;
   const access = routeAccessOf(request);
-  const isOurs = access === undefined ? request.is404 : !access.rawResponse;
-  return isOurs && hasJsonType(reply);
+  const isEnveloped = access === undefined ? request.is404 : !access.rawResponse;
+  return isEnveloped && hasJsonType(reply);
 }
 
 /** Whether `body` is a value to serialize, and not bytes or a stream that is already formatted. */
@@ -49,7 +49,7 @@ export function envelopeFor(reply: FastifyReply, body: unknown): string {
 export function sendEnvelope(reply: FastifyReply, text: string): FastifyReply {
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
   // With a custom serializer, Fastify does not change the Content-Type.
-  return reply.serializer(asItIs).send(text);
+  return reply.serializer(identity).send(text);
 }
 
 /** Makes Fastify serialize `payload` in the envelope, if the route uses one. This covers handlers that use `@Res()`. */
@@ -58,13 +58,13 @@ export function serializeInEnvelope(
   reply: FastifyReply,
   payload: unknown,
 ): void {
-  if (!takesEnvelope(request, reply)) return;
+  if (!usesEnvelope(request, reply)) return;
   const text = envelopeFor(reply, payload);
   reply.header('content-type', ENVELOPE_CONTENT_TYPE);
   reply.serializer(() => text);
 }
 
-function asItIs(text: string): string {
+function identity(text: string): string {
   return text;
 }
 
@@ -90,8 +90,8 @@ export function reportOfBody(sent: unknown, status: number, isUnknownPath = fals
   const body = sent instanceof Error ? undefined : sent;
   const fixed =
     isUnknownPath && status === 404 ? MICROCLUSTER_ERRORS.NOT_FOUND.template : undefined;
-  const spoken = typeof body === 'string' && body !== '' ? body : messageOfBody(body);
-  const text = fixed ?? spoken ?? STATUS_CODES[status] ?? 'Error';
+  const message = typeof body === 'string' && body !== '' ? body : messageOfBody(body);
+  const text = fixed ?? message ?? STATUS_CODES[status] ?? 'Error';
   const code =
     typeof body === 'object' && body !== null && 'errorCode' in body ? body.errorCode : undefined;
   return {

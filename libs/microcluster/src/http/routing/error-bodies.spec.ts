@@ -68,18 +68,18 @@ afterEach(() => daemon.close());
 it.each(['is not involved', 'throws it', 'passes it on'])(
   'an error has the format of its route when middleware %s',
   async (middleware) => {
-    const ask = async (route: string, error: string) => {
+    const send = async (route: string, error: string) => {
       const headers = { 'x-middleware': middleware, 'x-error': error };
-      const answer = await daemon.adapter.inject({ url: `/${route}/${error}`, headers });
-      const body: { error?: string; metadata?: unknown } = answer.json();
-      return { status: answer.statusCode, body, code: answer.headers['x-microcluster-error'] };
+      const response = await daemon.adapter.inject({ url: `/${route}/${error}`, headers });
+      const body: { error?: string; metadata?: unknown } = response.json();
+      return { status: response.statusCode, body, code: response.headers['x-microcluster-error'] };
     };
 
     const raw: Record<string, unknown> = {};
     const envelopes: Record<string, unknown> = {};
     for (const name of Object.keys(ERRORS)) {
-      raw[name] = (await ask('raw', name)).body;
-      const { status, body, code } = await ask('envelope', name);
+      raw[name] = (await send('raw', name)).body;
+      const { status, body, code } = await send('envelope', name);
       envelopes[name] = [status, body.error, body.metadata, code];
     }
 
@@ -104,8 +104,8 @@ it.each(['is not involved', 'throws it', 'passes it on'])(
 
 it('a request that the access check rejects has no envelope with @RawResponse() either', async () => {
   daemon.shuttingDown = true;
-  const answer = await daemon.adapter.inject('/raw/missing');
-  expect(answer.json()).toEqual({
+  const response = await daemon.adapter.inject('/raw/missing');
+  expect(response.json()).toEqual({
     statusCode: 503,
     message: 'Daemon is shutting down',
     errorCode: 'SHUTTING_DOWN',

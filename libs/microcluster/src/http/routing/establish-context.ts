@@ -71,11 +71,11 @@ class Caller implements TrustInput {
 /** The shared contexts of callers that present no certificate. */
 class PlainContexts {
   readonly trusted: RequestContext;
-  readonly stranger: RequestContext;
+  readonly untrusted: RequestContext;
 
   constructor(listener: string) {
     this.trusted = Object.freeze({ listener, trusted: true, isNotification: false });
-    this.stranger = Object.freeze({ listener, trusted: false, isNotification: false });
+    this.untrusted = Object.freeze({ listener, trusted: false, isNotification: false });
   }
 }
 
@@ -88,7 +88,7 @@ export function plainContext(listener: ListenerIdentity, trusted: boolean): Requ
     contexts = new PlainContexts(listener.name);
     plainContexts.set(listener, contexts);
   }
-  return trusted ? contexts.trusted : contexts.stranger;
+  return trusted ? contexts.trusted : contexts.untrusted;
 }
 
 /**

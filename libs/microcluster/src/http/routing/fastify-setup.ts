@@ -13,7 +13,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { respondWithError } from '../../protocol/raw-response.js';
 import { checkedJsonParser } from '../core-routes/json-text.js';
 import { listenerOf } from '../listeners/listener-identity.js';
-import { limitServer } from '../listeners/public-front.js';
+import { applyFastifyLimits } from '../listeners/public-http-server.js';
 import { UpgradableRequest } from '../listeners/upgradable-request.js';
 import type { ApplicationRouter } from './application-router.js';
 import type { ControllerPlacements } from './controller-placements.js';
@@ -44,7 +44,7 @@ export function fastifyOptions(
     },
     serverFactory: (_handler, limits) => {
       const server = createServer(http);
-      limitServer(server, limits);
+      applyFastifyLimits(server, limits);
       return server;
     },
     frameworkErrors: (error, request, reply) => {

@@ -24,21 +24,22 @@ export interface GatewayRoute {
 export class Gateways {
   private readonly all: GatewayRoute[] = [];
   /** If no gateway uses Socket.IO, ordinary requests need not be matched against the gateway paths. */
-  private takesRequests = false;
+  private hasSocketIo = false;
 
   /** @throws MicroclusterError `GATEWAY_CONFLICT` if another gateway at this path has a different access rule */
   add(route: GatewayRoute): void {
     const path = trimmed(route.path);
     // Gateways at the same path share their connections, so a client of one can reach all of them.
     const other = this.all.find(
-      (known) => known.path === path && !isDeepStrictEqual(callersOf(known), callersOf(route)),
+      (known) =>
+        known.path === path && !isDeepStrictEqual(normalizedRule(known), normalizedRule(route)),
     );
     if (other !== undefined) {
       const names = { gateway: route.name, other: other.name };
       throw new MicroclusterError('GATEWAY_CONFLICT', { ...names, path });
     }
     this.all.push({ ...route, path });
-    this.takesRequests ||= route.isSocketIo;
+    this.hasSocketIo ||= route.isSocketIo;
   }
 
   /** The gateway that serves this upgrade on this listener, if any. */
@@ -47,13 +48,13 @@ export class Gateways {
   }
 
   /** The Socket.IO gateway that serves this ordinary request, such as a long poll, on this listener. */
-  findPolled(request: IncomingMessage, listener: ListenerIdentity): GatewayRoute | undefined {
-    const gateway = this.takesRequests ? this.find(request, listener) : undefined;
+  findSocketIo(request: IncomingMessage, listener: ListenerIdentity): GatewayRoute | undefined {
+    const gateway = this.hasSocketIo ? this.find(request, listener) : undefined;
     return gateway?.isSocketIo === true ? gateway : undefined;
   }
 
   /** Whether the request is for a gateway that only other listeners serve. */
-  isElsewhere(request: IncomingMessage, listener: ListenerIdentity): boolean {
+  isOnOtherListener(request: IncomingMessage, listener: ListenerIdentity): boolean {
     if (this.all.length === 0) return false;
     const here = this.at(request);
     return here.length > 0 && !here.some(({ rule }) => isServedBy(rule.listeners, listener));
@@ -62,7 +63,10 @@ export class Gateways {
   private at(request: IncomingMessage): readonly GatewayRoute[] {
     const paths = pathsOf(request);
     return this.all.filter(({ path, isSocketIo }) =>
-      paths.some((asked) => asked === path || (isSocketIo && `${asked}/`.startsWith(below(path)))),
+      paths.some(
+        (requested) =>
+          requested === path || (isSocketIo && `${requested}/`.startsWith(below(path))),
+      ),
     );
   }
 }
@@ -80,7 +84,7 @@ function pathsOf(request: IncomingMessage): readonly string[] {
   }
 }
 
-function callersOf({ rule }: GatewayRoute): object {
+function normalizedRule({ rule }: GatewayRoute): object {
   return { ...rule, listeners: rule.listeners.toSorted() };
 }
 
@@ -93,7 +97,7 @@ function trimmed(path: string): string {
 }
 
 /** The error with which a caller is rejected from a gateway, or `undefined` if the caller may use it. */
-export function refusalOfGateway(
+export function gatewayAccessError(
   { rule }: GatewayRoute,
   request: IncomingMessage,
   view: DaemonView,

@@ -65,8 +65,11 @@ describe('the guards', () => {
       preInitTrustsEverybody: () => false,
     });
     await app.init();
-    const answer = await adapter.inject('/guarded');
-    expect([answer.statusCode, answer.json<{ error: string }>().error]).toEqual([403, 'replaced']);
+    const response = await adapter.inject('/guarded');
+    expect([response.statusCode, response.json<{ error: string }>().error]).toEqual([
+      403,
+      'replaced',
+    ]);
     await app.close();
   });
 });
@@ -84,9 +87,9 @@ describe('errors outside handlers', () => {
       }
     }
     daemon = await TestDaemon.create({ imports: [Guarding] });
-    const answer = await daemon.adapter.inject('/guarded');
-    expect(answer.statusCode).toBe(403);
-    expect(answer.headers['content-type']).toBe('application/json');
-    expect(answer.body).toContain('"error_code":403,"error":"by middleware"');
+    const response = await daemon.adapter.inject('/guarded');
+    expect(response.statusCode).toBe(403);
+    expect(response.headers['content-type']).toBe('application/json');
+    expect(response.body).toContain('"error_code":403,"error":"by middleware"');
   });
 });

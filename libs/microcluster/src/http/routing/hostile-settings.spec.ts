@@ -3,7 +3,12 @@ import { Controller, Get } from '@nestjs/common';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CoreApi, ServeUnix } from '../access/decorators.js';
 import { CoreRoute, type CoreRequest } from '../core-routes/core-route.js';
-import { dialPlain, exchange, parseAnswer, requestText } from '../listeners/raw-client.fixture.js';
+import {
+  dialPlain,
+  exchange,
+  parseResponse,
+  requestText,
+} from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 import { HostileModule, makeHostile } from './hostile-application.fixture.js';
 
@@ -34,23 +39,23 @@ class Items {
   }
 }
 
-let calm: TestDaemon;
+let baseline: TestDaemon;
 let hostile: TestDaemon;
 
 beforeAll(async () => {
   const prepare = {
     prepare: (adapter: { serveCore(provider: object): void }) => adapter.serveCore(new Endpoints()),
   };
-  calm = await TestDaemon.create({ controllers: [Items] }, prepare);
+  baseline = await TestDaemon.create({ controllers: [Items] }, prepare);
   hostile = await TestDaemon.create(
     { imports: [HostileModule], controllers: [Items] },
     { ...prepare, adapter: { bodyLimit: 1 }, configure: makeHostile },
   );
-  await Promise.all([calm.openUnix(), hostile.openUnix()]);
+  await Promise.all([baseline.openUnix(), hostile.openUnix()]);
 });
 
 afterAll(async () => {
-  await Promise.all([calm.close(), hostile.close()]);
+  await Promise.all([baseline.close(), hostile.close()]);
 });
 
 const requests: readonly [string, string, Record<string, string>, string][] = [
@@ -74,7 +79,7 @@ const requests: readonly [string, string, Record<string, string>, string][] = [
 describe('hostile application settings', () => {
   it.each(requests)('do not change the response to %s %s', async (method, path, headers, body) => {
     const [expected = '', actual] = await Promise.all(
-      [calm, hostile].map(async (daemon) =>
+      [baseline, hostile].map(async (daemon) =>
         withoutDate(
           await exchange(
             await dialPlain({ path: daemon.socketPath }),
@@ -88,21 +93,21 @@ describe('hostile application settings', () => {
   });
 
   it('do not change injected requests either', async () => {
-    const answer = await hostile.adapter.inject('/core/1.0');
-    expect([answer.statusCode, answer.headers['x-hook']]).toEqual([200, undefined]);
+    const response = await hostile.adapter.inject('/core/1.0');
+    expect([response.statusCode, response.headers['x-hook']]).toEqual([200, undefined]);
   });
 
   it("do affect the application's routes", async () => {
-    const answer = parseAnswer(
+    const response = parseResponse(
       await exchange(
         await dialPlain({ path: hostile.socketPath }),
         requestText('GET', '/api/v1/1.0/items'),
       ),
     );
-    expect(answer.status).toBe(418);
+    expect(response.status).toBe(418);
   });
 });
 
-function withoutDate(answer: string): string {
-  return answer.replace(/\r\nDate: [^\r]+/, '');
+function withoutDate(response: string): string {
+  return response.replace(/\r\nDate: [^\r]+/, '');
 }

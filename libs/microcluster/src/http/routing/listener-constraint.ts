@@ -30,8 +30,8 @@ class ListenerStore implements MaskStore {
     const known = this.masks.get(listener.name);
     if (known !== undefined) return known;
     let mask = 0;
-    for (const { access, mask: own } of this.routes) {
-      if (isServedBy(access.rule.listeners, listener)) mask |= own;
+    for (const { access, mask: routeMask } of this.routes) {
+      if (isServedBy(access.rule.listeners, listener)) mask |= routeMask;
     }
     this.masks.set(listener.name, mask);
     return mask;

@@ -21,24 +21,24 @@ import { coreRoutesOf, type CoreRouteDefinition } from '../core-routes/core-rout
 import { CoreRouter, type ProxyRequest } from '../core-routes/core-router.js';
 import type { OnCoreUpgrade } from '../core-routes/core-upgrades.js';
 import { listenerOf } from '../listeners/listener-identity.js';
-import type { ApplicationServer } from '../listeners/public-front.js';
+import type { ApplicationServer } from '../listeners/public-http-server.js';
 import type { RequestObserver } from '../listeners/request-observer.js';
 import type { OnTunnel } from '../listeners/tunnel.js';
 import { ApplicationRouter } from './application-router.js';
 import { ControllerPlacements } from './controller-placements.js';
-import { envelopeFor, isEnvelopable, sendEnvelope, takesEnvelope } from './envelope-reply.js';
+import { envelopeFor, isEnvelopable, sendEnvelope, usesEnvelope } from './envelope-reply.js';
 import { connectFastify, fastifyOptions } from './fastify-setup.js';
 import { Gateways } from './gateways.js';
 import { jsonRoute, registryEntryOf, type JsonRoute } from './json-route.js';
 import { isFastifyReply, rawErrorBody, replyStatus, withoutImpliedCreated } from './nest-reply.js';
-import { refuseAsNest } from './plain-answer.js';
+import { rejectMalformedUrl } from './public-responses.js';
 import { RequestDispatch } from './request-dispatch.js';
 import { publicServerOf, ruleOfRequest } from './route-access.js';
 import { RouteGate } from './route-gate.js';
 import type { ServedRoutes } from './route-registry.js';
 import type { ServerDefinition } from './server-placements.js';
 import { TestRequests } from './test-requests.js';
-import { Upgrade, UpgradeDispatch, type PassWebSocket } from './upgrade-dispatch.js';
+import { Upgrade, UpgradeDispatch, type ProxyWebSocket } from './upgrade-dispatch.js';
 
 /** Fastify's options, except for those that would create a server in addition to the daemon's listeners. */
 export type MicroclusterAdapterOptions = Omit<
@@ -90,7 +90,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
     const { trustOwnServer, http = {}, frameworkErrors, ...otherOptions } = options;
     super(
       fastifyOptions(otherOptions, http, (error, request, reply) => {
-        if (frameworkErrors === undefined) refuseAsNest(this, error, request, reply);
+        if (frameworkErrors === undefined) rejectMalformedUrl(this, error, request, reply);
         else Reflect.apply(frameworkErrors, this.instance, [error, request, reply]);
       }),
     );
@@ -228,8 +228,8 @@ export class MicroclusterAdapter extends FastifyAdapter {
    *
    * @internal
    */
-  setWebSocketProxy(proxy: PassWebSocket): void {
-    this.upgrades.passWebSocket = proxy;
+  setWebSocketProxy(proxy: ProxyWebSocket): void {
+    this.upgrades.proxyWebSocket = proxy;
   }
 
   /**
@@ -401,7 +401,7 @@ export class MicroclusterAdapter extends FastifyAdapter {
       return super.reply(response, body, statusCode);
     }
     const status = replyStatus(response, statusCode ?? response.statusCode);
-    if (!takesEnvelope(response.request, response) || !isEnvelopable(body, status)) {
+    if (!usesEnvelope(response.request, response) || !isEnvelopable(body, status)) {
       return super.reply(response, body, status);
     }
     response.status(status);

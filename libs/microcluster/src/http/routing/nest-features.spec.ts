@@ -59,11 +59,11 @@ async function start(
   daemon = await TestDaemon.create({ ...metadata, providers }, options);
 }
 
-async function ask(request: InjectOptions | string, origin: AssumedOrigin = { listener: 'unix' }) {
+async function send(request: InjectOptions | string, origin: AssumedOrigin = { listener: 'unix' }) {
   const options = typeof request === 'string' ? { url: request } : request;
-  const answer = await injectAs(daemon.adapter, origin, options);
-  const { metadata, error }: { metadata?: unknown; error?: string } = answer.json();
-  return { status: answer.statusCode, headers: answer.headers, metadata, error };
+  const response = await injectAs(daemon.adapter, origin, options);
+  const { metadata, error }: { metadata?: unknown; error?: string } = response.json();
+  return { status: response.statusCode, headers: response.headers, metadata, error };
 }
 
 const post = (url: string, payload: object): InjectOptions => ({ method: 'POST', url, payload });
@@ -149,7 +149,7 @@ describe('the request lifecycle', () => {
 
   it("runs in Nest's order", async () => {
     await start({ imports: [module] });
-    expect(await ask(post('/order/7', {}))).toMatchObject({ status: 200, metadata: '7' });
+    expect(await send(post('/order/7', {}))).toMatchObject({ status: 200, metadata: '7' });
     expect(order).toEqual([
       'middleware of unix',
       'global guard',
@@ -168,10 +168,10 @@ describe('the request lifecycle', () => {
 
   it('does not start for a request that the access check rejects', async () => {
     await start({ imports: [module] });
-    const stranger = { listener: 'core', caller: { trusted: false } };
-    expect((await ask(post('/order/7', {}), stranger)).status).toBe(403);
+    const untrusted = { listener: 'core', caller: { trusted: false } };
+    expect((await send(post('/order/7', {}), untrusted)).status).toBe(403);
     daemon.database = { open: false, text: 'closed' };
-    expect((await ask(post('/order/7', {}))).status).toBe(503);
+    expect((await send(post('/order/7', {}))).status).toBe(503);
     expect(order).toEqual([]);
   });
 });
@@ -211,13 +211,13 @@ describe('guards', () => {
       listener: 'core',
       caller: { trusted: true, peer: { name, address: '10.0.0.1:1', fingerprint: name } },
     });
-    expect((await ask('/members', as('c1'))).metadata).toBe('one');
-    expect((await ask('/members/two', as('c2'))).metadata).toBe('two');
-    expect(await ask('/members', as('c2'))).toMatchObject({
+    expect((await send('/members', as('c1'))).metadata).toBe('one');
+    expect((await send('/members/two', as('c2'))).metadata).toBe('two');
+    expect(await send('/members', as('c2'))).toMatchObject({
       status: 403,
       error: 'Forbidden resource',
     });
-    expect((await ask('/members')).status).toBe(403);
+    expect((await send('/members')).status).toBe(403);
   });
 });
 
@@ -246,15 +246,15 @@ describe('pipes', () => {
 
   it('transform handler arguments, and reject with their status and code', async () => {
     await start({ controllers: [Items] });
-    expect((await ask('/items/41')).metadata).toEqual({ id: 42 });
-    expect(await ask('/items/x')).toMatchObject({
+    expect((await send('/items/41')).metadata).toEqual({ id: 42 });
+    expect(await send('/items/x')).toMatchObject({
       status: 400,
       error: 'Validation failed (numeric string is expected)',
     });
-    expect((await ask(post('/items', { name: 'a' }))).metadata).toEqual({ name: 'a' });
-    const refused = await ask(post('/items', { name: '' }));
-    expect(refused).toMatchObject({ status: 422, error: 'name must not be empty' });
-    expect(refused.headers['x-microcluster-error']).toBe('NAMELESS');
+    expect((await send(post('/items', { name: 'a' }))).metadata).toEqual({ name: 'a' });
+    const rejected = await send(post('/items', { name: '' }));
+    expect(rejected).toMatchObject({ status: 422, error: 'name must not be empty' });
+    expect(rejected.headers['x-microcluster-error']).toBe('NAMELESS');
   });
 });
 
@@ -304,24 +304,24 @@ describe('exceptions and filters', () => {
 
   it('become the envelope with their status and code', async () => {
     await start({ controllers: [Fails] });
-    expect(await ask('/fails/soft')).toMatchObject({
+    expect(await send('/fails/soft')).toMatchObject({
       status: 418,
       error: 'softly: fell',
       metadata: { hint: 'sit down' },
     });
-    const coded = await ask('/fails/coded');
+    const coded = await send('/fails/coded');
     expect([coded.status, coded.error]).toEqual([403, 'no']);
     expect(coded.headers['x-microcluster-error']).toBe('CODED');
-    expect(await ask('/fails/later')).toMatchObject({ status: 429, error: 'too many' });
-    const byHand = await ask('/fails/reply');
+    expect(await send('/fails/later')).toMatchObject({ status: 429, error: 'too many' });
+    const byHand = await send('/fails/reply');
     expect([byHand.status, byHand.error]).toEqual([404, 'by hand']);
     expect(byHand.headers['x-microcluster-error']).toBe('BY_HAND');
   });
 
   it('send a response of another content type unchanged', async () => {
     await start({ controllers: [Fails] });
-    const answer = await daemon.adapter.inject('/fails/text');
-    expect([answer.statusCode, answer.body]).toEqual([409, 'as it is']);
+    const response = await daemon.adapter.inject('/fails/text');
+    expect([response.statusCode, response.body]).toEqual([409, 'as it is']);
   });
 });
 
@@ -352,10 +352,10 @@ describe('middleware', () => {
 
   it('can send its own response, and its errors are wrapped in the envelope', async () => {
     await start({ imports: [{ module: Root, controllers: [Watched] }] });
-    expect(await ask('/watched')).toMatchObject({ status: 402, error: 'not past me' });
+    expect(await send('/watched')).toMatchObject({ status: 402, error: 'not past me' });
     const headers = { 'x-answer': 'yes' };
-    const answer = await daemon.adapter.inject({ url: '/watched', headers });
-    expect([answer.statusCode, answer.body]).toEqual([200, 'from middleware']);
+    const response = await daemon.adapter.inject({ url: '/watched', headers });
+    expect([response.statusCode, response.body]).toEqual([200, 'from middleware']);
   });
 
   it('is not reachable by untrusted callers on a path without a route', async () => {
@@ -367,9 +367,9 @@ describe('middleware', () => {
     await start({ controllers: [Watched] }, { configure });
     const ofTrusted = await daemon.adapter.inject('/metrics');
     expect([ofTrusted.statusCode, ofTrusted.body]).toEqual([200, 'metrics']);
-    const stranger = { listener: 'core', caller: { trusted: false } };
-    const ofStranger = await injectAs(daemon.adapter, stranger, { url: '/metrics' });
-    expect(ofStranger.statusCode).toBe(404);
+    const untrusted = { listener: 'core', caller: { trusted: false } };
+    const ofUntrusted = await injectAs(daemon.adapter, untrusted, { url: '/metrics' });
+    expect(ofUntrusted.statusCode).toBe(404);
   });
 });
 
@@ -397,9 +397,9 @@ describe('a global prefix', () => {
       { controllers },
       { configure: (app) => void app.setGlobalPrefix('api', { exclude: ['health'] }) },
     );
-    expect((await ask('/api/items')).metadata).toBe('prefixed');
-    expect((await ask('/items')).status).toBe(404);
-    expect((await ask('/health')).metadata).toBe('bare');
+    expect((await send('/api/items')).metadata).toBe('prefixed');
+    expect((await send('/items')).status).toBe(404);
+    expect((await send('/health')).metadata).toBe('bare');
     await expect(
       TestDaemon.create({ controllers }, { configure: (app) => void app.setGlobalPrefix('core') }),
     ).rejects.toThrow(/conflicts with reserved namespace "\/core"/);
@@ -430,7 +430,7 @@ describe('request-scoped providers', () => {
   it('are created for each request and can inject it', async () => {
     await start({ controllers: [Visits], providers: [Visit] });
     const member = { listener: 'core', caller: { trusted: true } };
-    expect((await ask('/visits')).metadata).toEqual([1, 'unix', '/visits']);
-    expect((await ask('/visits?a', member)).metadata).toEqual([2, 'core', '/visits?a']);
+    expect((await send('/visits')).metadata).toEqual([1, 'unix', '/visits']);
+    expect((await send('/visits?a', member)).metadata).toEqual([2, 'core', '/visits?a']);
   });
 });

@@ -5,7 +5,7 @@ import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../../protocol/envelope.js
 import { errorHeaders } from '../../protocol/raw-response.js';
 import { listenerOf } from '../listeners/listener-identity.js';
 import { isEnvelopable, reportOfBody } from './envelope-reply.js';
-import { notedAccessOf, publicServerOf, routeAccessOf } from './route-access.js';
+import { recordedAccessOf, publicServerOf, routeAccessOf } from './route-access.js';
 
 /** Nest passes Node's response, not Fastify's reply, for middleware and for the errors that middleware throws. */
 export function isFastifyReply(response: ServerResponse | FastifyReply): response is FastifyReply {
@@ -41,7 +41,7 @@ export function rawErrorBody(
 ): Buffer | undefined {
   const { req: request } = response;
   const isPlain =
-    listenerOf(request)?.isPublic === true || notedAccessOf(request)?.rawResponse === true;
+    listenerOf(request)?.isPublic === true || recordedAccessOf(request)?.rawResponse === true;
   if (status < 400 || isPlain || !isEnvelopable(body, status)) return undefined;
   const report = reportOfBody(body, status);
   response.setHeader('Content-Type', ENVELOPE_CONTENT_TYPE);

@@ -54,13 +54,13 @@ it.each([
   const secure = await dialSecure({ host: '127.0.0.1', port });
   const plain = await dialPlain({ path: daemon.socketPath });
   try {
-    const answer = await exchange(secure, request);
-    expect(answer).toContain(content);
+    const response = await exchange(secure, request);
+    expect(response).toContain(content);
     await exchange(plain, request);
     const written = write.mock.calls.map(([chunk]) => String(chunk)).filter((text) => text !== '');
     const ofServer = written.filter((text) => text !== request);
     expect(ofServer).toHaveLength(2);
-    expect(ofServer[0]).toBe(answer);
+    expect(ofServer[0]).toBe(response);
   } finally {
     secure.destroy();
     plain.destroy();

@@ -5,7 +5,12 @@ import path from 'node:path';
 import { Controller, Get } from '@nestjs/common';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { ServeUnix } from '../access/decorators.js';
-import { dialPlain, exchange, parseAnswer, requestText } from '../listeners/raw-client.fixture.js';
+import {
+  dialPlain,
+  exchange,
+  parseResponse,
+  requestText,
+} from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 
 @ServeUnix()
@@ -31,7 +36,7 @@ const socketPath = (name: string): string => path.join(daemon.directory, `${name
 
 async function send(socket: string, url: string, headers = {}): Promise<number> {
   const connection = await dialPlain({ path: socketPath(socket) });
-  return parseAnswer(await exchange(connection, requestText('GET', url, headers))).status;
+  return parseResponse(await exchange(connection, requestText('GET', url, headers))).status;
 }
 
 async function inject(url: string): Promise<number> {

@@ -7,12 +7,16 @@ import type { DaemonViews } from '../access/daemon-view.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
-import { noteRoute, observeRequest, type RequestObserver } from '../listeners/request-observer.js';
+import {
+  recordRoute,
+  observeRequest,
+  type RequestObserver,
+} from '../listeners/request-observer.js';
 import { isCorePath, requestTarget, type RequestTarget } from '../listeners/request-target.js';
 import type { ApplicationRouter } from './application-router.js';
 import { establishContext, plainContext } from './establish-context.js';
-import { refusalOfGateway, type Gateways } from './gateways.js';
-import { answerUnavailable } from './plain-answer.js';
+import { gatewayAccessError, type Gateways } from './gateways.js';
+import { sendUnavailable } from './public-responses.js';
 import type { RouteGate } from './route-gate.js';
 import type { RouteRegistry } from './route-registry.js';
 import { Upgrade, type UpgradeDispatch } from './upgrade-dispatch.js';
@@ -92,16 +96,16 @@ export class RequestDispatch {
     }
 
     // 6. Serve `/`, unless the application does.
-    const gateway = gateways.findPolled(request, listener);
+    const gateway = gateways.findSocketIo(request, listener);
     if (gateway === undefined && target.path === '/' && !routes.hasPath('/', listener.name)) {
-      noteRoute(request, '/');
+      recordRoute(request, '/');
       respondWithSuccess(response, ROOT_RESPONSE);
       return;
     }
 
     // 7. Offer the request to Socket.IO, if it is for a gateway that the caller may use.
     if (gateway !== undefined) {
-      const rejection = refusalOfGateway(gateway, request, views.application);
+      const rejection = gatewayAccessError(gateway, request, views.application);
       if (rejection === undefined) applicationServer.emit('request', request, response);
       else respondWithError(response, rejection);
       return;
@@ -120,10 +124,10 @@ export class RequestDispatch {
     listener: ListenerIdentity,
   ): void {
     const { gateways, gate, applicationServer } = this.deps;
-    if (listener.isSimulated === true || gateways.isElsewhere(request, listener)) {
+    if (listener.isSimulated === true || gateways.isOnOtherListener(request, listener)) {
       this.route(request, response, listener);
-    } else if (gateways.findPolled(request, listener) && !gate.isOpenTo(listener.name)) {
-      answerUnavailable(response);
+    } else if (gateways.findSocketIo(request, listener) && !gate.isOpenTo(listener.name)) {
+      sendUnavailable(response);
     } else applicationServer.emit('request', request, response);
   }
 
@@ -136,8 +140,8 @@ export class RequestDispatch {
     }
     // Tracked this late so that the long polls of public Socket.IO clients do not appear in the request metrics.
     this.track(request, response, listener);
-    if (router.isClosed) answerUnavailable(response);
-    else router.route(request, response, answerUnavailable);
+    if (router.isClosed) sendUnavailable(response);
+    else router.route(request, response, sendUnavailable);
   }
 
   /** Reports the request to the observer, and disables keep-alive during a graceful shutdown. */

@@ -13,13 +13,13 @@ import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   requestText,
 } from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 
 /** A connection closes within this time after the client has finished sending, even on a busy machine. */
-const LIMIT_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 class Endpoints {
   @CoreRoute('GET', '/core/1.0', { allowUntrusted: true })
@@ -133,7 +133,7 @@ function closed(socket: Socket): Promise<void> {
     const limit = setTimeout(() => {
       socket.destroy();
       reject(new Error('the connection is still open'));
-    }, LIMIT_MS);
+    }, TIMEOUT_MS);
     socket.once('close', () => {
       clearTimeout(limit);
       resolve();
@@ -146,7 +146,7 @@ const overTls = (options: ConnectionOptions = {}) =>
   connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options });
 
 /** Expects well-formed responses, without a 500 or a stack trace. */
-function expectAnswers(received: string): void {
+function expectValidResponses(received: string): void {
   const statuses = [...received.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, status]) => status);
   if (received !== '') expect(received).toMatch(/^HTTP\/1\.1 \d{3} /);
   expect(statuses).not.toContain('500');
@@ -157,14 +157,14 @@ async function expectAlive(): Promise<void> {
   const request = requestText('GET', '/core/1.0');
   const local = await exchange(await dialPlain({ path: daemon.socketPath }), request);
   const remote = await exchange(await dialSecure({ host: '127.0.0.1', port }), request);
-  expect([local, remote].map((text) => parseAnswer(text).status)).toEqual([200, 200]);
+  expect([local, remote].map((text) => parseResponse(text).status)).toEqual([200, 200]);
 }
 
 describe('malformed requests', () => {
   it('end with a closed connection on the control socket, with or without a response', async () => {
     await fc.assert(
       fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
-        expectAnswers(await talk(overUnix, sent, pieces));
+        expectValidResponses(await talk(overUnix, sent, pieces));
       }),
     );
     await expectAlive();
@@ -174,7 +174,7 @@ describe('malformed requests', () => {
     await fc.assert(
       fc.asyncProperty(bytes, fc.integer({ min: 1, max: 4 }), async (sent, pieces) => {
         const received = await talk(overTls, sent, pieces);
-        expectAnswers(received);
+        expectValidResponses(received);
         expect(received).not.toContain('101 Switching Protocols');
       }),
       casesOf(0.5),
@@ -198,7 +198,7 @@ describe('malformed requests', () => {
 
 describe('a mutated untrusted certificate', () => {
   it('is never trusted', async () => {
-    const { certificate, privateKey } = daemon.strangerPair;
+    const { certificate, privateKey } = daemon.untrustedPair;
     const der = new X509Certificate(certificate).raw;
     const edited = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 8 });
     await fc.assert(
@@ -219,7 +219,7 @@ describe('a mutated untrusted certificate', () => {
 
 describe('after all fuzzing', () => {
   it('no connection is left open', async () => {
-    expect(await daemon.listeners.closeAll({ drainMs: LIMIT_MS })).toBe(0);
+    expect(await daemon.listeners.closeAll({ drainMs: TIMEOUT_MS })).toBe(0);
   });
 });
 

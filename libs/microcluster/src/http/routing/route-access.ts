@@ -42,20 +42,20 @@ export const ROUTE_ACCESS = Symbol.for('@microcluster/nest/route-access');
 
 /** The settings of a request's route, or `undefined` if it matched no route. */
 export function routeAccessOf(request: FastifyRequest): RouteAccess | undefined {
-  const noted = notedAccessOf(request.raw);
+  const recorded = recordedAccessOf(request.raw);
   // A handler may have called `reply.callNotFound()`, after which the recorded route no longer applies.
-  if (noted !== undefined && !request.is404) return noted;
+  if (recorded !== undefined && !request.is404) return recorded;
   return routeAccessIn(request.routeOptions.config);
 }
 
 /** The route settings of requests that no listener has parsed, such as injected ones. */
-const notedElsewhere = new WeakMap<IncomingMessage, RouteAccess>();
+const accessByRequest = new WeakMap<IncomingMessage, RouteAccess>();
 
 /** The settings of a request's route, for middleware, which has only Node's request. Available after routing. */
-export function notedAccessOf(request: IncomingMessage): RouteAccess | undefined {
-  if (!(request instanceof RoutedRequest)) return notedElsewhere.get(request);
-  const noted = request.routeSettings;
-  return noted instanceof RouteAccess ? noted : undefined;
+export function recordedAccessOf(request: IncomingMessage): RouteAccess | undefined {
+  if (!(request instanceof RoutedRequest)) return accessByRequest.get(request);
+  const recorded = request.routeSettings;
+  return recorded instanceof RouteAccess ? recorded : undefined;
 }
 
 /** The settings in a route's configuration. */
@@ -69,14 +69,14 @@ export function routeAccessIn(config: object | undefined): RouteAccess | undefin
  *
  * @returns the route's settings
  */
-export function noteFound(request: FastifyRequest): RouteAccess | undefined {
+export function recordMatchedRoute(request: FastifyRequest): RouteAccess | undefined {
   const { raw } = request;
   const { url, config } = request.routeOptions;
   const access = routeAccessIn(config);
   if (raw instanceof RoutedRequest) {
     raw.routeSettings = access;
     if (url !== undefined) raw.route = url;
-  } else if (access !== undefined) notedElsewhere.set(raw, access);
+  } else if (access !== undefined) accessByRequest.set(raw, access);
   return access;
 }
 

@@ -9,8 +9,8 @@ import { requestContext } from '../access/request-context.js';
 import { requestTarget } from '../listeners/request-target.js';
 import type { ControllerPlacements } from './controller-placements.js';
 import { replyWithReport } from './envelope-reply.js';
-import { UNAVAILABLE } from './plain-answer.js';
-import { noteFound, publicServerOf } from './route-access.js';
+import { UNAVAILABLE } from './public-responses.js';
+import { recordMatchedRoute, publicServerOf } from './route-access.js';
 
 export class RouteGate {
   constructor(
@@ -20,16 +20,16 @@ export class RouteGate {
 
   /** Calls `done` if the request may continue. Otherwise sends the error response. */
   pass(request: FastifyRequest, reply: FastifyReply, done: () => void): void {
-    const access = noteFound(request);
+    const access = recordMatchedRoute(request);
     const publicServer = publicServerOf(request);
     if (publicServer !== undefined) {
       if (access === undefined || this.isOpenTo(publicServer, access.rule)) this.admit(reply, done);
       else void reply.code(503).header('connection', 'close').send(UNAVAILABLE);
       return;
     }
-    const refusal = this.refusalOf(request, access?.rule);
-    if (refusal === undefined) this.admit(reply, done);
-    else replyWithReport(reply, describeError(refusal));
+    const error = this.accessErrorOf(request, access?.rule);
+    if (error === undefined) this.admit(reply, done);
+    else replyWithReport(reply, describeError(error));
   }
 
   /** Whether a public server is available now. Its clients learn nothing else about the daemon's state. */
@@ -57,12 +57,12 @@ export class RouteGate {
   }
 
   /** @param routeRule the rule of the request's route, or `undefined` if it matched none */
-  private refusalOf(
+  private accessErrorOf(
     request: FastifyRequest,
-    own: AccessRule | undefined,
+    routeRule: AccessRule | undefined,
   ): MicroclusterError | undefined {
     const { listener, trusted } = requestContext(request);
-    const rule = own ?? this.ruleOfOtherMethod(request, listener);
+    const rule = routeRule ?? this.ruleOfOtherMethod(request, listener);
     if (rule === undefined) {
       // No route matches, but middleware might respond. Untrusted callers must not reach middleware either.
       return trusted ? undefined : new MicroclusterError('NOT_FOUND', {});
@@ -70,7 +70,7 @@ export class RouteGate {
     const decision = decideAccess({
       listener,
       method: request.method,
-      hasHandler: own !== undefined,
+      hasHandler: routeRule !== undefined,
       rule,
       isShuttingDown: this.view().isShuttingDown(),
       database: this.view().databaseStatus(),

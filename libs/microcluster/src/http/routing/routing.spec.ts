@@ -7,7 +7,7 @@ import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   requestText,
 } from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
@@ -88,7 +88,7 @@ afterAll(async () => {
 });
 
 const send = async (bytes: string | Buffer) =>
-  parseAnswer(await exchange(await dialPlain({ path: daemon.socketPath }), bytes));
+  parseResponse(await exchange(await dialPlain({ path: daemon.socketPath }), bytes));
 const error = (status: number, text: string) =>
   `{"type":"error","status":"","status_code":0,"operation":"","error_code":${status},"error":${JSON.stringify(text)},"metadata":null}\n\n`;
 const success = (metadata: string) =>
@@ -127,16 +127,16 @@ describe('paths', () => {
     ],
     ['GET', `/${'x'.repeat(300)}`, 404, error(404, 'not found')],
   ])('%s %s', async (method, path, status, body) => {
-    const answer = await send(requestText(method, path));
-    expect({ status: answer.status, body: answer.body }).toEqual({ status, body });
-    expect(answer.headers['content-type']).toBe('application/json');
-    expect(answer.headers['content-length']).toBe(String(Buffer.byteLength(body)));
-    expect(answer.headers['x-content-type-options']).toBe(status < 400 ? undefined : 'nosniff');
+    const response = await send(requestText(method, path));
+    expect({ status: response.status, body: response.body }).toEqual({ status, body });
+    expect(response.headers['content-type']).toBe('application/json');
+    expect(response.headers['content-length']).toBe(String(Buffer.byteLength(body)));
+    expect(response.headers['x-content-type-options']).toBe(status < 400 ? undefined : 'nosniff');
     const codes = new Map([
       [404, 'NOT_FOUND'],
       [400, 'MALFORMED_URL'],
     ]);
-    expect(answer.headers['x-microcluster-error']).toBe(codes.get(status));
+    expect(response.headers['x-microcluster-error']).toBe(codes.get(status));
   });
 });
 
@@ -147,28 +147,28 @@ describe('methods', () => {
     ['POST', '/core/1.0', 501, error(501, 'not implemented')],
     ['GET', '/core/internal/cluster', 501, error(501, 'not implemented')],
   ])('%s %s', async (method, path, status, body) => {
-    const answer = await send(requestText(method, path));
-    expect({ status: answer.status, body: answer.body }).toEqual({ status, body });
+    const response = await send(requestText(method, path));
+    expect({ status: response.status, body: response.body }).toEqual({ status, body });
   });
 
   it('responds to HEAD with 404 and no body', async () => {
-    const answer = await send(requestText('HEAD', '/core/1.0'));
-    expect([answer.status, answer.body]).toEqual([404, '']);
+    const response = await send(requestText('HEAD', '/core/1.0'));
+    expect([response.status, response.body]).toEqual([404, '']);
   });
 
   it('responds to CONNECT with 404', async () => {
-    const answer = await send(requestText('CONNECT', 'core:1'));
-    expect([answer.status, answer.body]).toEqual([404, error(404, 'not found')]);
+    const response = await send(requestText('CONNECT', 'core:1'));
+    expect([response.status, response.body]).toEqual([404, error(404, 'not found')]);
   });
 
   it('checks trust before reporting a missing handler only on the database path', async () => {
     const socket = await dialSecure({ port, host: '127.0.0.1' });
     expect(
-      parseAnswer(await exchange(socket, requestText('GET', '/core/internal/database'))).status,
+      parseResponse(await exchange(socket, requestText('GET', '/core/internal/database'))).status,
     ).toBe(403);
     const other = await dialSecure({ port, host: '127.0.0.1' });
     expect(
-      parseAnswer(await exchange(other, requestText('GET', '/core/internal/cluster'))).status,
+      parseResponse(await exchange(other, requestText('GET', '/core/internal/cluster'))).status,
     ).toBe(501);
   });
 });
@@ -177,8 +177,8 @@ describe('states', () => {
   it('responds with 503 and the reason before initialization, unless the route is allowed then', async () => {
     daemon.database = { open: false, text: 'Database is not yet initialized' };
     expect((await send(requestText('GET', '/core/1.0'))).status).toBe(200);
-    const answer = await send(requestText('GET', '/core/1.0/cluster'));
-    expect([answer.status, answer.body]).toEqual([
+    const response = await send(requestText('GET', '/core/1.0/cluster'));
+    expect([response.status, response.body]).toEqual([
       503,
       error(503, 'Database is not yet initialized'),
     ]);
@@ -186,8 +186,8 @@ describe('states', () => {
 
   it('responds with 503 during shutdown, even for routes that allow a closed database', async () => {
     daemon.shuttingDown = true;
-    const answer = await send(requestText('GET', '/core/1.0'));
-    expect([answer.status, answer.body]).toEqual([503, error(503, 'Daemon is shutting down')]);
+    const response = await send(requestText('GET', '/core/1.0'));
+    expect([response.status, response.body]).toEqual([503, error(503, 'Daemon is shutting down')]);
   });
 });
 
@@ -211,9 +211,9 @@ describe('bodies', () => {
   });
 
   it('reports what is wrong with malformed JSON', async () => {
-    const answer = await post('{"a":');
-    expect(answer.status).toBe(400);
-    expect(answer.body).toMatch(/Failed to read the request body: .*JSON/);
+    const response = await post('{"a":');
+    expect(response.status).toBe(400);
+    expect(response.body).toMatch(/Failed to read the request body: .*JSON/);
   });
 
   it('reports a body that is not UTF-8', async () => {
@@ -238,30 +238,34 @@ describe('bodies', () => {
   });
 
   it('reads chunked bodies', async () => {
-    const answer = await send(
+    const response = await send(
       'POST /core/internal/cluster HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n3\r\n[1,\r\n2\r\n2]\r\n0\r\n\r\n',
     );
-    expect(answer.body).toBe(success('[1,2]'));
+    expect(response.body).toBe(success('[1,2]'));
   });
 });
 
 describe('responses', () => {
   it("map a handler's error to a status and an error code", async () => {
-    const answer = await send(requestText('POST', '/core/control'));
-    expect(answer.status).toBe(409);
-    expect(answer.headers['x-microcluster-error']).toBe('CONFLICT');
-    expect(answer.body).toContain('"error":"a \\u003cb\\u003e"');
+    const response = await send(requestText('POST', '/core/control'));
+    expect(response.status).toBe(409);
+    expect(response.headers['x-microcluster-error']).toBe('CONFLICT');
+    expect(response.body).toContain('"error":"a \\u003cb\\u003e"');
   });
 
   it('never reveal the details of an unexpected error', async () => {
-    const answer = await send(requestText('PUT', '/core/control'));
-    expect(answer.status).toBe(500);
-    expect(answer.body).not.toContain('not a function');
+    const response = await send(requestText('PUT', '/core/control'));
+    expect(response.status).toBe(500);
+    expect(response.body).not.toContain('not a function');
   });
 
   it('can be empty', async () => {
-    const answer = await send(requestText('PATCH', '/core/internal/database'));
-    expect([answer.status, answer.body, answer.headers['content-length']]).toEqual([200, '', '0']);
+    const response = await send(requestText('PATCH', '/core/internal/database'));
+    expect([response.status, response.body, response.headers['content-length']]).toEqual([
+      200,
+      '',
+      '0',
+    ]);
   });
 
   it('have null metadata for null', async () => {
@@ -281,19 +285,22 @@ describe('responses', () => {
       requestText('GET', '/core/1.0', { Connection: '' }),
       /\}\n$/,
     );
-    expect(parseAnswer(first).status).toBe(200);
+    expect(parseResponse(first).status).toBe(200);
     const second = await exchange(socket, requestText('GET', '/core/1.0/cluster'));
-    expect(parseAnswer(second).body).toBe(success('null'));
+    expect(parseResponse(second).body).toBe(success('null'));
   });
 
   it.each(['FOO', 'get', 'GETX'])('reject the unknown method %s', async (method) => {
-    const answer = await send(`${method} /core/1.0 HTTP/1.1\r\nHost: x\r\n\r\n`);
-    expect([answer.status, answer.body]).toEqual([404, error(404, `Method '${method}' not found`)]);
+    const response = await send(`${method} /core/1.0 HTTP/1.1\r\nHost: x\r\n\r\n`);
+    expect([response.status, response.body]).toEqual([
+      404,
+      error(404, `Method '${method}' not found`),
+    ]);
   });
 
   it('use the envelope for input that is not HTTP', async () => {
-    const answer = await send('nonsense\r\n\r\n');
-    expect([answer.status, answer.body]).toEqual([
+    const response = await send('nonsense\r\n\r\n');
+    expect([response.status, response.body]).toEqual([
       400,
       error(400, 'The request is not valid HTTP'),
     ]);

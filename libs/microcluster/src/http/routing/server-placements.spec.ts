@@ -2,7 +2,12 @@
 import { Controller, Get } from '@nestjs/common';
 import { afterEach, describe, expect, it } from 'vitest';
 import { AllowUntrusted, CoreApi, ServeUnix, Server } from '../access/decorators.js';
-import { dialSecure, exchange, parseAnswer, requestText } from '../listeners/raw-client.fixture.js';
+import {
+  dialSecure,
+  exchange,
+  parseResponse,
+  requestText,
+} from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
 import type { MicroclusterAdapter } from './microcluster-adapter.js';
 
@@ -92,9 +97,9 @@ const start = async (
   return daemon;
 };
 
-async function answerOf(port: number, path: string) {
+async function responseOf(port: number, path: string) {
   const socket = await dialSecure({ port, host: '127.0.0.1' });
-  return parseAnswer(await exchange(socket, requestText('GET', path)));
+  return parseResponse(await exchange(socket, requestText('GET', path)));
 }
 
 describe('controllers on declared servers', () => {
@@ -103,8 +108,8 @@ describe('controllers on declared servers', () => {
       adapter.assignServer(First, 'part');
       adapter.assignServer(Second, 'own');
     });
-    expect((await answerOf(await running.openTls('core'), '/things')).body).toContain('"first"');
-    expect((await answerOf(await running.openTls('own'), '/things')).body).toContain('"second"');
+    expect((await responseOf(await running.openTls('core'), '/things')).body).toContain('"first"');
+    expect((await responseOf(await running.openTls('own'), '/things')).body).toContain('"second"');
     await running.close();
 
     const shared = await start([First], (adapter) => {
@@ -113,7 +118,7 @@ describe('controllers on declared servers', () => {
     });
     for (const listener of ['core', 'own']) {
       const port = await shared.openTls(listener);
-      expect((await answerOf(port, '/things')).body).toContain('"first"');
+      expect((await responseOf(port, '/things')).body).toContain('"first"');
     }
     expect((await shared.adapter.inject('/things')).statusCode).toBe(200);
   });

@@ -60,16 +60,16 @@ export class ServerPlacements {
    * @param decorated the placement from the class's decorators
    * @throws MicroclusterError `PLACEMENT_CONTRADICTION` if a decorator excludes one of the servers
    */
-  resolve(controller: object, own: Placement): ResolvedPlacement {
-    const names = new Set([...(own.servers ?? []), ...(this.assigned.get(controller) ?? [])]);
+  resolve(controller: object, decorated: Placement): ResolvedPlacement {
+    const names = new Set([...(decorated.servers ?? []), ...(this.assigned.get(controller) ?? [])]);
     const core = [...names].filter((name) => this.definitions.get(name)?.coreApi === true);
     const additional = [...names].filter((name) => !core.includes(name));
     const fromServers = core.map((name) => placementOfCore(this.definitions.get(name)));
-    const onCore = [{ ...own, servers: [] }, ...fromServers].reduce(mergePlacements);
+    const onCore = [{ ...decorated, servers: [] }, ...fromServers].reduce(mergePlacements);
     if (fromServers.length === 0) {
       // Throws if a decorator contradicts one of the servers.
-      listenersOf(nameOf(controller), { ...own, servers: additional });
-    } else if (own.coreApi === true && additional.length > 0) {
+      listenersOf(nameOf(controller), { ...decorated, servers: additional });
+    } else if (decorated.coreApi === true && additional.length > 0) {
       contradict(
         controller,
         `it is both on the Core API (@CoreApi()) and on the additional server "${additional.join('", "')}" (coreApi: false); drop one of them, or let only servers place it`,

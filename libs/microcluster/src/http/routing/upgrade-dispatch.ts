@@ -26,7 +26,7 @@ import {
   type OnTunnel,
 } from '../listeners/tunnel.js';
 import type { ApplicationRouter } from './application-router.js';
-import { refusalOfGateway, type GatewayRoute, type Gateways } from './gateways.js';
+import { gatewayAccessError, type GatewayRoute, type Gateways } from './gateways.js';
 import type { RouteGate } from './route-gate.js';
 
 /** A WebSocket request with its socket and the bytes that have already been read from it. */
@@ -50,7 +50,7 @@ export class Upgrade implements WebSocketRequest {
  *
  * @returns false, without touching the socket, if `target` is this member
  */
-export type PassWebSocket = (target: string, upgrade: WebSocketRequest) => Promise<boolean>;
+export type ProxyWebSocket = (target: string, upgrade: WebSocketRequest) => Promise<boolean>;
 
 export interface UpgradeDispatchDeps {
   readonly views: DaemonViews;
@@ -70,7 +70,7 @@ export class UpgradeDispatch {
   /** The WebSocket endpoints of the Core API. */
   readonly coreUpgrades = new CoreUpgrades();
   /** Handles `?target=` for gateways. */
-  passWebSocket: PassWebSocket = () => Promise.resolve(false);
+  proxyWebSocket: ProxyWebSocket = () => Promise.resolve(false);
   private onTunnel: OnTunnel | undefined;
 
   constructor(private readonly deps: UpgradeDispatchDeps) {}
@@ -113,7 +113,7 @@ export class UpgradeDispatch {
   /** The HTTP status with which a public server rejects an upgrade, or `undefined` if it accepts it. */
   publicRejectionStatus(request: IncomingMessage, listener: ListenerIdentity): number | undefined {
     const { gateways, gate, router } = this.deps;
-    if (gateways.isElsewhere(request, listener)) return 404;
+    if (gateways.isOnOtherListener(request, listener)) return 404;
     return router.isReady && gate.isOpenTo(listener.name) ? undefined : 503;
   }
 
@@ -169,7 +169,7 @@ export class UpgradeDispatch {
   /** Gateways know nothing about listeners or trust, so access is checked before they see the request. */
   private serveGateway(upgrade: Upgrade, gateway: GatewayRoute): void {
     const { request } = upgrade;
-    const rejection = refusalOfGateway(gateway, request, this.deps.views.application);
+    const rejection = gatewayAccessError(gateway, request, this.deps.views.application);
     if (rejection !== undefined) {
       reject(upgrade, rejection);
       return;
@@ -183,7 +183,7 @@ export class UpgradeDispatch {
   private async proxyTo(member: string, upgrade: Upgrade): Promise<void> {
     ignoreDisconnect(upgrade.socket);
     try {
-      if (await this.passWebSocket(member, upgrade)) return;
+      if (await this.proxyWebSocket(member, upgrade)) return;
     } catch (error) {
       reject(upgrade, error);
       return;

@@ -39,7 +39,7 @@ import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   requestText,
 } from '../listeners/raw-client.fixture.js';
 import { TestDaemon } from './daemon.fixture.js';
@@ -55,7 +55,7 @@ afterEach(async () => {
 const filter = { provide: APP_FILTER, useClass: EnvelopeExceptionFilter };
 
 const overTls = async (port: number, text: string) =>
-  parseAnswer(await exchange(await dialSecure({ port, host: '127.0.0.1' }), text));
+  parseResponse(await exchange(await dialSecure({ port, host: '127.0.0.1' }), text));
 
 @ServeUnix()
 @CoreApi()
@@ -143,7 +143,7 @@ describe('controller responses', () => {
     daemon ??= await TestDaemon.create({ controllers: [Things], providers: [filter] });
     if (!daemon.listeners.has('unix')) await daemon.openUnix();
     const socket = await dialPlain({ path: daemon.socketPath });
-    return parseAnswer(
+    return parseResponse(
       await exchange(socket, requestText(method, `/things/${path}`, headers, body)),
     );
   };
@@ -181,16 +181,16 @@ describe('controller responses', () => {
       '{"listener":"unix","trusted":true,"isNotification":false}',
     ],
   ])('%s', async (path, status, type, part) => {
-    const answer = await fetchThing(path);
-    expect([answer.status, answer.headers['content-type']]).toEqual([status, type]);
-    expect(answer.body).toContain(part);
+    const response = await fetchThing(path);
+    expect([response.status, response.headers['content-type']]).toEqual([status, type]);
+    expect(response.body).toContain(part);
   });
 
   it('can be server-sent events', async () => {
     daemon = await TestDaemon.create({ controllers: [Things] });
     const socket = await dialPlain({ path: await daemon.openUnix() });
-    const answer = await exchange(socket, requestText('GET', '/things/events'), /data: one\n\n/);
-    expect(parseAnswer(answer).headers['content-type']).toMatch(/^text\/event-stream/);
+    const response = await exchange(socket, requestText('GET', '/things/events'), /data: one\n\n/);
+    expect(parseResponse(response).headers['content-type']).toMatch(/^text\/event-stream/);
     socket.destroy();
   });
 
@@ -234,8 +234,8 @@ describe('controller responses', () => {
   });
 
   it('recognize a notification by its User-Agent', async () => {
-    const answer = await fetchThing('context', 'GET', { 'User-Agent': 'lxd-cluster-notifier' });
-    expect(answer.body).toContain('"isNotification":true');
+    const response = await fetchThing('context', 'GET', { 'User-Agent': 'lxd-cluster-notifier' });
+    expect(response.body).toContain('"isNotification":true');
   });
 
   it('are 503 with the reason while the database is closed or the daemon is shutting down', async () => {
@@ -273,14 +273,14 @@ describe('controller placements', () => {
       await daemon.openTls('two'),
       await daemon.openTls('core'),
     ];
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       ports.map((port) =>
         overTls(port, requestText('GET', '/same', { Host: `127.0.0.1:${port}` })),
       ),
     );
-    expect(answers.map(({ status }) => status)).toEqual([200, 200, 404]);
-    expect(answers[0]?.body).toContain('"one"');
-    expect(answers[1]?.body).toContain('"two"');
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, 404]);
+    expect(responses[0]?.body).toContain('"one"');
+    expect(responses[1]?.body).toContain('"two"');
     expect((await daemon.adapter.inject('/same')).statusCode).toBe(404);
   });
 
@@ -312,14 +312,14 @@ describe('controller placements', () => {
         },
       );
       const { adapter } = daemon;
-      const ask = (version: string) =>
+      const send = (version: string) =>
         adapter.inject({
           url: type === VersioningType.URI ? `/v${version}/versioned` : '/versioned',
           headers: { 'x-version': version, accept: `application/json;v=${version}` },
         });
-      expect((await ask('1')).body).toContain('"first"');
-      expect((await ask('2')).body).toContain('"second"');
-      expect((await ask('3')).statusCode).toBe(404);
+      expect((await send('1')).body).toContain('"first"');
+      expect((await send('2')).body).toContain('"second"');
+      expect((await send('3')).statusCode).toBe(404);
       expect((await adapter.inject('/versioned/plain')).body).toContain('"neutral"');
     },
   );
@@ -356,7 +356,7 @@ describe('controller placements', () => {
         },
       );
       const [one, two] = [await daemon.openTls('one'), await daemon.openTls('two')];
-      const ask = async (port: number, version: string) => {
+      const send = async (port: number, version: string) => {
         const path = type === VersioningType.URI ? `/v${version}/same` : '/same';
         const { status, body } = await overTls(
           port,
@@ -364,10 +364,10 @@ describe('controller placements', () => {
         );
         return status === 200 ? body.match(/"metadata":"(.*)"/)?.[1] : status;
       };
-      expect(await ask(one, '1')).toBe('one');
-      expect(await ask(one, '2')).toBe('one, version 2');
-      expect(await ask(two, '1')).toBe('two');
-      expect(await ask(two, '2')).toBe(404);
+      expect(await send(one, '1')).toBe('one');
+      expect(await send(one, '2')).toBe('one, version 2');
+      expect(await send(two, '1')).toBe('two');
+      expect(await send(two, '2')).toBe(404);
     },
   );
 
@@ -534,8 +534,8 @@ describe('the application server', () => {
       const address = server.address();
       if (address === null || typeof address === 'string') throw new Error('no address');
       const socket = await dialPlain({ port: address.port, host: '127.0.0.1' });
-      const answer = parseAnswer(await exchange(socket, requestText('GET', '/things/text')));
-      expect(answer.status).toBe(status);
+      const response = parseResponse(await exchange(socket, requestText('GET', '/things/text')));
+      expect(response.status).toBe(status);
       server.close();
       await own.close();
     }
@@ -568,8 +568,8 @@ describe('the application server', () => {
     await daemon.openUnix();
     await daemon.adapter.close();
     const socket = await dialPlain({ path: daemon.socketPath });
-    const answer = parseAnswer(await exchange(socket, requestText('GET', '/things/text')));
-    expect(answer.status).toBe(503);
-    expect(answer.body).toContain('"error":"Daemon is shutting down"');
+    const response = parseResponse(await exchange(socket, requestText('GET', '/things/text')));
+    expect(response.status).toBe(503);
+    expect(response.body).toContain('"error":"Daemon is shutting down"');
   });
 });

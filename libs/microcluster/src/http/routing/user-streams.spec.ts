@@ -29,7 +29,7 @@ import {
   dialPlain,
   dialSecure,
   exchange,
-  parseAnswer,
+  parseResponse,
   readUntil,
   requestText,
 } from '../listeners/raw-client.fixture.js';
@@ -147,10 +147,10 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
   });
 
   it.each(['file', 'reply'])('a file is streamed, byte for byte (%s)', async (how) => {
-    const answer = await bytesOf(listener, requestText('GET', `/streams/${how}`));
-    const head = answer.subarray(0, answer.indexOf('\r\n\r\n')).toString();
+    const response = await bytesOf(listener, requestText('GET', `/streams/${how}`));
+    const head = response.subarray(0, response.indexOf('\r\n\r\n')).toString();
     expect(head).toMatch(/^HTTP\/1\.1 200/);
-    const body = head.includes('chunked') ? unchunk(answer) : answer.subarray(-FILE.length);
+    const body = head.includes('chunked') ? unchunk(response) : response.subarray(-FILE.length);
     expect(body.equals(FILE)).toBe(true);
   });
 
@@ -171,7 +171,7 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
         'Content-Length': String(body.length),
       }),
     );
-    const { status, body: text } = parseAnswer(await exchange(socket, body));
+    const { status, body: text } = parseResponse(await exchange(socket, body));
     expect(text).toContain(`{"name":"f.bin","size":${FILE.length},"same":true}`);
     expect(status).toBe(200);
   });
@@ -182,7 +182,7 @@ describe.each(LISTENERS)('on the listener %s', (listener) => {
       'Content-Type': 'application/json',
       'Content-Length': String(64 * 1024 * 1024),
     });
-    const { status, body } = parseAnswer(await exchange(socket, head));
+    const { status, body } = parseResponse(await exchange(socket, head));
     expect(status).toBe(413);
     expect(body).toContain('"type":"error"');
   });
@@ -227,15 +227,15 @@ describe('WebSockets', () => {
   });
 
   it('pass the same checks as requests', async () => {
-    const refusal = async (listener: string) => {
+    const rejection = async (listener: string) => {
       const socket = new WebSocket(url(listener), { rejectUnauthorized: false });
       const [error]: unknown[] = await once(socket, 'error');
       return error instanceof Error ? error.message : '';
     };
-    expect(await refusal('core')).toMatch(/403/);
-    expect(await refusal('side')).toMatch(/404/);
+    expect(await rejection('core')).toMatch(/403/);
+    expect(await rejection('side')).toMatch(/404/);
     daemon.shuttingDown = true;
-    expect(await refusal('unix')).toMatch(/503/);
+    expect(await rejection('unix')).toMatch(/503/);
     daemon.shuttingDown = false;
   });
 });
@@ -246,7 +246,7 @@ it('draining the control socket does not wait for event streams or WebSockets', 
   await exchange(streaming, requestText('GET', '/streams/ticks', accept), /text\/event-stream/i);
   const upgraded = new WebSocket(`ws+unix://${daemon.socketPath}:/echo/everywhere`);
   await once(upgraded, 'open');
-  expect(await daemon.listeners.settle('unix', 600_000)).toBe(0);
+  expect(await daemon.listeners.waitForRequests('unix', 600_000)).toBe(0);
   expect([streaming.destroyed, upgraded.readyState]).toEqual([false, WebSocket.OPEN]);
   streaming.destroy();
   upgraded.close();
@@ -254,11 +254,11 @@ it('draining the control socket does not wait for event streams or WebSockets', 
 });
 
 describe('a rejected WebSocket', () => {
-  const refused = async (listener: string, path: string) => {
+  const rejected = async (listener: string, path: string) => {
     const socket = await dial(listener);
     const head = await exchange(socket, websocketText(path), /\r\n\r\n/);
-    const { status, headers } = parseAnswer(head);
-    return { socket, answer: [status, headers['connection']] };
+    const { status, headers } = parseResponse(head);
+    return { socket, response: [status, headers['connection']] };
   };
 
   it.each([
@@ -267,17 +267,17 @@ describe('a rejected WebSocket', () => {
     ['for a path without a route', 'unix', '/echo/unknown', 404],
     ['for a path that has only other methods', 'unix', '/streams/upload', 501],
   ])('%s gets Connection: close and is disconnected', async (_, listener, path, status) => {
-    const { socket, answer } = await refused(listener, path);
-    expect(answer).toEqual([status, 'close']);
+    const { socket, response } = await rejected(listener, path);
+    expect(response).toEqual([status, 'close']);
     await readUntil(socket);
   });
 
   it('during shutdown gets Connection: close and is disconnected', async () => {
     daemon.shuttingDown = true;
-    const { socket, answer } = await refused('unix', '/echo/everywhere').finally(() => {
+    const { socket, response } = await rejected('unix', '/echo/everywhere').finally(() => {
       daemon.shuttingDown = false;
     });
-    expect(answer).toEqual([503, 'close']);
+    expect(response).toEqual([503, 'close']);
     await readUntil(socket);
   });
 
@@ -288,13 +288,13 @@ describe('a rejected WebSocket', () => {
     await exchange(await dialPlain({ path: socketPath }), requestText('GET', '/any'));
     await closed.app?.close();
     const socket = await dialPlain({ path: socketPath });
-    const { status, headers } = parseAnswer(await exchange(socket, websocketText('/any')));
+    const { status, headers } = parseResponse(await exchange(socket, websocketText('/any')));
     expect([status, headers['connection']]).toEqual([503, 'close']);
   });
 });
 
 describe('when a listener closes', () => {
-  const ask = (socket: Socket, text: string, until: RegExp) => {
+  const send = (socket: Socket, text: string, until: RegExp) => {
     const timer = setInterval(() => ticks.next({ data: 'tick' }), 20);
     return exchange(socket, text, until).finally(() => clearInterval(timer));
   };
@@ -309,8 +309,8 @@ describe('when a listener closes', () => {
       await dialPlain({ path: socketPath }),
       await dialPlain({ path: socketPath }),
     ];
-    await ask(upgraded, websocketText('/echo/everywhere'), /101 Switching Protocols[^]*\r\n\r\n/);
-    await ask(streaming, requestText('GET', '/streams/ticks'), /data: tick/);
+    await send(upgraded, websocketText('/echo/everywhere'), /101 Switching Protocols[^]*\r\n\r\n/);
+    await send(streaming, requestText('GET', '/streams/ticks'), /data: tick/);
     // The client stops reading, so that the download stays in progress.
     loading.pause();
     loading.write(requestText('GET', '/streams/file'));
@@ -344,7 +344,7 @@ describe('when a listener closes', () => {
   it('the drain ends as soon as all clients have disconnected', async () => {
     const port = await daemon.openTls('side-by-side');
     const socket = await dialSecure({ host: '127.0.0.1', port });
-    await ask(socket, requestText('GET', '/streams/ticks'), /data: tick/);
+    await send(socket, requestText('GET', '/streams/ticks'), /data: tick/);
     await daemon.openUnix();
     const client = new WebSocket(`ws+unix:${daemon.socketPath}:/echo/everywhere`);
     await once(client, 'open');
@@ -355,13 +355,13 @@ describe('when a listener closes', () => {
 });
 
 /** Decodes the body of a chunked response. */
-function unchunk(answer: Buffer): Buffer {
+function unchunk(response: Buffer): Buffer {
   const parts: Buffer[] = [];
-  for (let at = answer.indexOf('\r\n\r\n') + 4; ;) {
-    const end = answer.indexOf('\r\n', at);
-    const size = Number.parseInt(answer.subarray(at, end).toString(), 16);
+  for (let at = response.indexOf('\r\n\r\n') + 4; ;) {
+    const end = response.indexOf('\r\n', at);
+    const size = Number.parseInt(response.subarray(at, end).toString(), 16);
     if (!(size > 0)) return Buffer.concat(parts);
-    parts.push(answer.subarray(end + 2, end + 2 + size));
+    parts.push(response.subarray(end + 2, end + 2 + size));
     at = end + 2 + size + 2;
   }
 }

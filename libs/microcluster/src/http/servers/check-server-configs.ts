@@ -15,13 +15,13 @@ export function checkServerConfigs(
   const taken = new Set([coreAddress]);
   for (const [name, { address }] of Object.entries(requested)) {
     if (declared.additionalNamed(name) === undefined) {
-      refuse(`No matching additional listener found for "${name}"`);
+      reject(`No matching additional listener found for "${name}"`);
     }
-    if (taken.has(address)) refuse(`Address "${address}" is already in use`);
+    if (taken.has(address)) reject(`Address "${address}" is already in use`);
     taken.add(address);
   }
 }
 
-function refuse(reason: string): never {
+function reject(reason: string): never {
   throw new MicroclusterError('BAD_REQUEST', { reason });
 }

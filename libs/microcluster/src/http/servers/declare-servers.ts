@@ -47,35 +47,35 @@ export function declareServers(
 
 function declare(name: string, server: ServerArgs, controllers: readonly Type[]): DeclaredServer {
   parseServerName(name);
-  if (RESERVED_NAMES.has(name)) refuse(`Cannot use the reserved server name "${name}"`);
+  if (RESERVED_NAMES.has(name)) reject(`Cannot use the reserved server name "${name}"`);
   const { coreApi = false, serveUnix = false, dedicatedCertificate = false } = server;
   const isPublic = server.public === true;
   const resources = server.resources ?? [];
   const tagged = controllers.filter((controller) => serversOf(controller).includes(name));
   const members = new Set([...resources, ...tagged]);
-  if (members.size === 0 && !isPublic) refuse('Server must have defined resources', name);
+  if (members.size === 0 && !isPublic) reject('Server must have defined resources', name);
   if (serveUnix && !coreApi) {
-    refuse('Cannot serve non-core API resources over the core unix socket', name);
+    reject('Cannot serve non-core API resources over the core unix socket', name);
   }
   if (coreApi && dedicatedCertificate) {
-    refuse('Core API server cannot have a dedicated certificate', name);
+    reject('Core API server cannot have a dedicated certificate', name);
   }
   const address = listenAddress(server.serverConfig?.address);
   if (coreApi && address !== undefined) {
-    refuse('Core API server cannot have a pre-defined address', name);
+    reject('Core API server cannot have a pre-defined address', name);
   }
   if (coreApi && isPublic) {
-    refuse('A server is either public or part of the Core API; drop "public" or "coreApi"', name);
+    reject('A server is either public or part of the Core API; drop "public" or "coreApi"', name);
   }
   const isOnSocket = address !== undefined && isSocketPath(address);
   if (!isPublic && (isOnSocket || server.tls === false)) {
-    refuse(
+    reject(
       'Only a public server can run without TLS; add "public: true", or give it an ip:port and drop "tls: false"',
       name,
     );
   }
   if (isOnSocket && server.tls === true) {
-    refuse('A unix socket is served without TLS; drop "tls: true"', name);
+    reject('A unix socket is served without TLS; drop "tls: true"', name);
   }
   for (const controller of resources) requireEndpoints(name, controller, controllers);
   return {
@@ -96,11 +96,11 @@ function declare(name: string, server: ServerArgs, controllers: readonly Type[])
 
 function requireEndpoints(name: string, controller: Type, controllers: readonly Type[]): void {
   if (!controllers.includes(controller)) {
-    refuse(
+    reject(
       `Server "${name}" offers the controller ${controller.name}, which no module declares; add it to the controllers of a module`,
     );
   }
-  if (!hasEndpoints(controller)) refuse(`Server "${name}" resource must have defined endpoints`);
+  if (!hasEndpoints(controller)) reject(`Server "${name}" resource must have defined endpoints`);
 }
 
 /** A controller whose `@Server()` names an undeclared server would not be served anywhere. */
@@ -111,7 +111,7 @@ function requireDeclared(
   for (const controller of controllers) {
     for (const name of serversOf(controller)) {
       if (!Object.hasOwn(servers, name)) {
-        refuse(
+        reject(
           `The controller ${controller.name} is tagged @Server("${name}"), but the servers of MicroclusterModule have no such name; declare it there or correct the tag`,
         );
       }
@@ -138,7 +138,7 @@ function hasEndpoints(controller: Type): boolean {
 }
 
 /** @param server appended in parentheses, for messages whose fixed text does not name the server */
-function refuse(text: string, server?: string): never {
+function reject(text: string, server?: string): never {
   const reason = server === undefined ? text : `${text} (server "${server}")`;
   throw new MicroclusterError('SERVER_SETTINGS', { reason });
 }

@@ -32,8 +32,8 @@ const declared = [
   server('silent'),
 ];
 const coreAddress = '10.0.0.1:8443';
-const plan = (initialised: boolean, configured = {}) =>
-  Object.fromEntries(planListeners({ servers: declared, configured, initialised, coreAddress }));
+const plan = (initialized: boolean, configured = {}) =>
+  Object.fromEntries(planListeners({ servers: declared, configured, initialized, coreAddress }));
 
 describe('planListeners', () => {
   it('opens preInit servers before initialization, and all servers with an address afterward', () => {

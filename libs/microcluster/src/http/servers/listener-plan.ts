@@ -15,7 +15,7 @@ export interface PlanInput {
    */
   readonly configured: ServerConfigs;
   /** Whether this daemon is a member of a cluster. */
-  readonly initialised: boolean;
+  readonly initialized: boolean;
   /** Address of the Core API. */
   readonly coreAddress: string;
 }
@@ -25,7 +25,7 @@ export function planListeners(input: PlanInput): Map<string, string> {
   const plan = new Map<string, string>();
   for (const server of input.servers) {
     const address = addressOf(server, input.configured);
-    const runsNow = input.initialised || server.preInit;
+    const runsNow = input.initialized || server.preInit;
     if (!server.coreApi && runsNow && address !== '' && address !== input.coreAddress) {
       plan.set(server.name, address);
     }

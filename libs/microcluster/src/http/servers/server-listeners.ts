@@ -32,7 +32,7 @@ export interface ServerListenersDeps {
 export class ServerListeners {
   private readonly open = new Map<string, string>();
   private readonly queue = new SerialQueue();
-  private initialised = false;
+  private initialized = false;
 
   constructor(private readonly deps: ServerListenersDeps) {}
 
@@ -52,7 +52,7 @@ export class ServerListeners {
    */
   async openBeforeInit(): Promise<void> {
     const { args, identity, listeners } = this.deps;
-    this.initialised = false;
+    this.initialized = false;
     const address = args.preInitListenAddress;
     if (address !== undefined) {
       identity.address = address;
@@ -81,7 +81,7 @@ export class ServerListeners {
    * listening.
    */
   async openAsMember(): Promise<void> {
-    this.initialised = true;
+    this.initialized = true;
     this.retirePreInit();
     const config = await this.deps.state.readDaemonConfig();
     await this.reconcile(config?.servers ?? {});
@@ -151,10 +151,10 @@ export class ServerListeners {
     const { listeners, logger } = this.deps;
     const names = [PRE_INIT_LISTENER, ...this.open.keys()];
     this.open.clear();
-    const cut = await Promise.all(
+    const results = await Promise.all(
       names.map(async (name) => ({ name, connections: await listeners.close(name) })),
     );
-    for (const { name, connections } of cut) {
+    for (const { name, connections } of results) {
       if (connections > 0) logger.warn({ event: 'connections-cut', listener: name, connections });
     }
   }
@@ -172,7 +172,7 @@ export class ServerListeners {
     return planListeners({
       servers: this.deps.declared.all,
       configured,
-      initialised: this.initialised,
+      initialized: this.initialized,
       coreAddress: this.deps.identity.address,
     });
   }
@@ -240,7 +240,7 @@ export class ServerListeners {
 
   private async keyPairOf(server: DeclaredServer, address: string): Promise<KeyPair> {
     const { state, identity, logger } = this.deps;
-    const core = identity.hasCluster && this.initialised ? identity.cluster : identity.server;
+    const core = identity.hasCluster && this.initialized ? identity.cluster : identity.server;
     const chosen = await chooseCertificate(server, address, state.certificatesPath, core);
     if (chosen.unused !== undefined) {
       const { name } = server;

@@ -7,14 +7,14 @@ import { ClusterState } from '@microcluster/nest';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { startApplication } from '../member-application.js';
 import { logFileOf, MemberLog } from '../member-log.js';
-import { AskedAddresses } from './asked-addresses.js';
+import { RequestedAddresses } from './requested-addresses.js';
 import { parseToMember, type FromMember, type Start } from './messages.js';
 import { importModule } from './module-file.js';
 
 /** The timeout of a leadership check, in milliseconds. */
-const ANSWER_LIMIT_MS = 10_000;
+const LEADER_CHECK_TIMEOUT_MS = 10_000;
 
-const addresses = new AskedAddresses((purpose) => send({ type: 'address', purpose }));
+const addresses = new RequestedAddresses((purpose) => send({ type: 'address', purpose }));
 let application: INestApplication | undefined;
 let isEnding = false;
 
@@ -57,17 +57,17 @@ async function endWith(logger: MemberLog): Promise<void> {
   }
 }
 
-async function tellWhoLeads(request: number): Promise<void> {
+async function reportLeadership(request: number): Promise<void> {
   const cluster = application?.get(ClusterState, { strict: false });
-  const leads = await cluster?.isLeader(timeLimit(ANSWER_LIMIT_MS)).catch(() => false);
+  const leads = await cluster?.isLeader(timeLimit(LEADER_CHECK_TIMEOUT_MS)).catch(() => false);
   send({ type: 'leads', request, leads: leads ?? false });
 }
 
 process.on('message', (value: unknown) => {
   const message = parseToMember(value);
   if (message.type === 'start') void start(message);
-  else if (message.type === 'address') addresses.answer(message.purpose, message.address);
-  else void tellWhoLeads(message.request);
+  else if (message.type === 'address') addresses.receive(message.purpose, message.address);
+  else void reportLeadership(message.request);
 });
 process.title = 'microcluster-member';
 if (!process.connected) {

@@ -4,7 +4,7 @@ import { closeSync, openSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { types } from 'node:util';
 import { logFileOf } from '../member-log.js';
-import { keep } from './keeper.js';
+import { startWatchdog } from './watchdog.js';
 import type { MemberLaunch } from './member-launch.js';
 import { exportsOf } from './module-file.js';
 import { parseFromMember, type FromMember, type ToMember } from './messages.js';
@@ -33,7 +33,7 @@ export class MemberProcess {
     this.started.catch(() => undefined);
     this.child = forkMember(launch);
     const { pid } = this.child;
-    const release = pid === undefined ? () => undefined : keep(pid);
+    const release = pid === undefined ? () => undefined : startWatchdog(pid);
     this.exited = endOf(this.child).then((how) => {
       release();
       const failure = new Error(`The process of member ${launch.plan.name} ended with ${how}`);
@@ -59,13 +59,13 @@ export class MemberProcess {
    */
   leads(signal: AbortSignal): Promise<boolean> {
     const request = this.nextRequest++;
-    const answer = new Promise<boolean>((resolve, reject) => {
+    const response = new Promise<boolean>((resolve, reject) => {
       this.pending.set(request, { resolve, reject });
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
       if (signal.aborted) reject(signal.reason);
       else this.send({ type: 'leads', request });
     });
-    return answer.finally(() => this.pending.delete(request));
+    return response.finally(() => this.pending.delete(request));
   }
 
   /** Sends SIGTERM, as a service manager would. */

@@ -9,7 +9,7 @@ import { TestCluster, type ProcessMember } from '../index.js';
 import { compileItems } from './compiled-items.fixture.js';
 
 /** Enough time for an election on a busy machine. */
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 let directory: string;
 let file: URL;
@@ -55,14 +55,14 @@ describe('a cluster of processes', () => {
     await cluster.until(async () => {
       await member.client.request('POST', '/1.0/items', { body: { name } });
       return true;
-    }, LIMIT_MS);
+    }, TIMEOUT_MS);
   }
 
   async function untilItHas(member: ProcessMember, name: string): Promise<void> {
     await cluster.until(async () => {
       const items = await member.client.request('GET', '/1.0/items');
       return JSON.stringify(items).includes(`"name":"${name}"`);
-    }, LIMIT_MS);
+    }, TIMEOUT_MS);
   }
 
   it('gives each member its own name, address, directory and process', async () => {
@@ -79,10 +79,10 @@ describe('a cluster of processes', () => {
   });
 
   it('fails over from a killed leader, which catches up after a restart', async () => {
-    const killed = await cluster.leader(LIMIT_MS);
+    const killed = await cluster.leader(TIMEOUT_MS);
     await cluster.kill(killed.number);
     expect(killed).toMatchObject({ state: 'killed', pid: undefined });
-    const next = await cluster.leader(LIMIT_MS);
+    const next = await cluster.leader(TIMEOUT_MS);
     expect(next.number).not.toBe(killed.number);
     await write(next, 'ink');
 
@@ -92,11 +92,11 @@ describe('a cluster of processes', () => {
   });
 
   it('fails over from a paused leader, which catches up after it resumes', async () => {
-    const paused = await cluster.leader(LIMIT_MS);
+    const paused = await cluster.leader(TIMEOUT_MS);
     cluster.pause(paused.number);
     expect(cluster.running).not.toContain(paused);
     await expect(paused.client.ready({ timeoutMs: 500 })).rejects.toThrow('within 500 ms');
-    const next = await cluster.leader(LIMIT_MS);
+    const next = await cluster.leader(TIMEOUT_MS);
     expect(next.number).not.toBe(paused.number);
     await write(next, 'paper');
 
@@ -105,7 +105,7 @@ describe('a cluster of processes', () => {
   });
 
   it('stops a member gracefully', async () => {
-    const stopped = await cluster.leader(LIMIT_MS);
+    const stopped = await cluster.leader(TIMEOUT_MS);
     await cluster.stop(stopped.number);
     expect(stopped.state).toBe('stopped');
     expect(stopped.logs()).toContain("to: 'offline'");

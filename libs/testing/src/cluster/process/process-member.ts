@@ -8,7 +8,7 @@ import type { MemberLaunch } from './member-launch.js';
 import { MemberProcess } from './member-process.js';
 
 /** The timeout of a graceful shutdown, in milliseconds. */
-const STOP_LIMIT_MS = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 
 /** A member in a separate process. Observe it through its `client`, its listeners and its log. */
 export class ProcessMember implements ClusterMember {
@@ -82,9 +82,9 @@ export class ProcessMember implements ClusterMember {
     if (ending === undefined) return;
     this.resume();
     ending.terminate();
-    const impatience = setTimeout(() => ending.signalAll('SIGKILL'), STOP_LIMIT_MS);
+    const killTimer = setTimeout(() => ending.signalAll('SIGKILL'), STOP_TIMEOUT_MS);
     const how = await ending.exited;
-    clearTimeout(impatience);
+    clearTimeout(killTimer);
     if (how !== 'exit code 0') {
       throw new Error(
         `Member ${this.name} did not shut down gracefully: its process ended with ${how}`,

@@ -14,7 +14,7 @@ import { TestMember } from './test-member.js';
  *
  * @param network the proxies between the members. Without it, members connect to each other directly.
  */
-export type MemberMaker<M extends ClusterMember> = (
+export type MemberFactory<M extends ClusterMember> = (
   plan: MemberPlan,
   network: TestNetwork | undefined,
 ) => M;
@@ -25,10 +25,10 @@ const HEARTBEAT_INTERVAL_MS = 500;
 const NETWORK_LATENCY_MS = 100;
 
 /** A factory for members that run in this process. */
-export function membersHere(
+export function inProcessMembers(
   module: MemberModule,
   options: TestClusterOptions,
-): MemberMaker<TestMember> {
+): MemberFactory<TestMember> {
   return (plan, network) => {
     const addresses = new AddressBook();
     const { override, configure } = options;
@@ -51,10 +51,10 @@ export function membersHere(
 }
 
 /** A factory for members that run in separate processes. */
-export function membersInProcesses(
+export function childProcessMembers(
   application: ModuleFile,
   options: ProcessClusterOptions,
-): MemberMaker<ProcessMember> {
+): MemberFactory<ProcessMember> {
   return (plan, network) => {
     const { env = {}, execArgv = [] } = options;
     return new ProcessMember({

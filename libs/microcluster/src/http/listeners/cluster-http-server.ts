@@ -10,7 +10,7 @@ import { errorEnvelope } from '../../protocol/envelope.js';
 import { respondWithError } from '../../protocol/raw-response.js';
 import { endLingering, lingerOnClose } from './lingering-close.js';
 import type { ListenerLimits } from './listener-limits.js';
-import type { ApplicationServer } from './public-front.js';
+import type { ApplicationServer } from './public-http-server.js';
 import { UpgradableRequest } from './upgradable-request.js';
 
 /** Receives the requests of a listener. */
@@ -20,13 +20,13 @@ export interface RequestSink {
 }
 
 /** The part of the adapter that listeners use. */
-export interface RequestTaker extends RequestSink {
+export interface ListenerAdapter extends RequestSink {
   /** The server whose settings public listeners copy. */
   readonly application: ApplicationServer;
 }
 
 /** Creates an HTTP server that never listens. Pass connections to it with `emit('connection')`. */
-export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Server {
+export function createClusterHttpServer(sink: RequestSink, limits: ListenerLimits): Server {
   const server = createServer(
     {
       IncomingMessage: UpgradableRequest,
@@ -40,20 +40,20 @@ export function createHttpFront(sink: RequestSink, limits: ListenerLimits): Serv
     },
     (request, response) => {
       lingerOnClose(request);
-      if (isWithoutHost(request)) refuseRequest(response, 400, NO_HOST);
+      if (isWithoutHost(request)) rejectRequest(response, 400, NO_HOST);
       else sink.dispatch(request, response);
     },
   );
   server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => {
     lingerOnClose(request);
-    refuseRequest(response, 417, UNKNOWN_EXPECTATION);
+    rejectRequest(response, 417, UNKNOWN_EXPECTATION);
   });
-  const takeOver = (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+  const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     sink.dispatchUpgrade(request, socket, head);
   };
-  server.on('upgrade', takeOver);
-  server.on('connect', takeOver);
-  server.on('clientError', refuse);
+  server.on('upgrade', onUpgrade);
+  server.on('connect', onUpgrade);
+  server.on('clientError', onClientError);
   enforceTimeouts(server);
   return server;
 }
@@ -69,7 +69,7 @@ function isWithoutHost(request: IncomingMessage): boolean {
 }
 
 /** Rejects a request without dispatching it, and closes its connection. */
-function refuseRequest(response: ServerResponse, status: number, reason: string): void {
+function rejectRequest(response: ServerResponse, status: number, reason: string): void {
   response.setHeader('Connection', 'close');
   respondWithError(response, new MicroclusterError('BAD_REQUEST', { reason }, { status }));
 }
@@ -78,24 +78,24 @@ function refuseRequest(response: ServerResponse, status: number, reason: string)
 const REQUEST_LINE = /^([!#$%&'*+\-.^_`|~\w]{1,64}) \S+ HTTP\/1\.[01]\r?\n/;
 
 /** Responds to a request that is malformed or has timed out. */
-function refuse(error: Error & { code?: string; rawPacket?: Buffer }, socket: Duplex): void {
+function onClientError(error: Error & { code?: string; rawPacket?: Buffer }, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
     return;
   }
-  const [status, phrase, text] = refusal(error.code, error.rawPacket);
+  const [status, phrase, text] = describeClientError(error.code, error.rawPacket);
   const body = errorEnvelope(status, text);
-  const answer =
+  const rawResponse =
     `HTTP/1.1 ${status} ${phrase}\r\nConnection: close\r\nContent-Type: application/json\r\n` +
     `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
   if (status === 408) {
-    socket.end(answer, () => {
+    socket.end(rawResponse, () => {
       socket.destroy();
     });
-  } else endLingering(socket, answer);
+  } else endLingering(socket, rawResponse);
 }
 
-function refusal(
+function describeClientError(
   code: string | undefined,
   received: Buffer | undefined,
 ): readonly [number, string, string] {

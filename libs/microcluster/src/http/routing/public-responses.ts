@@ -12,7 +12,7 @@ export const UNAVAILABLE = {
 } as const;
 
 /** Responds with 503 and closes the connection, so that a load balancer tries another member. */
-export function answerUnavailable(response: ServerResponse): void {
+export function sendUnavailable(response: ServerResponse): void {
   const body = JSON.stringify(UNAVAILABLE);
   response.writeHead(503, {
     'Content-Type': 'application/json',
@@ -23,7 +23,7 @@ export function answerUnavailable(response: ServerResponse): void {
 }
 
 /** Responds to a malformed URL in the same way as Nest's adapter. */
-export function refuseAsNest(
+export function rejectMalformedUrl(
   adapter: FastifyAdapter,
   error: Error,
   request: FastifyRequest,

@@ -10,15 +10,15 @@ const PROGRAM = 'read -r _ || kill -s KILL -- "-$0"';
  * @param group the ID of the process group that must not outlive this process
  * @returns a function that stops the watchdog. Call it after the group has exited.
  */
-export function keep(group: number): () => void {
-  const keeper = spawn('/bin/sh', ['-c', PROGRAM, String(group)], {
+export function startWatchdog(group: number): () => void {
+  const watchdog = spawn('/bin/sh', ['-c', PROGRAM, String(group)], {
     // A signal to this process's group must not reach the watchdog.
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  keeper.unref();
-  keeper.stdin.on('error', () => {
+  watchdog.unref();
+  watchdog.stdin.on('error', () => {
     // The watchdog has already exited.
   });
-  return () => void keeper.stdin.end('\n');
+  return () => void watchdog.stdin.end('\n');
 }

@@ -102,7 +102,9 @@ describe('logs and state', () => {
     const waiting = cluster.until(() => {
       throw new Error('not yet');
     }, 100);
-    await expect(waiting).rejects.toThrow(/^Timed out after 100 ms waiting for the condition .*: not yet\n/);
+    await expect(waiting).rejects.toThrow(
+      /^Timed out after 100 ms waiting for the condition .*: not yet\n/,
+    );
     await cluster.close();
     expect(existsSync(cluster.directory)).toBe(true);
   });

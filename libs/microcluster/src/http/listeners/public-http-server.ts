@@ -9,7 +9,7 @@ import {
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
 import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';
-import type { RequestSink } from './http-front.js';
+import type { RequestSink } from './cluster-http-server.js';
 import { RoutedRequest } from './request-observer.js';
 
 /**
@@ -31,7 +31,7 @@ export interface ApplicationServer {
 }
 
 /** Creates an HTTP server that never listens, has the settings of `application`, and passes its requests to `sink`. */
-export function createPublicFront(application: ApplicationServer, sink: RequestSink): Server {
+export function createPublicHttpServer(application: ApplicationServer, sink: RequestSink): Server {
   const { http, options } = application;
 
   class PublicRequest extends RoutedRequest {
@@ -67,7 +67,7 @@ export function createPublicFront(application: ApplicationServer, sink: RequestS
 }
 
 /** Applies the limits that Fastify would apply to a server that it had created itself. */
-export function limitServer(server: Server, limits: FastifyServerOptions): void {
+export function applyFastifyLimits(server: Server, limits: FastifyServerOptions): void {
   server.keepAliveTimeout = limits.keepAliveTimeout ?? server.keepAliveTimeout;
   server.requestTimeout = limits.requestTimeout ?? server.requestTimeout;
   server.setTimeout(limits.connectionTimeout);

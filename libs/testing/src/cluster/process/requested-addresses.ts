@@ -1,20 +1,20 @@
 /** Requests a member's addresses from the test process, so that they are unique and stay the same across restarts. */
 import type { AddressSource } from '../../address-book.js';
 
-export class AskedAddresses implements AddressSource {
+export class RequestedAddresses implements AddressSource {
   private readonly waiting = new Map<string, ((address: string) => void)[]>();
 
   /** @param sendRequest sends a request, whose response must be passed to {@link receive} */
-  constructor(private readonly ask: (purpose: string) => void) {}
+  constructor(private readonly sendRequest: (purpose: string) => void) {}
 
   addressOf(purpose: string): Promise<string> {
     return new Promise((resolve) => {
       this.waiting.set(purpose, [...(this.waiting.get(purpose) ?? []), resolve]);
-      this.ask(purpose);
+      this.sendRequest(purpose);
     });
   }
 
-  answer(purpose: string, address: string): void {
+  receive(purpose: string, address: string): void {
     const resolvers = this.waiting.get(purpose) ?? [];
     this.waiting.delete(purpose);
     for (const resolve of resolvers) resolve(address);
