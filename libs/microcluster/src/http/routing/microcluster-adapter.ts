@@ -13,6 +13,7 @@ import type {
 } from 'fastify';
 import { injectRequest } from '../../compat/fastify/inject-request.js';
 import { unpatchedRouting } from '../../compat/fastify/patch-instance.js';
+import { inheritAdapterName } from '../../compat/nest/adapter-name.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Placement } from '../access/access-metadata.js';
 import type { AccessRule } from '../access/access-rule.js';
@@ -409,5 +410,4 @@ export class MicroclusterAdapter extends FastifyAdapter {
   }
 }
 
-// Libraries such as `@nestjs/serve-static` and `nestjs-cls` detect the adapter by its class name.
-Object.defineProperty(MicroclusterAdapter, 'name', { value: FastifyAdapter.name });
+inheritAdapterName(MicroclusterAdapter);

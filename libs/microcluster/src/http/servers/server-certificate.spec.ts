@@ -39,16 +39,13 @@ it('reports misnamed files when it presents another certificate instead', async 
 it.each([
   [false, 'core'],
   [true, 'dedicated'],
-])(
-  "reports files with certbot's names as unused (dedicated: %s)",
-  async (dedicated, source) => {
-    const directory = await directoryWith('fullchain.pem', 'privkey.pem');
-    expect(await choose(directory, dedicated)).toMatchObject({
-      source,
-      unused: expect.stringContaining('rename them to reports.crt and reports.key'),
-    });
-  },
-);
+])("reports files with certbot's names as unused (dedicated: %s)", async (dedicated, source) => {
+  const directory = await directoryWith('fullchain.pem', 'privkey.pem');
+  expect(await choose(directory, dedicated)).toMatchObject({
+    source,
+    unused: expect.stringContaining('rename them to reports.crt and reports.key'),
+  });
+});
 
 it('rejects a certificate without its key, and presents a complete key pair', async () => {
   const directory = await directoryWith('reports.crt');
