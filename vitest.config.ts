@@ -10,9 +10,9 @@ const TOUR_SPECS = 'test/tour/**/*.e2e-spec.ts';
 /** Tests that need the whole machine. They run one at a time, after all others. */
 const LONE_SPECS = 'test/**/*.alone.e2e-spec.ts';
 /** A generous timeout for conditions that hold immediately on an idle machine. It only delays failures. */
-const PATIENCE_MS = 60_000;
+const WAIT_TIMEOUT_MS = 60_000;
 /** Cluster tests often wait for elections and heartbeats, which leaves CPU time for one more worker. */
-const OF_CLUSTERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } };
+const CLUSTER_WORKERS = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 1 } };
 const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
 /** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
 const FAKEABLE_CLOCK = [
@@ -33,7 +33,7 @@ export default defineConfig({
     maxWorkers: '100%',
     // Let Node load our compiled packages, once per process, as it does for users.
     server: { deps: { external: [/\/node_modules\//, /\/libs\/[^/]+\/dist\//] } },
-    expect: { poll: { timeout: PATIENCE_MS } },
+    expect: { poll: { timeout: WAIT_TIMEOUT_MS } },
     projects: [
       {
         extends: true,
@@ -50,8 +50,8 @@ export default defineConfig({
           setupFiles: ['libs/dqlite/test/fuzz/seed.fixture.ts'],
           // Test files share a process and its modules, so each must restore any global state.
           isolate: false,
-          testTimeout: 3 * PATIENCE_MS,
-          hookTimeout: 3 * PATIENCE_MS,
+          testTimeout: 3 * WAIT_TIMEOUT_MS,
+          hookTimeout: 3 * WAIT_TIMEOUT_MS,
         },
       },
       {
@@ -62,8 +62,8 @@ export default defineConfig({
           isolate: false,
           setupFiles: ['libs/dqlite/test/fuzz/setup.fixture.ts'],
           // The timeout grows with the number of cases.
-          testTimeout: 3 * PATIENCE_MS * FUZZ_RUNS,
-          hookTimeout: 3 * PATIENCE_MS,
+          testTimeout: 3 * WAIT_TIMEOUT_MS * FUZZ_RUNS,
+          hookTimeout: 3 * WAIT_TIMEOUT_MS,
         },
       },
       {
@@ -71,9 +71,9 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: [INTEGRATION_SPECS],
-          ...OF_CLUSTERS,
-          testTimeout: 6 * PATIENCE_MS,
-          hookTimeout: 6 * PATIENCE_MS,
+          ...CLUSTER_WORKERS,
+          testTimeout: 6 * WAIT_TIMEOUT_MS,
+          hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },
       },
       {
@@ -81,8 +81,8 @@ export default defineConfig({
         test: {
           name: 'tour',
           include: [TOUR_SPECS],
-          testTimeout: 6 * PATIENCE_MS,
-          hookTimeout: 6 * PATIENCE_MS,
+          testTimeout: 6 * WAIT_TIMEOUT_MS,
+          hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },
       },
       {
@@ -91,9 +91,9 @@ export default defineConfig({
           name: 'e2e',
           include: ['test/**/*.e2e-spec.ts'],
           exclude: [TOUR_SPECS, LONE_SPECS],
-          ...OF_CLUSTERS,
-          testTimeout: 6 * PATIENCE_MS,
-          hookTimeout: 6 * PATIENCE_MS,
+          ...CLUSTER_WORKERS,
+          testTimeout: 6 * WAIT_TIMEOUT_MS,
+          hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },
       },
       {
@@ -103,8 +103,8 @@ export default defineConfig({
           include: [LONE_SPECS],
           maxWorkers: 1,
           sequence: { groupOrder: 2 },
-          testTimeout: 6 * PATIENCE_MS,
-          hookTimeout: 6 * PATIENCE_MS,
+          testTimeout: 6 * WAIT_TIMEOUT_MS,
+          hookTimeout: 6 * WAIT_TIMEOUT_MS,
         },
       },
     ],

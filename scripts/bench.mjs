@@ -31,7 +31,7 @@ import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
 import { memoryLine, table } from './bench/report.mjs';
-import { inTurn } from './bench/rounds.mjs';
+import { measureInRounds } from './bench/rounds.mjs';
 
 const GO = 'dqlite-benchmark';
 const flags = optionsOf(import.meta.filename, {
@@ -174,8 +174,8 @@ async function measure(folder, workers) {
       }
     }
     return [
-      ...(await inTurn(writes, { workers, rounds, log })),
-      ...(await inTurn(reads, { workers, rounds, log })),
+      ...(await measureInRounds(writes, { workers, rounds, log })),
+      ...(await measureInRounds(reads, { workers, rounds, log })),
     ];
   } finally {
     for (const close of closing.toReversed()) await close();

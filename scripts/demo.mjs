@@ -9,11 +9,11 @@
  */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { clusterStory } from './demo/cluster-story.mjs';
+import { clusterDemo } from './demo/cluster-demo.mjs';
 import { Member } from './demo/member.mjs';
-import { Narrator } from './demo/narrator.mjs';
+import { Reporter } from './demo/reporter.mjs';
 import { freeAddresses } from './demo/ports.mjs';
-import { singleStory } from './demo/single-story.mjs';
+import { singleMemberDemo } from './demo/single-member-demo.mjs';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
@@ -21,7 +21,7 @@ import { hasDqlite, root, setUp } from './setup.mjs';
 
 const HEARTBEAT = '1s';
 
-const tell = new Narrator();
+const reporter = new Reporter();
 
 async function main() {
   const flags = optionsOf(import.meta.filename, {
@@ -29,7 +29,7 @@ async function main() {
     single: { type: 'boolean', default: false },
     setup: { type: 'boolean', default: true },
   });
-  const log = (text) => tell.note(text);
+  const log = (text) => reporter.note(text);
   // A cluster does not need the embedded engine, which is the slowest part of the setup.
   if (flags.setup) await setUp({ log, embedded: flags.single });
   const single = flags.single || !(await hasDqlite());
@@ -50,28 +50,28 @@ async function main() {
 
   try {
     if (single) {
-      tell.title(
+      reporter.title(
         'One member on the embedded engine (three need the pinned engine: npm run engine)',
       );
-      await singleStory(tell, members[0], flags);
+      await singleMemberDemo(reporter, members[0], flags);
     } else {
-      tell.title('A three-member cluster on this machine');
-      await clusterStory(tell, members, flags);
+      reporter.title('A three-member cluster on this machine');
+      await clusterDemo(reporter, members, flags);
     }
   } catch (error) {
-    tell.failure(error.message);
-    for (const member of members) tell.note(`last lines of ${member.name}:\n${member.log()}`);
+    reporter.failure(error.message);
+    for (const member of members) reporter.note(`last lines of ${member.name}:\n${member.log()}`);
     await cleanUp();
     return 1;
   }
   if (flags.keep) {
-    tell.success(`${tell.verified} checks passed. The cluster is still running.`);
+    reporter.success(`${reporter.verified} checks passed. The cluster is still running.`);
     explainKept(members, directory);
     keep();
     return 0;
   }
   await cleanUp();
-  tell.success(`${tell.verified} checks passed. All files and processes were removed.`);
+  reporter.success(`${reporter.verified} checks passed. All files and processes were removed.`);
   return 0;
 }
 
@@ -95,20 +95,23 @@ function explainKept(members, directory) {
   for (const member of members) member.leaveRunning();
   const [first] = members;
   const socket = join(first.stateDir, 'control.socket');
-  tell.note('');
-  tell.note('Try these commands:');
-  tell.command(`npx microctl --state-dir ${first.stateDir} cluster list`);
-  tell.command(`npx microctl --state-dir ${first.stateDir} sql 'select * from items'`);
-  tell.command(`curl --unix-socket ${socket} http://localhost/1.0/items`);
-  tell.command(`curl --unix-socket ${socket} --json '{"name":"mine"}' http://localhost/1.0/items`);
-  tell.note('To stop it:');
-  for (const { stateDir } of members) tell.command(`npx microctl --state-dir ${stateDir} shutdown`);
-  tell.command(`rm -r ${directory}`);
+  reporter.note('');
+  reporter.note('Try these commands:');
+  reporter.command(`npx microctl --state-dir ${first.stateDir} cluster list`);
+  reporter.command(`npx microctl --state-dir ${first.stateDir} sql 'select * from items'`);
+  reporter.command(`curl --unix-socket ${socket} http://localhost/1.0/items`);
+  reporter.command(
+    `curl --unix-socket ${socket} --json '{"name":"mine"}' http://localhost/1.0/items`,
+  );
+  reporter.note('To stop it:');
+  for (const { stateDir } of members)
+    reporter.command(`npx microctl --state-dir ${stateDir} shutdown`);
+  reporter.command(`rm -r ${directory}`);
 }
 
 try {
   process.exitCode = await main();
 } catch (error) {
-  tell.failure(error.message);
+  reporter.failure(error.message);
   process.exitCode = 1;
 }

@@ -16,7 +16,7 @@ import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
 import { run } from './setup/run.mjs';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** No other test uses these loopback addresses, so the test can open copies at them. */
 const ADDRESSES = {
   dqlite: '127.87.65.1:18443',
@@ -131,7 +131,7 @@ async function addSpareAndToken(founder, spare) {
   await spare.join((await founder.control('tokens', 'add', spare.name)).trim());
   // A token that expires would disappear from the copies one day.
   await founder.control('tokens', 'add', 'unspent', '--expire-after', '0');
-  await waitFor('both members to have a role', LIMIT_MS, async () => {
+  await waitFor('both members to have a role', TIMEOUT_MS, async () => {
     const rows = await founder.overSocket('GET', '/core/1.0/cluster');
     const roles = rows.map(({ name, role }) => `${name} ${role}`).sort();
     return roles.join() === 'dqlite voter,spare spare' ? true : undefined;
@@ -150,7 +150,7 @@ async function writeUntilSnapshot(member) {
 
 /** Concurrent writes share a commit, which creates the table `core_commits`. */
 async function writeGroupCommit(member) {
-  await waitFor('a group commit', LIMIT_MS, async () => {
+  await waitFor('a group commit', TIMEOUT_MS, async () => {
     const post = (_, at) => member.overSocket('POST', '/1.0/items', { name: `concurrent ${at}` });
     await Promise.all(Array.from({ length: 8 }, post));
     await sql(member, "DELETE FROM items WHERE name LIKE 'concurrent %'");

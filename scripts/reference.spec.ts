@@ -5,14 +5,14 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 
 /** Timeout for the generator, which loads all sources. */
-const LIMIT_MS = 170_000;
+const TIMEOUT_MS = 170_000;
 const root = path.resolve(import.meta.dirname, '..');
 
 function run(code: string): string {
   const { stdout, stderr, status } = spawnSync(
     process.execPath,
     ['--input-type=module', '--eval', code],
-    { cwd: root, encoding: 'utf8', timeout: LIMIT_MS },
+    { cwd: root, encoding: 'utf8', timeout: TIMEOUT_MS },
   );
   expect(status, stderr).toBe(0);
   return stdout;
@@ -22,7 +22,7 @@ it('the generated pages match the output of npm run docs', () => {
   const { stderr, status } = spawnSync(process.execPath, ['scripts/reference.mjs', '--check'], {
     cwd: root,
     encoding: 'utf8',
-    timeout: LIMIT_MS,
+    timeout: TIMEOUT_MS,
   });
   expect(stderr).toBe('');
   expect(status).toBe(0);

@@ -10,7 +10,7 @@ import { groupIsAlive, signalGroup } from './demo/process-group.mjs';
 /** The exit codes that a shell reports for SIGINT and SIGPIPE. */
 const INTERRUPTED = 130;
 const NO_READER = 141;
-const END_LIMIT_MS = 5000;
+const EXIT_TIMEOUT_MS = 5000;
 const POLL_MS = 10;
 
 /**
@@ -63,7 +63,7 @@ function killAll(children) {
   for (const child of children) {
     if (!signalGroup(child.pid, 'SIGKILL')) child.kill('SIGKILL');
   }
-  const deadline = performance.now() + END_LIMIT_MS;
+  const deadline = performance.now() + EXIT_TIMEOUT_MS;
   const neverWoken = new Int32Array(new SharedArrayBuffer(4));
   while (children.some(({ pid }) => groupIsAlive(pid)) && performance.now() < deadline) {
     Atomics.wait(neverWoken, 0, 0, POLL_MS);

@@ -5,8 +5,8 @@
 import { copyFile, mkdir, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
-import { startCounting } from './processor-time.mjs';
-import { inTurn } from './rounds.mjs';
+import { startCounting } from './cpu-time.mjs';
+import { measureInRounds } from './rounds.mjs';
 
 const MB = 1_000_000;
 const SHAPES = [
@@ -46,7 +46,7 @@ export async function measureBackups(directory, { rounds, log }) {
         caseOf(`backup, rows of ${row}`, copy, () => member.control('backup', file)),
         caseOf(`restore, rows of ${row}`, copy, () => member.control('restore', file, '--yes')),
       ];
-      results.push(...(await inTurn(cases, { workers: 1, rounds, log })));
+      results.push(...(await measureInRounds(cases, { workers: 1, rounds, log })));
     }
     return results;
   } finally {
@@ -79,7 +79,7 @@ async function copied(file) {
 
 /** @returns figures, see statistics.mjs */
 async function timed(file, pids, work) {
-  const processorTime = startCounting(pids);
+  const cpuTime = startCounting(pids);
   const began = performance.now();
   await work();
   const elapsed = performance.now() - began;
@@ -91,6 +91,6 @@ async function timed(file, pids, work) {
     p50: elapsed,
     p99: elapsed,
     max: elapsed,
-    cpuMicros: processorTime() / operations,
+    cpuMicros: cpuTime() / operations,
   };
 }

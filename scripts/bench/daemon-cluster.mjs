@@ -8,7 +8,7 @@ import { waitFor } from '../demo/wait.mjs';
 import { root } from '../setup.mjs';
 import { clientOf } from './tcp-cluster.mjs';
 
-const ROLES_LIMIT_MS = 60_000;
+const ROLES_TIMEOUT_MS = 60_000;
 
 /**
  * @param {string} directory an existing directory
@@ -40,7 +40,7 @@ export async function startDaemonCluster(directory) {
       const token = (await first.control('tokens', 'add', joiner.name)).trim();
       await joiner.join(token);
     }
-    await waitFor('all three members are voters', ROLES_LIMIT_MS, async () => {
+    await waitFor('all three members are voters', ROLES_TIMEOUT_MS, async () => {
       const table = await first.overSocket('GET', '/core/1.0/cluster');
       return table.every((row) => row.role === 'voter') ? true : undefined;
     });

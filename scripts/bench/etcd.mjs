@@ -6,8 +6,8 @@ import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
 import { letters } from './load.mjs';
 
-const START_LIMIT_MS = 60_000;
-const QUESTION_LIMIT_MS = 2_000;
+const START_TIMEOUT_MS = 60_000;
+const QUERY_TIMEOUT_MS = 2_000;
 const KEY_BYTES = 32;
 
 /**
@@ -42,7 +42,7 @@ export async function startEtcd(directory, value) {
     await Promise.all(processes.map(end));
   };
   try {
-    const leader = await waitFor('etcd has a leader', START_LIMIT_MS, () => leaderOf(members));
+    const leader = await waitFor('etcd has a leader', START_TIMEOUT_MS, () => leaderOf(members));
     const [host, port] = leader.client.split(':');
     const subject = {
       path: '/v3/kv/put',
@@ -61,12 +61,12 @@ export async function startEtcd(directory, value) {
 async function leaderOf(members) {
   for (const member of members) {
     try {
-      const answer = await fetch(`http://${member.client}/v3/maintenance/status`, {
+      const response = await fetch(`http://${member.client}/v3/maintenance/status`, {
         method: 'POST',
         body: '{}',
-        signal: AbortSignal.timeout(QUESTION_LIMIT_MS),
+        signal: AbortSignal.timeout(QUERY_TIMEOUT_MS),
       });
-      const { header, leader } = await answer.json();
+      const { header, leader } = await response.json();
       if (leader !== undefined && header.member_id === leader) return member;
     } catch {
       return undefined;

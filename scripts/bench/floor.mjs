@@ -1,7 +1,7 @@
 /** Measures the time to append 1 KiB and flush it to disk, which is the lower bound for a commit. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { summarise } from './statistics.mjs';
+import { summarize } from './statistics.mjs';
 
 const BLOCK = Buffer.alloc(1024, 'x');
 
@@ -17,7 +17,7 @@ export async function diskFloor({ directory, durationMs }) {
       await file.datasync();
       latencies.push(performance.now() - start);
     }
-    return summarise(latencies, performance.now() - began, 0);
+    return summarize(latencies, performance.now() - began, 0);
   } finally {
     await file.close();
   }

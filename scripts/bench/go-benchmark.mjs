@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
-import { startCounting } from './processor-time.mjs';
-import { summarise } from './statistics.mjs';
+import { startCounting } from './cpu-time.mjs';
+import { summarize } from './statistics.mjs';
 
-const VOTERS_LIMIT_MS = 45_000;
-const QUESTION_LIMIT_MS = 2_000;
+const VOTERS_TIMEOUT_MS = 45_000;
+const QUERY_TIMEOUT_MS = 2_000;
 /**
  * Extra run time that covers the promotions: the second node is promoted within one round, the third a few seconds
  * later.
@@ -27,7 +27,7 @@ export async function goBenchmark({ directory, workers, durationMs }) {
   for (let extra = ROUND_UP_SECONDS; ; extra *= 2) {
     const figures = await whileAllVote(join(directory, String(extra)), workers, durationMs, extra);
     if (figures !== undefined) return figures;
-    if (extra * 1000 > VOTERS_LIMIT_MS)
+    if (extra * 1000 > VOTERS_TIMEOUT_MS)
       throw new Error('The nodes of dqlite-benchmark did not all become voters');
   }
 }
@@ -51,14 +51,14 @@ async function whileAllVote(directory, workers, durationMs, extraSeconds) {
     const driver = start(leader, ['--driver', '--cluster', addresses.join(','), ...load]);
     const ended = once(driver, 'exit');
     for (const address of addresses.slice(1)) start(address, ['--join', leader]);
-    await waitFor('all nodes of dqlite-benchmark are voters', VOTERS_LIMIT_MS, async () =>
+    await waitFor('all nodes of dqlite-benchmark are voters', VOTERS_TIMEOUT_MS, async () =>
       (await votersOf(leader)) === 3 || driver.exitCode !== null ? true : undefined,
     );
-    const processorTime = startCounting(nodes.map(({ pid }) => pid));
+    const cpuTime = startCounting(nodes.map(({ pid }) => pid));
     const from = Date.now();
     await Promise.race([sleep(durationMs), ended]);
     const to = Date.now();
-    const cpuMicros = processorTime();
+    const cpuMicros = cpuTime();
     const isWhole = driver.exitCode === null;
     const [code] = await ended;
     if (code !== 0) throw new Error(`dqlite-benchmark exited with code ${code}`);
@@ -71,7 +71,7 @@ async function whileAllVote(directory, workers, durationMs, extraSeconds) {
 
 async function votersOf(address) {
   const { DqliteConnection, dialTcp } = await import('@microcluster/dqlite');
-  const limit = { deadlineMs: QUESTION_LIMIT_MS };
+  const limit = { deadlineMs: QUERY_TIMEOUT_MS };
   const connection = await DqliteConnection.connect({ dial: dialTcp, address, ...limit });
   try {
     return (await connection.cluster(limit)).filter(({ role }) => role === 'voter').length;
@@ -101,5 +101,5 @@ async function readResults(folder, from, to, cpuMicros) {
       else failed += 1;
     }
   }
-  return summarise(latencies, to - from, failed, cpuMicros);
+  return summarize(latencies, to - from, failed, cpuMicros);
 }

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
 import { CREATE_TABLE, letters, randomRow, underLoad, WRITE } from './load.mjs';
-import { inTurn } from './rounds.mjs';
+import { measureInRounds } from './rounds.mjs';
 
 const ROW_BYTES = 10_000;
 const SIZES = [
@@ -50,7 +50,7 @@ export async function measureGrowingData(directory, { rounds, durationMs, log })
     );
     try {
       for (const { warmUp } of cases) await warmUp();
-      return await inTurn(cases, { rounds, log });
+      return await measureInRounds(cases, { rounds, log });
     } finally {
       for (const { close } of cases) await close();
     }

@@ -9,8 +9,8 @@ import { Client } from 'undici';
 import { sendHeartbeat } from '../../libs/microcluster/dist/cluster/heartbeat/send-heartbeat.js';
 import { Peers } from '../../libs/microcluster/dist/cluster/peers/peers.js';
 import { generateKeyPair } from '../../libs/microcluster/dist/state/certificates/generate.js';
-import { inTurn } from './rounds.mjs';
-import { summarise } from './statistics.mjs';
+import { measureInRounds } from './rounds.mjs';
+import { summarize } from './statistics.mjs';
 
 const MEMBERS = 50;
 const PATH = '/core/internal/heartbeat';
@@ -40,11 +40,11 @@ export async function measureHeartbeats({ durationMs, rounds, log }) {
     };
     const alone = async () => {
       const body = JSON.stringify(heartbeatOf(table));
-      const ask = async (client) => {
+      const sendRequest = async (client) => {
         const reply = await client.request({ method: 'POST', path: PATH, body });
         await reply.body.text();
       };
-      await Promise.all(clients.map(ask));
+      await Promise.all(clients.map(sendRequest));
     };
     // The first round of each case opens the connections.
     for (const round of [ours, alone]) await round();
@@ -58,7 +58,7 @@ export async function measureHeartbeats({ durationMs, rounds, log }) {
         run: () => underRounds(ours, durationMs),
       },
     ];
-    return await inTurn(cases, { workers: 1, rounds, log });
+    return await measureInRounds(cases, { workers: 1, rounds, log });
   } finally {
     for (const close of closing.toReversed()) await close();
   }
@@ -75,7 +75,7 @@ async function underRounds(round, durationMs) {
     latencies.push(performance.now() - start);
   }
   const { user, system } = process.cpuUsage(before);
-  return summarise(latencies, performance.now() - began, 0, user + system);
+  return summarize(latencies, performance.now() - began, 0, user + system);
 }
 
 function peersOf(table, keyPair) {

@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { underRequests } from './http-load.mjs';
 import { startHttpSubjects } from './http-subjects.mjs';
-import { inTurn } from './rounds.mjs';
+import { measureInRounds } from './rounds.mjs';
 
 /** Warm up by request count: on a busy machine, a fixed time does not guarantee that V8 has optimized the code. */
 const WARM_UP_REQUESTS = 5_000;
@@ -24,7 +24,7 @@ export async function measureHttp({ directory, connections, durationMs, rounds, 
     for (const subject of subjects) {
       await underRequests(subject, { ...load, durationMs: 0, atLeast: WARM_UP_REQUESTS });
     }
-    return await inTurn(cases, { workers: connections, rounds, log });
+    return await measureInRounds(cases, { workers: connections, rounds, log });
   } finally {
     await close();
   }

@@ -5,8 +5,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { startCounting } from './processor-time.mjs';
-import { summarise } from './statistics.mjs';
+import { startCounting } from './cpu-time.mjs';
+import { summarize } from './statistics.mjs';
 
 /** Most clients use a host name, not a member's address. */
 const HOST = 'localhost';
@@ -23,20 +23,20 @@ export async function underRequests(subject, { workers, durationMs, atLeast = 0 
   const latencies = [];
   let failed = 0;
   const sockets = await Promise.all(Array.from({ length: workers }, () => open(at)));
-  const processorTime = startCounting(pids);
+  const cpuTime = startCounting(pids);
   const began = performance.now();
   const isOver = (now) => now - began >= durationMs && latencies.length + failed >= atLeast;
   const worker = async (socket) => {
     const closed = once(socket, 'close');
-    let answer = '';
+    let reply = '';
     let start = performance.now();
     socket.on('data', (chunk) => {
-      answer += chunk;
-      if (!isComplete(answer)) return;
+      reply += chunk;
+      if (!isComplete(reply)) return;
       const now = performance.now();
-      if (/^HTTP\/1\.1 20[01] /.test(answer)) latencies.push(now - start);
+      if (/^HTTP\/1\.1 20[01] /.test(reply)) latencies.push(now - start);
       else failed += 1;
-      answer = '';
+      reply = '';
       start = now;
       if (isOver(now)) socket.destroy();
       else socket.write(request());
@@ -46,7 +46,7 @@ export async function underRequests(subject, { workers, durationMs, atLeast = 0 
     if (!isOver(performance.now())) failed += 1;
   };
   await Promise.all(sockets.map(worker));
-  return summarise(latencies, performance.now() - began, failed, processorTime());
+  return summarize(latencies, performance.now() - began, failed, cpuTime());
 }
 
 /** Returns a function that builds the raw request: a constant GET, or a POST with a new body each time. */
@@ -71,10 +71,10 @@ async function open(at) {
   return socket;
 }
 
-function isComplete(answer) {
-  const head = answer.indexOf('\r\n\r\n');
+function isComplete(reply) {
+  const head = reply.indexOf('\r\n\r\n');
   if (head < 0) return false;
-  const length = /^content-length: (\d+)/im.exec(answer)?.[1];
-  if (length === undefined) throw new Error(`The response has no Content-Length: ${answer}`);
-  return answer.length >= head + 4 + Number(length);
+  const length = /^content-length: (\d+)/im.exec(reply)?.[1];
+  if (length === undefined) throw new Error(`The response has no Content-Length: ${reply}`);
+  return reply.length >= head + 4 + Number(length);
 }

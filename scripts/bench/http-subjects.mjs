@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freeAddresses } from '../demo/ports.mjs';
 
-const START_LIMIT_MS = 60_000;
-const EXIT_LIMIT_MS = 15_000;
+const START_TIMEOUT_MS = 60_000;
+const EXIT_TIMEOUT_MS = 15_000;
 
 const PLAIN = fileURLToPath(new URL('http-plain.mjs', import.meta.url));
 const DAEMON = fileURLToPath(new URL('http-daemon.mjs', import.meta.url));
@@ -87,8 +87,8 @@ function startProcess(program, settings) {
   });
   const started = new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
-      reject(new Error(`${program} did not start within ${START_LIMIT_MS / 1000} s`));
-    }, START_LIMIT_MS);
+      reject(new Error(`${program} did not start within ${START_TIMEOUT_MS / 1000} s`));
+    }, START_TIMEOUT_MS);
     child.once('message', resolve);
     void exited.then((code) => reject(new Error(`${program} exited with ${code}`)));
     void exited.then(() => clearTimeout(timer));
@@ -96,7 +96,7 @@ function startProcess(program, settings) {
   });
   const end = async () => {
     child.kill('SIGTERM');
-    const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_LIMIT_MS);
+    const timer = setTimeout(() => child.kill('SIGKILL'), EXIT_TIMEOUT_MS);
     await exited;
     clearTimeout(timer);
   };

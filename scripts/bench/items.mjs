@@ -7,7 +7,7 @@ import { startDaemonCluster } from './daemon-cluster.mjs';
 import { startEtcd } from './etcd.mjs';
 import { underRequests } from './http-load.mjs';
 import { letters } from './load.mjs';
-import { inTurn } from './rounds.mjs';
+import { measureInRounds } from './rounds.mjs';
 
 /** The maximum length of an item's name. */
 const VALUE_BYTES = 255;
@@ -46,7 +46,7 @@ export async function measureItems(directory, { workerCounts, rounds, durationMs
     for (const subject of etcd === undefined ? [items] : [etcd.subject, items]) {
       await underRequests(subject, load);
     }
-    return await inTurn(cases, { rounds, log });
+    return await measureInRounds(cases, { rounds, log });
   } finally {
     await etcd?.close();
     await cluster.close();

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { inTurn } from './rounds.mjs';
+import { measureInRounds } from './rounds.mjs';
 import { startTcpCluster } from './tcp-cluster.mjs';
 
 const PEER = 'better-sqlite3';
@@ -48,7 +48,7 @@ export async function measureLarge(directory, { rounds, log }) {
       of('stream(), data source', 'stream', FOUND, ours, `find(), ${PEER}`),
       of('insert(), data source', 'insert', INSERTED, ours, `insert(), ${PEER}`),
     ];
-    return await inTurn(cases, { workers: 1, rounds, log });
+    return await measureInRounds(cases, { workers: 1, rounds, log });
   } finally {
     await cluster.close();
   }

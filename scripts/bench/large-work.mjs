@@ -8,7 +8,7 @@
 import { createRequire } from 'node:module';
 import { dialTcp, DqliteDataSource, DqliteEngine } from '@microcluster/dqlite';
 import { DataSource, EntitySchema } from 'typeorm';
-import { startCounting } from './processor-time.mjs';
+import { startCounting } from './cpu-time.mjs';
 import { clientOf } from './tcp-cluster.mjs';
 
 const CHUNK = 10_000;
@@ -72,11 +72,11 @@ class RolledBack extends Error {}
 try {
   // Warm-up run.
   if (work !== 'fill') await WORKS[work]();
-  const processorTime = startCounting([process.pid, ...pids]);
+  const cpuTime = startCounting([process.pid, ...pids]);
   const began = performance.now();
   const count = await WORKS[work]();
   const ms = performance.now() - began;
-  const cpuMicros = processorTime() / count;
+  const cpuMicros = cpuTime() / count;
   if (count !== rows) throw new Error(`${work} processed ${count} rows instead of ${rows}`);
   const memoryMiB = process.resourceUsage().maxRSS / 1024;
   const perSecond = (count / ms) * 1000;

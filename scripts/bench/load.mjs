@@ -1,7 +1,7 @@
 /** A closed-loop load generator: each worker waits for one operation to finish before it starts the next. */
 import { randomBytes } from 'node:crypto';
-import { startCounting } from './processor-time.mjs';
-import { summarise } from './statistics.mjs';
+import { startCounting } from './cpu-time.mjs';
+import { summarize } from './statistics.mjs';
 
 /** The sizes that Debian's dqlite-benchmark uses. */
 const KEY_BYTES = 32;
@@ -25,7 +25,7 @@ export function randomRow() {
 export async function underLoad({ workers, durationMs, operation, pids = [] }) {
   const latencies = [];
   let failed = 0;
-  const processorTime = startCounting([process.pid, ...pids]);
+  const cpuTime = startCounting([process.pid, ...pids]);
   const began = performance.now();
   const end = began + durationMs;
   const worker = async () => {
@@ -41,7 +41,7 @@ export async function underLoad({ workers, durationMs, operation, pids = [] }) {
     }
   };
   await Promise.all(Array.from({ length: workers }, worker));
-  return summarise(latencies, performance.now() - began, failed, processorTime());
+  return summarize(latencies, performance.now() - began, failed, cpuTime());
 }
 
 /** A random string of the given length. */

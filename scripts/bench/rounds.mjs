@@ -18,7 +18,7 @@
  * @param {readonly Case[]} cases
  * @param {{workers?: number, rounds: number, log: (text: string) => void}} options
  */
-export async function inTurn(cases, { workers, rounds, log }) {
+export async function measureInRounds(cases, { workers, rounds, log }) {
   const measured = new Map(cases.map(({ name }) => [name, []]));
   for (let round = 0; round < rounds; round += 1) {
     for (const { name, operation, run, workers: own = workers } of round % 2 === 0

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { EntitySchema } from 'typeorm';
 import { startDaemonCluster } from './daemon-cluster.mjs';
 import { randomRow, underLoad } from './load.mjs';
-import { inTurn } from './rounds.mjs';
+import { measureInRounds } from './rounds.mjs';
 
 const WARM_UP_MS = 1500;
 
@@ -43,7 +43,7 @@ export async function measureSaves(directory, { workerCounts, rounds, durationMs
       workers,
       run: () => underLoad({ workers, durationMs, operation, pids: cluster.pids }),
     }));
-    return await inTurn(cases, { rounds, log });
+    return await measureInRounds(cases, { rounds, log });
   } finally {
     if (dataSource.isInitialized) await dataSource.destroy();
     await cluster.close();

@@ -6,7 +6,7 @@
  * @param {number} failed number of failed attempts
  * @param {number} [cpuMicros] total CPU time of the measured processes
  */
-export function summarise(latencies, elapsedMs, failed, cpuMicros) {
+export function summarize(latencies, elapsedMs, failed, cpuMicros) {
   const sorted = Float64Array.from(latencies).sort();
   const at = (part) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))] ?? NaN;
   return {

@@ -6,7 +6,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
 
-const READY_LIMIT_MS = 60_000;
+const READY_TIMEOUT_MS = 60_000;
 
 /**
  * @param {string} directory an existing directory
@@ -31,9 +31,9 @@ export async function startTcpCluster(directory) {
         dial: dialTcp,
       });
       apps.push(app);
-      await app.ready(timeLimit(READY_LIMIT_MS));
+      await app.ready(timeLimit(READY_TIMEOUT_MS));
     }
-    await waitFor('all three nodes are voters', READY_LIMIT_MS, async () => {
+    await waitFor('all three nodes are voters', READY_TIMEOUT_MS, async () => {
       const members = await apps[0].members(timeLimit(5000));
       return members.filter((m) => m.role === 'voter').length === 3 ? true : undefined;
     });

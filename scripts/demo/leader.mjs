@@ -3,18 +3,18 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { waitFor } from './wait.mjs';
 
-const QUESTION_LIMIT_MS = 5_000;
+const QUERY_TIMEOUT_MS = 5_000;
 
 /**
  * @template {import('./member.mjs').Member} M
  * @param {readonly M[]} members running members
- * @param {number} limitMs
+ * @param {number} timeoutMs
  * @returns {Promise<M>} the member whose database reports itself as the leader
  */
-export async function findLeader(members, limitMs) {
-  return waitFor('the cluster has a leader', limitMs, async () => {
-    const answers = await Promise.allSettled(members.map(leadsItself));
-    return members.find((_, at) => answers[at].status === 'fulfilled' && answers[at].value);
+export async function findLeader(members, timeoutMs) {
+  return waitFor('the cluster has a leader', timeoutMs, async () => {
+    const responses = await Promise.allSettled(members.map(leadsItself));
+    return members.find((_, at) => responses[at].status === 'fulfilled' && responses[at].value);
   });
 }
 
@@ -24,7 +24,7 @@ async function leadsItself(member) {
   const connection = await DqliteConnection.connect({
     dial: await tunnelAs(member),
     address: member.address,
-    signal: AbortSignal.timeout(QUESTION_LIMIT_MS),
+    signal: AbortSignal.timeout(QUERY_TIMEOUT_MS),
   });
   try {
     return (await connection.leader())?.address === member.address;

@@ -9,9 +9,9 @@ import { run } from '../setup/run.mjs';
 import { groupIsAlive, signalGroup } from './process-group.mjs';
 import { waitFor } from './wait.mjs';
 
-const REQUEST_LIMIT_MS = 15_000;
-const EXIT_LIMIT_MS = 60_000;
-const START_LIMIT_MS = 60_000;
+const REQUEST_TIMEOUT_MS = 15_000;
+const EXIT_TIMEOUT_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 
 export class Member {
   #child;
@@ -52,12 +52,12 @@ export class Member {
       child.once('exit', (code, signal) => resolve({ code, signal }));
     });
     const isOver = () => child.pid === undefined || child.exitCode !== null || child.signalCode;
-    const answered = await waitFor(`${this.name} is ready`, START_LIMIT_MS, async () => {
+    const isReady = await waitFor(`${this.name} is ready`, START_TIMEOUT_MS, async () => {
       if (isOver()) return false;
       await this.overSocket('GET', '/core/1.0/ready');
       return true;
     });
-    if (answered) return;
+    if (isReady) return;
     const { code, signal } = await this.#exit;
     throw new Error(
       `microd of ${this.name} exited with ${signal ?? `code ${code}`}:\n${this.log()}`,
@@ -125,12 +125,14 @@ export class Member {
 
   /** Waits for the daemon to exit, and returns its exit code and signal. */
   async exited() {
-    const timeout = AbortSignal.timeout(EXIT_LIMIT_MS);
+    const timeout = AbortSignal.timeout(EXIT_TIMEOUT_MS);
     return Promise.race([
       this.#exit,
       new Promise((_, reject) => {
         timeout.addEventListener('abort', () => {
-          reject(new Error(`microd of ${this.name} did not exit within ${EXIT_LIMIT_MS / 1000} s`));
+          reject(
+            new Error(`microd of ${this.name} did not exit within ${EXIT_TIMEOUT_MS / 1000} s`),
+          );
         });
       }),
     ]);
@@ -138,7 +140,7 @@ export class Member {
 
   /** Waits until no process that this member started is left. */
   async waitUntilGone() {
-    await waitFor(`all processes of ${this.name} have exited`, EXIT_LIMIT_MS, async () =>
+    await waitFor(`all processes of ${this.name} have exited`, EXIT_TIMEOUT_MS, async () =>
       [...this.#groups].some(groupIsAlive) ? undefined : true,
     );
   }
@@ -174,7 +176,7 @@ function exchange(request, target, method, path, body) {
         ? {}
         : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) };
     const outgoing = request(
-      { ...target, method, path, headers, signal: AbortSignal.timeout(REQUEST_LIMIT_MS) },
+      { ...target, method, path, headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) },
       (incoming) => {
         let text = '';
         incoming.setEncoding('utf8');

@@ -11,7 +11,7 @@ import { databaseLibraries } from '../support/mapped-libraries.js';
 import { overSocket } from '../support/requests.js';
 
 const PAGE = 'docs/how-to/bundle.md';
-const START_LIMIT_MS = 60_000;
+const START_TIMEOUT_MS = 60_000;
 
 it('a bundle bootstraps a cluster on a machine that has only Node', async () => {
   await using project = await Sandbox.create();
@@ -33,7 +33,7 @@ it('a bundle bootstraps a cluster on a machine that has only Node', async () => 
   );
   expect(started.code, started.output).toBe(0);
   const socket = join(machine.directory, 'bundled', 'control.socket');
-  await eventually('the daemon to respond', START_LIMIT_MS, async () => {
+  await eventually('the daemon to respond', START_TIMEOUT_MS, async () => {
     expect(await overSocket(socket, 'GET', '/core/1.0')).toMatchObject({ status: 200 });
   });
   const [address = ''] = await freeAddresses(1);

@@ -59,9 +59,9 @@ describe('the doctor and the dry run of a removal', () => {
         { severity: 'warning', repair: 'On c1, run: microctl certificates renew' },
       ],
     });
-    const refused = await daemon.tryControl('doctor', '--fix');
-    expect({ code: refused.code, out: refused.out }).toEqual({ code: 1, out: '' });
-    expect(refused.err).toContain('Pass --yes');
+    const rejected = await daemon.tryControl('doctor', '--fix');
+    expect({ code: rejected.code, out: rejected.out }).toEqual({ code: 1, out: '' });
+    expect(rejected.err).toContain('Pass --yes');
     expect((await stat(key)).mode & 0o777).toBe(0o644);
 
     const { code, findings: left, err } = await doctor(daemon, '--fix', '--yes');

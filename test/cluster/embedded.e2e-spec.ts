@@ -44,8 +44,8 @@ describe('a member with the sqlite engine', () => {
   });
 
   it('explains that it cannot issue a join token', async () => {
-    const refused = await member.request('POST', '/core/control/tokens', { name: 'c2' });
-    expect([refused.status, refused.error]).toEqual([
+    const rejected = await member.request('POST', '/core/control/tokens', { name: 'c2' });
+    expect([rejected.status, rejected.error]).toEqual([
       400,
       'This member uses the embedded sqlite engine, which has no peers; start it with engine "dqlite" first',
     ]);
@@ -55,12 +55,12 @@ describe('a member with the sqlite engine', () => {
   });
 
   it('rejects an unknown engine', async () => {
-    const refused = await runProgram('microd', ['--state-dir', `${member.stateDir}-other`], {
+    const rejected = await runProgram('microd', ['--state-dir', `${member.stateDir}-other`], {
       ...process.env,
       MICROCLUSTER_ENGINE: 'postgres',
     });
-    expect(refused.code).toBe(1);
-    expect(refused.err).toContain('MICROCLUSTER_ENGINE is "postgres"; set it to dqlite or sqlite');
+    expect(rejected.code).toBe(1);
+    expect(rejected.err).toContain('MICROCLUSTER_ENGINE is "postgres"; set it to dqlite or sqlite');
   });
 
   it('exits with 0 after a shutdown request', async () => {
@@ -88,13 +88,13 @@ describe('a member with the sqlite engine', () => {
   });
 
   it('rejects a switch back to the embedded engine', async () => {
-    const refused = await runProgram('microd', ['--state-dir', member.stateDir], {
+    const rejected = await runProgram('microd', ['--state-dir', member.stateDir], {
       ...process.env,
       MICROCLUSTER_ENGINE: 'sqlite',
     });
-    expect(refused.code).toBe(1);
-    expect(refused.err).toMatch(/^Error: .*belongs to the engine "dqlite" but "sqlite"/m);
-    expect(refused.err).not.toMatch(/\n\s+at /);
+    expect(rejected.code).toBe(1);
+    expect(rejected.err).toMatch(/^Error: .*belongs to the engine "dqlite" but "sqlite"/m);
+    expect(rejected.err).not.toMatch(/\n\s+at /);
   });
 });
 
@@ -106,9 +106,9 @@ describe('a join request to a daemon with the sqlite engine', () => {
     await joiner.start();
     const [address = ''] = await freeAddresses(1);
     const token = (await issuer.control('tokens', 'add', 'c2')).trim();
-    const refused = await joiner.tryJoin(token, { name: 'c2', address });
-    expect(refused.code).toBe(1);
-    expect(refused.err).toContain('embedded sqlite engine');
+    const rejected = await joiner.tryJoin(token, { name: 'c2', address });
+    expect(rejected.code).toBe(1);
+    expect(rejected.err).toContain('embedded sqlite engine');
     const { text } = await issuer.request('GET', '/core/control/tokens');
     expect(text).toContain(token);
     await joiner.control('init', 'c1', address, '--bootstrap');

@@ -5,7 +5,7 @@ import { TestCluster, type TestMember } from '@microcluster/testing';
 import { expect, it } from 'vitest';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** The events that one member has reported since it started. */
 class Reports {
@@ -41,7 +41,7 @@ async function settled(cluster: TestCluster, member: TestMember): Promise<void> 
     const own = rows.find(({ name }) => name === member.name);
     if (own !== undefined && own.role !== 'PENDING') times.add(own.last_heartbeat.getTime());
     return times.size > 2;
-  }, LIMIT_MS);
+  }, TIMEOUT_MS);
 }
 
 it('every member reports each cluster event, and no spurious ones', async () => {
@@ -53,7 +53,7 @@ it('every member reports each cluster event, and no spurious ones', async () => 
       if (first === undefined || second === undefined || third === undefined) throw new Error();
       const [one, two, three] = [new Reports(first), new Reports(second), new Reports(third)];
       const report = (text: string, ...by: readonly Reports[]) =>
-        cluster.until(() => by.every(({ briefly }) => briefly.includes(text)), LIMIT_MS);
+        cluster.until(() => by.every(({ briefly }) => briefly.includes(text)), TIMEOUT_MS);
 
       await cluster.bootstrap(1);
       await cluster.join(2);
@@ -79,7 +79,7 @@ it('every member reports each cluster event, and no spurious ones', async () => 
       await report(`member-offline ${lost.name}`, ...rest);
       await cluster.until(
         () => rest.every(({ events }) => events.some(({ type }) => type === 'leader-changed')),
-        LIMIT_MS,
+        TIMEOUT_MS,
       );
       await cluster.start(lost.number);
       const again = new Reports(lost);
@@ -96,7 +96,7 @@ it('every member reports each cluster event, and no spurious ones', async () => 
       // Each event is reported once, and the client receives the same events as the provider.
       for (const { membership } of rest) expect(membership).toEqual([...new Set(membership)]);
       const [witness] = staying;
-      await cluster.until(() => witness?.streamed.length === witness?.events.length, LIMIT_MS);
+      await cluster.until(() => witness?.streamed.length === witness?.events.length, TIMEOUT_MS);
       expect(witness?.streamed).toEqual(witness?.events);
     },
   );

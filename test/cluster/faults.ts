@@ -12,9 +12,9 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runProgram } from '../support/programs.js';
 import { databaseProcess, isAlive } from './processes.js';
-import { askWhoLeads, dialAsGo, dialAsOurs, GRANTED, readExactly } from './tunnel.js';
+import { requestLeader, dialAsGo, dialAsOurs, GRANTED, readExactly } from './tunnel.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 /** A peer that loses trust is disconnected within this time. */
 const CUT_OFF_MS = 1_000;
 /** The type of the dqlite response that names the leader. */
@@ -38,7 +38,7 @@ export function describeFaults(given: () => TestCluster): void {
       try {
         const head = await readExactly(stream, GRANTED.length);
         expect(head.toString('latin1')).toBe(GRANTED);
-        expect(await askWhoLeads(stream)).toBe(LEADER);
+        expect(await requestLeader(stream)).toBe(LEADER);
       } finally {
         stream.destroy();
       }
@@ -49,11 +49,11 @@ export function describeFaults(given: () => TestCluster): void {
       ['one of our members', dialAsOurs],
     ] as const)('of %s is closed within a second when the member loses trust', async ([, dial]) => {
       // Only the fastest attempt measures the daemon. Slower ones measure other load on the machine.
-      await eventually('a tunnel to be cut in time', LIMIT_MS, async () => {
+      await eventually('a tunnel to be cut in time', TIMEOUT_MS, async () => {
         const stream = await dial(third, first);
         try {
           if (dial === dialAsGo) await readExactly(stream, GRANTED.length);
-          await askWhoLeads(stream);
+          await requestLeader(stream);
           const cut = ended(stream);
           const began = performance.now();
           expect(await withdrawTrust(first, third.name)).toBe(200);
@@ -79,8 +79,8 @@ export function describeFaults(given: () => TestCluster): void {
 
     it('is rejected from an untrusted client and changes nothing', async () => {
       const before = await trustFiles(first);
-      const answer = await first.requestTls(undefined, 'POST', '/core/internal/heartbeat', {});
-      expect([answer.status, answer.error]).toEqual([403, 'not authorized']);
+      const reply = await first.requestTls(undefined, 'POST', '/core/internal/heartbeat', {});
+      expect([reply.status, reply.error]).toEqual([403, 'not authorized']);
       expect(await trustFiles(first)).toEqual(before);
     });
 
@@ -90,8 +90,8 @@ export function describeFaults(given: () => TestCluster): void {
       if (!follower || !other) throw new Error('there are no followers');
       const member = { ...forged(leader), cluster_members: await rowsByAddress(follower) };
       const before = await trustFiles(other);
-      const answer = await other.requestTls(follower, 'POST', '/core/internal/heartbeat', member);
-      expect(answer.status).toBe(403);
+      const reply = await other.requestTls(follower, 'POST', '/core/internal/heartbeat', member);
+      expect(reply.status).toBe(403);
       expect(await trustFiles(other)).toEqual(before);
     });
 
@@ -102,11 +102,11 @@ export function describeFaults(given: () => TestCluster): void {
       const rows = Object.entries(await rowsByAddress(other));
       const without = Object.fromEntries(rows.filter(([address]) => address !== other.address));
       const before = await trustFiles(other);
-      const answer = await other.requestTls(leader, 'POST', '/core/internal/heartbeat', {
+      const reply = await other.requestTls(leader, 'POST', '/core/internal/heartbeat', {
         ...forged(leader),
         cluster_members: without,
       });
-      expect(answer.status).toBeGreaterThanOrEqual(400);
+      expect(reply.status).toBeGreaterThanOrEqual(400);
       expect(await trustFiles(other)).toEqual(before);
     });
   });
@@ -117,10 +117,10 @@ export function describeFaults(given: () => TestCluster): void {
       const database = databaseProcess(pid);
       process.kill(database, 'SIGKILL');
       const seen = new Set<number>();
-      await eventually('the database to be back', LIMIT_MS, async () => {
-        const answer = await second.request('POST', '/1.0/items', { name: 'after the crash' });
-        seen.add(answer.status);
-        if (answer.status !== 200) throw new Error(`${answer.status} ${answer.error}`);
+      await eventually('the database to be back', TIMEOUT_MS, async () => {
+        const reply = await second.request('POST', '/1.0/items', { name: 'after the crash' });
+        seen.add(reply.status);
+        if (reply.status !== 200) throw new Error(`${reply.status} ${reply.error}`);
         if (databaseProcess(pid) === database) throw new Error('the old process is still running');
       });
       expect([...seen].filter((status) => status !== 200 && status !== 503)).toEqual([]);
@@ -130,12 +130,12 @@ export function describeFaults(given: () => TestCluster): void {
     });
 
     it('a second daemon cannot use the state directory, and the first keeps running', async () => {
-      const refused = await runProgram('microd', ['--state-dir', first.stateDir]);
-      expect(refused.code).toBe(1);
-      expect(refused.err).toMatch(/^Error: .*(already running|in use|locked)/im);
-      expect(refused.err).not.toMatch(/\n\s+at /);
-      const answer = await first.request('GET', '/core/1.0/ready');
-      expect(answer.status).toBe(200);
+      const rejected = await runProgram('microd', ['--state-dir', first.stateDir]);
+      expect(rejected.code).toBe(1);
+      expect(rejected.err).toMatch(/^Error: .*(already running|in use|locked)/im);
+      expect(rejected.err).not.toMatch(/\n\s+at /);
+      const reply = await first.request('GET', '/core/1.0/ready');
+      expect(reply.status).toBe(200);
     });
 
     it('a killed daemon leaves no orphan, and its stale socket does not block a restart', async () => {
@@ -158,16 +158,16 @@ export function describeFaults(given: () => TestCluster): void {
 
 /** Waits for the leader's next heartbeat, which restores trust in every member of the table. */
 async function trustedAgain(member: Daemon, by: Daemon): Promise<void> {
-  await eventually('the member to be trusted again', LIMIT_MS, async () => {
-    const answer = await by.requestTls(member, 'GET', '/core/1.0/ready');
-    if (answer.status !== 200) throw new Error(answer.error);
+  await eventually('the member to be trusted again', TIMEOUT_MS, async () => {
+    const reply = await by.requestTls(member, 'GET', '/core/1.0/ready');
+    if (reply.status !== 200) throw new Error(reply.error);
   });
 }
 
 /** Resolves when the peer has closed or reset the connection. */
 function ended(stream: Duplex): Promise<void> {
   return new Promise((resolve, reject) => {
-    const limit = setTimeout(() => reject(new Error('the tunnel is still open')), LIMIT_MS);
+    const limit = setTimeout(() => reject(new Error('the tunnel is still open')), TIMEOUT_MS);
     for (const event of ['end', 'close', 'error']) {
       stream.once(event, () => {
         clearTimeout(limit);
@@ -186,7 +186,7 @@ async function withdrawTrust(from: Daemon, name: string): Promise<number | undef
     path: `/core/internal/truststore/${name}`,
     headers: { 'user-agent': 'lxd-cluster-notifier' },
   }).end();
-  const [response] = await once(sent, 'response', { signal: AbortSignal.timeout(LIMIT_MS) });
+  const [response] = await once(sent, 'response', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   response.resume();
   return response.statusCode;
 }

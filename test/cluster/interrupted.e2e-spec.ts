@@ -9,7 +9,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { FAILPOINTS_BY_OPERATION, type Failpoint } from '@microcluster/nest/testing-seam';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { pointsOf } from '../failpoints/points.js';
-import { isUninitialised } from '../membership/records.js';
+import { isUninitialized } from '../membership/records.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
@@ -31,7 +31,7 @@ describe('a bootstrap that is killed', () => {
     await using cluster = await TestCluster.prepare(1, { program });
     const member = cluster.member(1);
     await member.start();
-    await initialiseAndKill(member, { bootstrap: true }, point);
+    await initializeAndKill(member, { bootstrap: true }, point);
     await member.start();
     await completeOnce(member, async () => {
       await member.control('init', member.name, member.address, '--bootstrap');
@@ -52,10 +52,12 @@ describe('with a running member', () => {
   });
   afterAll(() => cluster.close());
 
-  async function everybodyJoins(): Promise<void> {
+  async function joinRemaining(): Promise<void> {
     const rows = await cluster.table();
-    const strangers = cluster.members.filter(({ name }) => !rows.some((row) => row.name === name));
-    for (const joiner of strangers) await cluster.join(joiner);
+    const uninitialized = cluster.members.filter(
+      ({ name }) => !rows.some((row) => row.name === name),
+    );
+    for (const joiner of uninitialized) await cluster.join(joiner);
   }
 
   describe('a join that is killed', () => {
@@ -64,7 +66,7 @@ describe('with a running member', () => {
       async (point, number) => {
         const joiner = cluster.member(number);
         const token = (await cluster.member(1).control('tokens', 'add', joiner.name)).trim();
-        await initialiseAndKill(joiner, { join_token: token }, point);
+        await initializeAndKill(joiner, { join_token: token }, point);
         await joiner.start();
         await completeOnce(joiner, async () => {
           await joiner.joinByCommand(token);
@@ -88,7 +90,7 @@ describe('with a running member', () => {
   });
 
   describe('a startup that is killed', () => {
-    beforeAll(everybodyJoins);
+    beforeAll(joinRemaining);
 
     it.each(pointsOf(restart, 'restart:database-opened'))(
       'at %s is completed by the next startup',
@@ -105,7 +107,7 @@ describe('with a running member', () => {
   });
 
   describe('a member that was removed while it was offline', () => {
-    beforeAll(everybodyJoins);
+    beforeAll(joinRemaining);
 
     it.each(pointsOf(reset, 'reset:wiped'))(
       'and is killed at %s during startup is uninitialized after a restart, and can rejoin',
@@ -115,7 +117,7 @@ describe('with a running member', () => {
         await first.control('cluster', 'remove', removed.name, '--force');
         await startAndKill(removed, point);
         await removed.start();
-        await isUninitialised(removed);
+        await isUninitialized(removed);
         // If the member was killed before its first heartbeat, its token has been restored.
         await first.tryControl('tokens', 'revoke', removed.name);
         await cluster.join(removed);
@@ -127,17 +129,17 @@ describe('with a running member', () => {
 });
 
 /** Sends the request that makes the daemon kill itself at the failpoint. */
-async function initialiseAndKill(
+async function initializeAndKill(
   member: Daemon,
   request: { bootstrap: true } | { join_token: string },
   point: Failpoint,
 ): Promise<void> {
   const { name, address, socketPath, stateDir } = member;
   await writeFile(`${stateDir}.failpoint`, point);
-  const answered = overSocket(socketPath, 'POST', '/core/control', { name, address, ...request });
-  answered.catch(() => undefined); // the daemon dies before it responds
+  const responded = overSocket(socketPath, 'POST', '/core/control', { name, address, ...request });
+  responded.catch(() => undefined); // the daemon dies before it responds
   await killed(member);
-  await answered.catch(() => undefined);
+  await responded.catch(() => undefined);
 }
 
 /** Starts the daemon, which kills itself at the failpoint. */
@@ -153,11 +155,11 @@ async function killed(member: Daemon): Promise<void> {
 }
 
 /** Retries the initialization, unless it completed before the kill. */
-async function completeOnce(member: Daemon, initialise: () => Promise<void>): Promise<void> {
-  const answer = await member.request('GET', '/core/1.0/cluster');
-  if (answer.status === 200) return;
-  expect(answer.error).toBe('Database is not yet initialized');
-  await initialise();
+async function completeOnce(member: Daemon, initialize: () => Promise<void>): Promise<void> {
+  const response = await member.request('GET', '/core/1.0/cluster');
+  if (response.status === 200) return;
+  expect(response.error).toBe('Database is not yet initialized');
+  await initialize();
 }
 
 async function trusted(member: Daemon): Promise<string[]> {

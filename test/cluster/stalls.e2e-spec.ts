@@ -16,8 +16,8 @@ let written = 0;
 /** How long a write through `member` takes, in milliseconds. */
 async function timeWrite(member: Daemon): Promise<number> {
   const startedAt = performance.now();
-  const answer = await member.request('POST', '/1.0/items', { name: `timed-${written++}` });
-  expect(answer).toMatchObject({ status: 200 });
+  const reply = await member.request('POST', '/1.0/items', { name: `timed-${written++}` });
+  expect(reply).toMatchObject({ status: 200 });
   return performance.now() - startedAt;
 }
 

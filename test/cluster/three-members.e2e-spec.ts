@@ -3,7 +3,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { describeTargets } from '../membership/target.js';
 import { TestCluster } from '../support/cluster.js';
 import { describeFaults } from './faults.js';
-import { describeLife } from './life.js';
+import { describeRestarts } from './restarts.js';
 
 let cluster: TestCluster;
 
@@ -13,6 +13,6 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-describeLife(() => cluster);
+describeRestarts(() => cluster);
 describeFaults(() => cluster);
 describeTargets(() => cluster);

@@ -5,7 +5,7 @@ import { connect } from 'node:tls';
 import { dialTunnel } from '@microcluster/dqlite';
 import type { Daemon } from '../support/daemon.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** The exact response that grants a tunnel. Nothing else may precede the database's own bytes. */
 export const GRANTED = 'HTTP/1.1 101 Switching Protocols\r\nUpgrade: dqlite\r\n\r\n';
@@ -21,7 +21,7 @@ export async function dialAsGo(caller: Daemon, to: Daemon): Promise<Duplex> {
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
   });
-  await once(socket, 'secureConnect', { signal: AbortSignal.timeout(LIMIT_MS) });
+  await once(socket, 'secureConnect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   socket.write(
     `POST /core/internal/database HTTP/1.1\r\nHost: ${to.address}\r\nUser-Agent: Go-http-client/1.1\r\nContent-Length: 0\r\nUpgrade: dqlite\r\nX-Dqlite-Version: 1\r\n\r\n`,
   );
@@ -37,13 +37,13 @@ export async function dialAsOurs(caller: Daemon, to: Daemon): Promise<Duplex> {
       privateKey: await caller.file('server.key'),
     },
     trusted: await to.file('cluster.crt'),
-    signal: AbortSignal.timeout(LIMIT_MS),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
   });
 }
 
 /** Reads exactly `length` bytes. */
 export async function readExactly(stream: Duplex, length: number): Promise<Buffer> {
-  const signal = AbortSignal.timeout(LIMIT_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   for (;;) {
     const chunk: unknown = stream.read(length);
     if (Buffer.isBuffer(chunk) && chunk.length === length) return chunk;
@@ -53,13 +53,13 @@ export async function readExactly(stream: Duplex, length: number): Promise<Buffe
 }
 
 /** Sends the handshake and a leader request (dqlite-protocol.md, "Requests"). Returns the type of the response. */
-export async function askWhoLeads(stream: Duplex): Promise<number> {
+export async function requestLeader(stream: Duplex): Promise<number> {
   const greeting = Buffer.alloc(8);
   greeting.writeBigUInt64LE(1n);
   const head = Buffer.alloc(8);
   head.writeUInt32LE(1, 0); // a body of one word; type 0 is the leader request
   stream.write(Buffer.concat([greeting, head, Buffer.alloc(8)]));
-  const answer = await readExactly(stream, 8);
-  await readExactly(stream, answer.readUInt32LE(0) * 8);
-  return answer.readUInt8(4);
+  const response = await readExactly(stream, 8);
+  await readExactly(stream, response.readUInt32LE(0) * 8);
+  return response.readUInt8(4);
 }

@@ -7,11 +7,11 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { BlackHole } from '../support/black-hole.js';
 import { eventually } from '../support/eventually.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 /** Five applications in one process start slowly on a busy machine. */
-const FORM_LIMIT_MS = 360_000;
+const FORM_TIMEOUT_MS = 360_000;
 /** The longest acceptable response time of `GET /core/1.0/cluster`. */
-const PATIENCE_MS = 3_000;
+const MAX_RESPONSE_MS = 3_000;
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
 @Module({ imports: [MicroclusterModule.forRoot({ version: '1.0.0' })] })
@@ -22,8 +22,8 @@ const holes: BlackHole[] = [];
 const lost: string[] = [];
 
 beforeAll(async () => {
-  cluster = await TestCluster.create(Application, { members: 5, limitMs: FORM_LIMIT_MS });
-}, FORM_LIMIT_MS);
+  cluster = await TestCluster.create(Application, { members: 5, limitMs: FORM_TIMEOUT_MS });
+}, FORM_TIMEOUT_MS);
 afterAll(async () => {
   for (const hole of holes) await hole[Symbol.asyncDispose]();
   await cluster.close();
@@ -44,7 +44,7 @@ async function lose(names: readonly string[]): Promise<void> {
  * copy.
  */
 async function listed(table: 'current' | 'earlier'): Promise<ClusterMember[]> {
-  return eventually(`a list by the ${table} table`, LIMIT_MS, async () => {
+  return eventually(`a list by the ${table} table`, TIMEOUT_MS, async () => {
     let age: unknown;
     const begun = performance.now();
     const members = await cluster.member(1).client.clusterMembers({
@@ -52,7 +52,7 @@ async function listed(table: 'current' | 'earlier'): Promise<ClusterMember[]> {
         age = headers['age'];
       },
     });
-    expect(performance.now() - begun).toBeLessThan(PATIENCE_MS);
+    expect(performance.now() - begun).toBeLessThan(MAX_RESPONSE_MS);
     expect(age === undefined ? 'current' : 'earlier').toBe(table);
     expect(String(age ?? '0')).toMatch(/^\d+$/);
     expect(members.map(({ name, status }) => [name, status])).toEqual(
@@ -63,7 +63,7 @@ async function listed(table: 'current' | 'earlier'): Promise<ClusterMember[]> {
 }
 
 it('lists its members within three seconds, and reports which are unreachable and since when', async () => {
-  const roles = await eventually('three voters and two stand-bys', LIMIT_MS, async () => {
+  const roles = await eventually('three voters and two stand-bys', TIMEOUT_MS, async () => {
     const members = await listed('current');
     const having = (role: string) => members.filter((member) => member.role === role);
     expect([having('voter').length, having('stand-by').length]).toEqual([3, 2]);
@@ -79,7 +79,7 @@ it('lists its members within three seconds, and reports which are unreachable an
   const ago = (time: Date) => Date.now() - time.getTime();
   for (const { last_heartbeat } of members.filter(({ name }) => lost.includes(name))) {
     expect(ago(last_heartbeat)).toBeGreaterThan(0);
-    expect(ago(last_heartbeat)).toBeLessThan(LIMIT_MS);
+    expect(ago(last_heartbeat)).toBeLessThan(TIMEOUT_MS);
   }
 });
 

@@ -5,15 +5,15 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { catalogue, type Reached, type Row } from './catalogue.js';
+import { catalog, type Reached, type Row } from './catalog.js';
 import {
   HostileModule,
   makeHostile,
 } from '../../libs/microcluster/src/http/routing/hostile-application.fixture.js';
-import { errorOf, goRequest, parseAnswer, type RawAnswer } from './raw-http.js';
+import { errorOf, goRequest, parseResponse, type RawResponse } from './raw-http.js';
 import { recordings } from './recordings.js';
 import { expectedBody } from './recording.js';
-import { refusal, situations, type Situation } from './situations.js';
+import { rejection, situations, type Situation } from './situations.js';
 import { Subject, type Caller, type State } from './subject.js';
 import { REPOSITORY } from '../support/programs.js';
 
@@ -28,7 +28,7 @@ const OTHER_METHODS_BY = new Map<Caller, readonly string[]>([
 /** The number of concurrent requests. */
 const AT_ONCE = 16;
 /** The several hundred TLS handshakes are slow on a busy machine. */
-const CATALOGUE_LIMIT_MS = 400_000;
+const CATALOG_TIMEOUT_MS = 400_000;
 
 const applications = [
   { kind: 'a default application', options: {} },
@@ -41,7 +41,7 @@ const applications = [
 it('the catalog lists every endpoint of the protocol', async () => {
   const page = await readFile(join(REPOSITORY, 'docs/reference/protocol.md'), 'utf8');
   const endpoints = [...page.matchAll(/^\| `([A-Z]+ \/core\S*)`/gm)].map((match) => match[1]);
-  const rows = catalogue.map(({ method, path }) => `${method} ${path}`);
+  const rows = catalog.map(({ method, path }) => `${method} ${path}`);
   expect(rows.toSorted()).toEqual(endpoints.toSorted());
 });
 
@@ -64,14 +64,14 @@ describe.each(applications)('in $kind', ({ options }) => {
 
     it(
       'every endpoint responds to every caller on every listener as the catalog specifies',
-      { timeout: CATALOGUE_LIMIT_MS },
+      { timeout: CATALOG_TIMEOUT_MS },
       async () => {
         const wrong: string[] = [];
         await each(cases(state), async ({ row, method, situation }) => {
           const expected = expectation(row, method, state, situation);
           if (expected === undefined) return; // the request would change something
-          const answer = await ask(subject, row, method, situation);
-          const fault = difference(answer, expected, method);
+          const response = await sendRequest(subject, row, method, situation);
+          const fault = difference(response, expected, method);
           if (fault) {
             const { listener, caller } = situation;
             wrong.push(`${method} ${row.path} on ${listener} by ${caller}: ${fault}`);
@@ -87,12 +87,12 @@ describe.each(applications)('in $kind', ({ options }) => {
       if (state === 'ready') await subject.trustCallers();
       const host = subject.hostFor(listener, caller);
       const bytes = recording.request(host, subject);
-      const answer = parseAnswer(await subject.send(listener, caller, bytes));
-      expect(answer.statusLine, answer.body).toBe(recording.statusLine);
-      expect(answer.headers).toEqual(
-        [...recording.headers, `Content-Length: ${Buffer.byteLength(answer.body)}`].sort(),
+      const response = parseResponse(await subject.send(listener, caller, bytes));
+      expect(response.statusLine, response.body).toBe(recording.statusLine);
+      expect(response.headers).toEqual(
+        [...recording.headers, `Content-Length: ${Buffer.byteLength(response.body)}`].sort(),
       );
-      expect(answer.body).toMatch(await expectedBody(recording.body, subject));
+      expect(response.body).toMatch(await expectedBody(recording.body, subject));
     });
   });
 });
@@ -108,9 +108,9 @@ interface Case {
  * untrusted caller.
  */
 function* cases(state: State): Generator<Case> {
-  const paths = new Map(catalogue.map((row) => [row.sent, row]));
+  const paths = new Map(catalog.map((row) => [row.sent, row]));
   for (const situation of situations[state]) {
-    for (const row of catalogue) yield { row, method: row.method, situation };
+    for (const row of catalog) yield { row, method: row.method, situation };
     const methods = OTHER_METHODS_BY.get(situation.caller) ?? [];
     if (situation.listener === 'A') continue;
     for (const row of paths.values()) {
@@ -121,7 +121,7 @@ function* cases(state: State): Generator<Case> {
 }
 
 function rowsOf(row: Row): readonly Row[] {
-  return catalogue.filter((other) => other.path === row.path);
+  return catalog.filter((other) => other.path === row.path);
 }
 
 /** The expected response, or undefined for a request that would change something. */
@@ -131,8 +131,8 @@ function expectation(
   state: State,
   situation: Situation,
 ): Reached | undefined {
-  const refused = refusal(rowsOf(row), method, state, situation);
-  if (refused) return refused;
+  const rejected = rejection(rowsOf(row), method, state, situation);
+  if (rejected) return rejected;
   const { fresh, closed, preInit, open, openForMember, stopping } = row.reached ?? {};
   if (situation.listener === 'P' && preInit) return preInit;
   if (state === 'not initialised') return fresh ?? closed;
@@ -141,30 +141,30 @@ function expectation(
   return situation.listener === 'N' ? (openForMember ?? open) : open;
 }
 
-async function ask(
+async function sendRequest(
   subject: Subject,
   row: Row,
   method: string,
   { listener, caller }: Situation,
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   const host = subject.hostFor(listener, caller);
   const body = row.method === method ? row.body : undefined;
   const bytes = goRequest(method, row.sent, host, { ...(body && { body }), keepAlive: true });
   const isHead = method === 'HEAD';
-  return parseAnswer(await subject.sendAgain(listener, caller, bytes, { isHead }), { isHead });
+  return parseResponse(await subject.sendAgain(listener, caller, bytes, { isHead }), { isHead });
 }
 
 /** Describes how the response differs from the expected one. Undefined if it matches. */
-function difference(answer: RawAnswer, expected: Reached, method: string): string | undefined {
-  const error = errorOf(answer.body);
+function difference(response: RawResponse, expected: Reached, method: string): string | undefined {
+  const error = errorOf(response.body);
   const right =
     expected.error === undefined ||
     method === 'HEAD' ||
     (typeof expected.error === 'string'
       ? error === expected.error
       : expected.error.test(error ?? ''));
-  if (answer.status === expected.status && right) return undefined;
-  return `${answer.status} ${error ?? answer.body} instead of ${expected.status} ${expected.error ?? ''}`;
+  if (response.status === expected.status && right) return undefined;
+  return `${response.status} ${error ?? response.body} instead of ${expected.status} ${expected.error ?? ''}`;
 }
 
 /** Runs `work` for every item, with limited concurrency. */

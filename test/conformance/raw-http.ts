@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** A key pair that a caller presents. */
 export interface Identity {
@@ -12,7 +12,7 @@ export interface Identity {
 }
 
 /** A response, split into the parts that tests compare. */
-export interface RawAnswer {
+export interface RawResponse {
   readonly statusLine: string;
   readonly status: number;
   /** `Name: value`, sorted, without `Date`. */
@@ -23,7 +23,7 @@ export interface RawAnswer {
 /** Connects to the control socket. */
 export async function dialSocket(path: string): Promise<Socket> {
   const socket = connectPlain({ path });
-  await once(socket, 'connect', { signal: AbortSignal.timeout(LIMIT_MS) });
+  await once(socket, 'connect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   return socket;
 }
 
@@ -37,13 +37,13 @@ export async function dialTls(address: string, identity?: Identity): Promise<Soc
     minVersion: 'TLSv1.3',
     ...(identity && { cert: identity.certificate, key: identity.privateKey }),
   });
-  await once(socket, 'secureConnect', { signal: AbortSignal.timeout(LIMIT_MS) });
+  await once(socket, 'secureConnect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   return socket;
 }
 
 /** Sends the bytes of one request and reads until the peer closes. */
 export async function exchange(socket: Socket, bytes: string): Promise<string> {
-  const limit = AbortSignal.timeout(LIMIT_MS);
+  const limit = AbortSignal.timeout(TIMEOUT_MS);
   const chunks: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => chunks.push(chunk));
   const closed = once(socket, 'close', { signal: limit });
@@ -53,9 +53,12 @@ export async function exchange(socket: Socket, bytes: string): Promise<string> {
   } catch (error) {
     if (!limit.aborted) throw error;
     const received = JSON.stringify(Buffer.concat(chunks).toString('utf8'));
-    throw new Error(`the peer kept the connection open for ${LIMIT_MS} ms; received ${received}`, {
-      cause: error,
-    });
+    throw new Error(
+      `the peer kept the connection open for ${TIMEOUT_MS} ms; received ${received}`,
+      {
+        cause: error,
+      },
+    );
   } finally {
     socket.destroy();
   }
@@ -93,12 +96,12 @@ export class KeptConnection {
    */
   async exchange(bytes: string, { isHead = false } = {}): Promise<string | undefined> {
     const limit = setTimeout(() => {
-      this.socket.destroy(new Error(`no response in ${LIMIT_MS} ms`));
-    }, LIMIT_MS);
+      this.socket.destroy(new Error(`no response in ${TIMEOUT_MS} ms`));
+    }, TIMEOUT_MS);
     this.socket.write(bytes);
     try {
       for (;;) {
-        const length = answerLength(this.received, isHead);
+        const length = responseLength(this.received, isHead);
         if (length !== undefined && length <= this.received.length) return this.take(length);
         if (this.isOver) return undefined;
         await new Promise<void>((resolve) => {
@@ -115,17 +118,17 @@ export class KeptConnection {
   }
 
   private take(length: number): string {
-    const answer = this.received.subarray(0, length).toString('utf8');
+    const response = this.received.subarray(0, length).toString('utf8');
     this.received = this.received.subarray(length);
-    if (/^connection: close\r$/im.test(answer.slice(0, answer.indexOf('\r\n\r\n') + 2))) {
+    if (/^connection: close\r$/im.test(response.slice(0, response.indexOf('\r\n\r\n') + 2))) {
       this.isOver = true;
     }
-    return answer;
+    return response;
   }
 }
 
 /** The length of the response at the start of `bytes`, or undefined until its headers are complete. */
-function answerLength(bytes: Buffer, isHead: boolean): number | undefined {
+function responseLength(bytes: Buffer, isHead: boolean): number | undefined {
   const end = bytes.indexOf('\r\n\r\n');
   if (end < 0) return undefined;
   const head = bytes.toString('latin1', 0, end);
@@ -161,7 +164,7 @@ export function goRequest(
 }
 
 /** Parses a response and verifies its Content-Length. */
-export function parseAnswer(text: string, { isHead = false } = {}): RawAnswer {
+export function parseResponse(text: string, { isHead = false } = {}): RawResponse {
   const end = text.indexOf('\r\n\r\n');
   if (end < 0) throw new Error(`not an HTTP response: ${JSON.stringify(text)}`);
   const [statusLine = '', ...lines] = text.slice(0, end).split('\r\n');

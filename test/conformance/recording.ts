@@ -1,6 +1,6 @@
 /** The format of a recorded exchange, and the placeholders for the parts that change between runs. */
 import { X509Certificate } from 'node:crypto';
-import type { ListenerLetter } from './catalogue.js';
+import type { ListenerLetter } from './catalog.js';
 import type { Caller, State, Subject } from './subject.js';
 
 /** One raw request and its expected response. */

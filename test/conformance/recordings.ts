@@ -1,5 +1,5 @@
 /** Requests as other programs send them, and the exact responses that the protocol requires. */
-import type { ListenerLetter } from './catalogue.js';
+import type { ListenerLetter } from './catalog.js';
 import { goRequest } from './raw-http.js';
 import { ERROR_HEADERS, failure, success, SUCCESS_HEADERS, type Recording } from './recording.js';
 import type { Caller, State } from './subject.js';
@@ -10,7 +10,7 @@ const fresh: Where = ['not initialised', 'U', 'socket'];
 const freshNetwork: Where = ['not initialised', 'P', 'anonymous'];
 const ready: Where = ['ready', 'U', 'socket'];
 const readyMember: Where = ['ready', 'N', 'member'];
-const readyStranger: Where = ['ready', 'N', 'anonymous'];
+const readyUntrusted: Where = ['ready', 'N', 'anonymous'];
 const readyAdditional: Where = ['ready', 'A', 'member'];
 const stopping: Where = ['shutting down', 'U', 'socket'];
 
@@ -20,7 +20,7 @@ function go(method: string, path: string, body?: string, headers: readonly strin
     goRequest(method, path, host, { ...(body !== undefined && { body }), headers });
 }
 
-function answers(
+function succeeds(
   title: string,
   [state, listener, caller]: Where,
   request: Recording['request'],
@@ -38,7 +38,7 @@ function answers(
   };
 }
 
-function refuses(
+function fails(
   title: string,
   [state, listener, caller]: Where,
   request: Recording['request'],
@@ -82,40 +82,40 @@ export const recordings: readonly Recording[] = [
     body: '',
   })),
   // Routing: every listener serves / for any method, and paths are never normalized or redirected.
-  answers('GET / names the API', fresh, go('GET', '/'), '["/1.0"]'),
-  answers('DELETE / names the API', readyMember, go('DELETE', '/'), '["/1.0"]'),
-  answers('additional servers serve /', readyAdditional, go('GET', '/'), '["/1.0"]'),
-  refuses(
+  succeeds('GET / names the API', fresh, go('GET', '/'), '["/1.0"]'),
+  succeeds('DELETE / names the API', readyMember, go('DELETE', '/'), '["/1.0"]'),
+  succeeds('additional servers serve /', readyAdditional, go('GET', '/'), '["/1.0"]'),
+  fails(
     'additional servers do not serve the Core API',
     readyAdditional,
     go('GET', '/core/1.0'),
     NOT_FOUND,
   ),
-  answers('/ is served to untrusted clients', readyStranger, go('GET', '/'), '["/1.0"]'),
-  refuses('a trailing slash is another path', fresh, go('GET', '/core/1.0/'), NOT_FOUND),
-  refuses('a double slash is another path', ready, go('GET', '/core//1.0'), NOT_FOUND),
-  refuses('dots are not resolved', ready, go('GET', '/core/x/../1.0'), NOT_FOUND),
-  refuses('an encoded path is another path', ready, go('GET', '/core/1%2E0'), NOT_FOUND),
-  refuses('an unknown path', readyMember, go('GET', '/core/2.0'), NOT_FOUND),
-  refuses(
+  succeeds('/ is served to untrusted clients', readyUntrusted, go('GET', '/'), '["/1.0"]'),
+  fails('a trailing slash is another path', fresh, go('GET', '/core/1.0/'), NOT_FOUND),
+  fails('a double slash is another path', ready, go('GET', '/core//1.0'), NOT_FOUND),
+  fails('dots are not resolved', ready, go('GET', '/core/x/../1.0'), NOT_FOUND),
+  fails('an encoded path is another path', ready, go('GET', '/core/1%2E0'), NOT_FOUND),
+  fails('an unknown path', readyMember, go('GET', '/core/2.0'), NOT_FOUND),
+  fails(
     'control endpoints are not on the network',
     readyMember,
     go('POST', '/core/control', '{}'),
     NOT_FOUND,
   ),
-  refuses(
+  fails(
     'SQL is not on the network',
     readyMember,
     go('POST', '/core/internal/sql', '{"query":"SELECT 1"}'),
     NOT_FOUND,
   ),
-  refuses(
+  fails(
     'internal endpoints are not on the pre-init listener',
     freshNetwork,
     go('DELETE', '/core/internal/truststore/x'),
     NOT_FOUND,
   ),
-  refuses(
+  fails(
     'a CORS preflight request',
     readyMember,
     go('OPTIONS', '/core/1.0', undefined, [
@@ -124,24 +124,24 @@ export const recordings: readonly Recording[] = [
     ]),
     ['404 Not Found', 'METHOD_NOT_FOUND', "Method 'OPTIONS' not found"],
   ),
-  refuses('a method without handler', readyMember, go('PUT', '/core/1.0', ''), [
+  fails('a method without handler', readyMember, go('PUT', '/core/1.0', ''), [
     '501 Not Implemented',
     'NOT_IMPLEMENTED',
     'not implemented',
   ]),
-  refuses(
+  fails(
     'a missing handler is reported before trust is checked',
-    readyStranger,
+    readyUntrusted,
     go('PUT', '/core/1.0/ready', ''),
     ['501 Not Implemented', 'NOT_IMPLEMENTED', 'not implemented'],
   ),
-  refuses(
+  fails(
     'trust is checked first on the database path',
-    readyStranger,
+    readyUntrusted,
     go('PUT', '/core/internal/database', ''),
     NOT_AUTHORIZED,
   ),
-  refuses(
+  fails(
     'HTML characters are escaped in errors',
     ready,
     go('DELETE', '/core/internal/truststore/%3Ca%26b%3E'),
@@ -149,44 +149,44 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Server information and readiness
-  answers(
+  succeeds(
     'the server before initialization',
     fresh,
     go('GET', '/core/1.0'),
     `{"name":"<hostname>","address":"<pre-init address>","version":"1.2.3","ready":false,"extensions":${extensions}}`,
   ),
-  answers(
+  succeeds(
     'the server on the pre-init listener',
     freshNetwork,
     go('GET', '/core/1.0'),
     `{"name":"<hostname>","address":"<pre-init address>","version":"1.2.3","ready":false,"extensions":${extensions}}`,
   ),
-  answers(
+  succeeds(
     'the server when it is ready',
     readyMember,
     go('GET', '/core/1.0'),
     `{"name":"c1","address":"<address>","version":"1.2.3","ready":true,"extensions":${extensions}}`,
   ),
-  answers(
+  succeeds(
     'the server for an untrusted client',
-    readyStranger,
+    readyUntrusted,
     go('GET', '/core/1.0'),
     `{"name":"c1","address":"<address>","version":"1.2.3","ready":true,"extensions":${extensions}}`,
   ),
-  answers('an uninitialized daemon is ready', fresh, go('GET', '/core/1.0/ready'), '{}'),
-  refuses('requests are rejected during shutdown', stopping, go('GET', '/core/1.0/ready'), [
+  succeeds('an uninitialized daemon is ready', fresh, go('GET', '/core/1.0/ready'), '{}'),
+  fails('requests are rejected during shutdown', stopping, go('GET', '/core/1.0/ready'), [
     '503 Service Unavailable',
     'SHUTTING_DOWN',
     'Daemon is shutting down',
   ]),
-  refuses('a second shutdown', stopping, go('POST', '/core/control/shutdown', ''), [
+  fails('a second shutdown', stopping, go('POST', '/core/control/shutdown', ''), [
     '503 Service Unavailable',
     'SHUTTING_DOWN',
     'Daemon is shutting down',
   ]),
 
   // Bootstrap
-  refuses(
+  fails(
     'bootstrap with a token',
     fresh,
     go(
@@ -200,7 +200,7 @@ export const recordings: readonly Recording[] = [
       'Invalid options - received join token and bootstrap flag',
     ],
   ),
-  refuses(
+  fails(
     'initializing twice',
     ready,
     go(
@@ -215,7 +215,7 @@ export const recordings: readonly Recording[] = [
       'ALREADY_INITIALISED',
     ],
   ),
-  refuses(
+  fails(
     'an invalid name',
     fresh,
     go(
@@ -231,13 +231,13 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Member list
-  refuses('the members before initialization', fresh, go('GET', '/core/1.0/cluster'), [
+  fails('the members before initialization', fresh, go('GET', '/core/1.0/cluster'), [
     '503 Service Unavailable',
     'UNAVAILABLE',
     'Database is not yet initialized',
     'NOT_IN_CLUSTER',
   ]),
-  answers(
+  succeeds(
     'the members',
     readyMember,
     go('GET', '/core/1.0/cluster'),
@@ -245,26 +245,26 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Removal
-  refuses('removing an unknown member', readyMember, go('DELETE', '/core/1.0/cluster/c9'), [
+  fails('removing an unknown member', readyMember, go('DELETE', '/core/1.0/cluster/c9'), [
     '404 Not Found',
     'FAILED',
     'Cluster member "c9" not found in truststore; please provide a node address',
     'MEMBER_NOT_FOUND',
   ]),
-  refuses('leaving a cluster of one', ready, go('DELETE', '/core/1.0/cluster/c1?force=1'), [
+  fails('leaving a cluster of one', ready, go('DELETE', '/core/1.0/cluster/c1?force=1'), [
     '500 Internal Server Error',
     'FAILED',
     'Cannot leave a cluster with 1 members',
   ]),
 
   // Certificates
-  refuses(
+  fails(
     'an invalid certificate',
     readyMember,
     go('PUT', '/core/1.0/cluster/certificates/cluster', '{"cert":"","key":"","ca":""}'),
     ['400 Bad Request', 'BAD_REQUEST', 'Certificate must be base64 encoded PEM certificate'],
   ),
-  refuses(
+  fails(
     'a certificate whose name is a path',
     readyMember,
     go('PUT', '/core/1.0/cluster/certificates/..%2Fcluster', '{"cert":"","key":"","ca":""}'),
@@ -272,20 +272,20 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Daemon configuration
-  answers('no listeners are configured', readyMember, go('GET', '/core/1.0/daemon/servers'), '{}'),
-  answers(
+  succeeds('no listeners are configured', readyMember, go('GET', '/core/1.0/daemon/servers'), '{}'),
+  succeeds(
     'the configuration, since 3.1',
     readyMember,
     go('GET', '/core/1.0/daemon/config'),
     '{"name":"c1","address":"<address>","servers":{},"failure-domain":0}',
   ),
-  refuses(
+  fails(
     'a listener of a server that is not declared',
     readyMember,
     go('PUT', '/core/1.0/daemon/servers', '{"none":{"address":"127.0.0.1:9"}}'),
     ['400 Bad Request', 'BAD_REQUEST', 'No matching additional listener found for "none"'],
   ),
-  refuses(
+  fails(
     'an additional listener at the address of the Core API',
     ready,
     (host, { address }) =>
@@ -294,20 +294,20 @@ export const recordings: readonly Recording[] = [
       }),
     ['400 Bad Request', 'BAD_REQUEST', 'Address "<address>" is already in use'],
   ),
-  refuses('an invalid map of servers', ready, go('PUT', '/core/1.0/daemon/servers', '[]'), [
+  fails('an invalid map of servers', ready, go('PUT', '/core/1.0/daemon/servers', '[]'), [
     '400 Bad Request',
     'BAD_REQUEST',
     'Invalid ServerConfig: it must be an object.',
   ]),
 
   // Join tokens
-  answers(
+  succeeds(
     'a token that never expires',
     ready,
     go('POST', '/core/control/tokens', '{"name":"c2","expire_after":0}'),
     '"<base>"',
   ),
-  refuses(
+  fails(
     'a second token of the same name',
     ready,
     go('POST', '/core/control/tokens', '{"name":"c2","expire_after":0}'),
@@ -317,70 +317,70 @@ export const recordings: readonly Recording[] = [
       'A token for "c2" exists already, revoke it first: UNIQUE constraint failed: core_token_records.name',
     ],
   ),
-  answers(
+  succeeds(
     'the zero time means no expiry',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c2","token":"<base>","expires_at":"0001-01-01T00:00:00Z"}]',
   ),
-  answers(
+  succeeds(
     'revoking it from another member',
     readyMember,
     go('DELETE', '/core/1.0/tokens/c2'),
     '{}',
   ),
-  refuses('revoking it again', readyMember, go('DELETE', '/core/1.0/tokens/c2'), [
+  fails('revoking it again', readyMember, go('DELETE', '/core/1.0/tokens/c2'), [
     '404 Not Found',
     'RECORD_NOT_FOUND',
     'CoreTokenRecord not found',
     'TOKEN_NOT_FOUND',
   ]),
-  answers(
+  succeeds(
     'a token for three hours, in nanoseconds',
     ready,
     go('POST', '/core/control/tokens', '{"name":"c4","expire_after":10800000000000}'),
     '"<base>"',
   ),
-  answers(
+  succeeds(
     'the token with its expiry time',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c4","token":"<base>","expires_at":"<time>"}]',
   ),
-  answers(
+  succeeds(
     'a token that has expired already',
     ready,
     go('POST', '/core/control/tokens', '{"name":"c5","expire_after":-1}'),
     '"<base>"',
   ),
-  answers(
+  succeeds(
     'an expired token is not listed',
     ready,
     go('GET', '/core/control/tokens'),
     '[{"name":"c4","token":"<base>","expires_at":"<time>"}]',
   ),
-  refuses(
+  fails(
     'untrusted clients cannot revoke tokens',
-    readyStranger,
+    readyUntrusted,
     go('DELETE', '/core/1.0/tokens/c4'),
     NOT_AUTHORIZED,
   ),
-  answers('a percent-encoded name', ready, go('DELETE', '/core/1.0/tokens/%634'), '{}'),
+  succeeds('a percent-encoded name', ready, go('DELETE', '/core/1.0/tokens/%634'), '{}'),
 
   // Database tunnel
-  refuses(
+  fails(
     'a tunnel without Upgrade',
     readyMember,
     go('POST', '/core/internal/database', '', ['X-Dqlite-Version: 1']),
     ['400 Bad Request', 'INVALID_UPGRADE_HEADER', 'Missing or invalid upgrade header'],
   ),
-  refuses(
+  fails(
     'a tunnel with another Upgrade',
     readyMember,
     go('POST', '/core/internal/database', '', ['Upgrade: websocket']),
     ['400 Bad Request', 'INVALID_UPGRADE_HEADER', 'Missing or invalid upgrade header'],
   ),
-  refuses(
+  fails(
     'a tunnel with a wrong version',
     readyMember,
     go('POST', '/core/internal/database', '', ['Upgrade: dqlite', 'X-Dqlite-Version: one']),
@@ -390,9 +390,9 @@ export const recordings: readonly Recording[] = [
       'Invalid dqlite version: "one" is not an integer',
     ],
   ),
-  refuses(
+  fails(
     'a tunnel for an untrusted client',
-    readyStranger,
+    readyUntrusted,
     go('POST', '/core/internal/database', '', ['Upgrade: dqlite', 'X-Dqlite-Version: 1']),
     NOT_AUTHORIZED,
   ),
@@ -406,7 +406,7 @@ export const recordings: readonly Recording[] = [
     headers: ['Connection: close'],
     body: '',
   },
-  refuses(
+  fails(
     'an upgrade notice of a wrong version',
     readyMember,
     go('PATCH', '/core/internal/database', '', ['X-Dqlite-Version: x']),
@@ -414,21 +414,21 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Joining
-  refuses('joining with an unknown token', readyStranger, joinRequest(extensions), [
+  fails('joining with an unknown token', readyUntrusted, joinRequest(extensions), [
     '404 Not Found',
     'RECORD_NOT_FOUND',
     'CoreTokenRecord not found',
     'TOKEN_NOT_FOUND',
   ]),
-  refuses('joining with one extension, a bare string', readyStranger, joinRequest('"items"'), [
+  fails('joining with one extension, a bare string', readyUntrusted, joinRequest('"items"'), [
     '500 Internal Server Error',
     'FAILED',
     'The source ([items]) and target ([internal:runtime_extension_v1 internal:rename_core_endpoints items]) registries have different number of extensions',
     'RELEASE_DIFFERS',
   ]),
-  refuses(
+  fails(
     'joining with other extensions',
-    readyStranger,
+    readyUntrusted,
     joinRequest('["internal:runtime_extension_v1","internal:rename_core_endpoints","other"]'),
     [
       '500 Internal Server Error',
@@ -437,7 +437,7 @@ export const recordings: readonly Recording[] = [
       'RELEASE_DIFFERS',
     ],
   ),
-  refuses('joining before the database is open', fresh, joinRequest(extensions), [
+  fails('joining before the database is open', fresh, joinRequest(extensions), [
     '503 Service Unavailable',
     'DATABASE_NOT_OPEN',
     'Database is not yet initialized',
@@ -445,9 +445,9 @@ export const recordings: readonly Recording[] = [
   ]),
 
   // Heartbeats
-  refuses(
+  fails(
     'a heartbeat from an untrusted client',
-    readyStranger,
+    readyUntrusted,
     go(
       'POST',
       '/core/internal/heartbeat',
@@ -455,7 +455,7 @@ export const recordings: readonly Recording[] = [
     ),
     NOT_AUTHORIZED,
   ),
-  refuses(
+  fails(
     'a round started by a non-leader',
     ready,
     go(
@@ -465,7 +465,7 @@ export const recordings: readonly Recording[] = [
     ),
     ['500 Internal Server Error', 'FAILED', 'Attempt to initiate heartbeat from non-leader'],
   ),
-  answers(
+  succeeds(
     'a round without roles ends at once',
     ready,
     (host, { address }) =>
@@ -476,13 +476,13 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Hooks
-  answers(
+  succeeds(
     'a hook without a handler',
     readyMember,
     go('POST', '/core/internal/hooks/pre-remove', '{"force":true}'),
     '{}',
   ),
-  refuses(
+  fails(
     'a new member without a name',
     readyMember,
     go('POST', '/core/internal/hooks/on-new-member', '{}'),
@@ -494,7 +494,7 @@ export const recordings: readonly Recording[] = [
   ),
 
   // SQL
-  answers(
+  succeeds(
     'SQL: a row of every type',
     ready,
     go(
@@ -504,7 +504,7 @@ export const recordings: readonly Recording[] = [
     ),
     '{"Results":[{"type":"select","columns":["big","real","text","none"],"rows":[[9223372036854775807,1.5,"a<b",null]],"rows_affected":0}]}',
   ),
-  answers(
+  succeeds(
     'SQL: no row',
     ready,
     go(
@@ -514,7 +514,7 @@ export const recordings: readonly Recording[] = [
     ),
     '{"Results":[{"type":"select","columns":["name"],"rows":null,"rows_affected":0}]}',
   ),
-  answers(
+  succeeds(
     'SQL: a change',
     ready,
     go(
@@ -524,13 +524,13 @@ export const recordings: readonly Recording[] = [
     ),
     '{"Results":[{"type":"exec","columns":null,"rows":null,"rows_affected":0}]}',
   ),
-  answers(
+  succeeds(
     'SQL: only separators',
     ready,
     go('POST', '/core/internal/sql', '{"query":";; ;"}'),
     '{"Results":null}',
   ),
-  answers(
+  succeeds(
     'SQL: the time of a heartbeat',
     ready,
     go('POST', '/core/internal/sql', '{"query":"SELECT heartbeat FROM core_cluster_members"}'),
@@ -538,18 +538,18 @@ export const recordings: readonly Recording[] = [
   ),
 
   // Bodies
-  refuses('a body that is not JSON', ready, go('POST', '/core/control/tokens', '{"name":'), [
+  fails('a body that is not JSON', ready, go('POST', '/core/control/tokens', '{"name":'), [
     '400 Bad Request',
     'MALFORMED_BODY',
     '<any>',
   ]),
-  answers(
+  succeeds(
     'a body of any content type',
     ready,
     go('POST', '/core/internal/sql', '{"query":";"}', ['Content-Type: text/plain']),
     '{"Results":null}',
   ),
-  answers(
+  succeeds(
     'keys in any letter case, as Go reads them',
     ready,
     go('POST', '/core/internal/sql', '{"QUERY":";"}'),

@@ -1,5 +1,5 @@
 /** The situations in which a request can arrive, and the rejections in each. */
-import type { ListenerLetter, Row } from './catalogue.js';
+import type { ListenerLetter, Row } from './catalog.js';
 import type { Caller, State } from './subject.js';
 
 /** A listener and a caller. */
@@ -17,7 +17,7 @@ export const situations: Readonly<Record<State, readonly Situation[]>> = {
 };
 
 /** An error response that is sent before any handler runs. */
-export interface Refusal {
+export interface Rejection {
   readonly status: number;
   readonly error: string;
 }
@@ -28,12 +28,12 @@ export interface Refusal {
  * @param rowsOfPath the endpoints with the same path
  * @returns undefined if the request reaches the handler
  */
-export function refusal(
+export function rejection(
   rowsOfPath: readonly Row[],
   method: string,
   state: State,
   { listener, caller }: Situation,
-): Refusal | undefined {
+): Rejection | undefined {
   const served = rowsOfPath.filter((row) => row.listeners.includes(listener));
   const [first] = served;
   if (first === undefined) return { status: 404, error: 'not found' };

@@ -15,10 +15,10 @@ import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { overSocket } from '../support/requests.js';
-import type { ListenerLetter } from './catalogue.js';
+import type { ListenerLetter } from './catalog.js';
 import { dialSocket, dialTls, exchange, KeptConnection, type Identity } from './raw-http.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 
 /** The sender of a request. */
@@ -39,7 +39,7 @@ export interface Callers {
 @Controller('1.0/extra')
 class ExtraController {
   @Get()
-  answer(): string {
+  response(): string {
     return 'extra';
   }
 }
@@ -95,8 +95,8 @@ export class Subject {
         await this.completeBootstrap();
         return;
       case 'shutting down': {
-        const answer = await overSocket(this.socketPath, 'POST', '/core/control/shutdown');
-        if (answer.status !== 200) throw new Error(answer.error);
+        const response = await overSocket(this.socketPath, 'POST', '/core/control/shutdown');
+        if (response.status !== 200) throw new Error(response.error);
       }
     }
   }
@@ -119,10 +119,10 @@ export class Subject {
     for (;;) {
       const used = idle.pop();
       const connection = used ?? new KeptConnection(await this.dial(listener, caller));
-      const answer = await connection.exchange(bytes, options);
+      const response = await connection.exchange(bytes, options);
       if (connection.isOpen) idle.push(connection);
       else connection.close();
-      if (answer !== undefined) return answer;
+      if (response !== undefined) return response;
       // The server may have closed a reused connection before the request arrived. Retry on another one.
       if (used === undefined) throw new Error(`the peer closed the connection after ${bytes}`);
     }
@@ -221,7 +221,7 @@ export class Subject {
       { timeoutMs: 0 },
     );
     this.bootstrapped.catch(() => undefined);
-    await eventually('the hook preInit to run', LIMIT_MS, () => {
+    await eventually('the hook preInit to run', TIMEOUT_MS, () => {
       if (this.closed) throw new Error('it has not started');
     });
   }
@@ -247,10 +247,10 @@ export class Subject {
     if (await this.areCallersTrusted()) return;
     await this.trust('c2', '127.0.0.1:2', this.callers.member.certificate);
     await this.trust('c3', '127.0.0.1:3', this.callers.expired.certificate);
-    await eventually('the members that were added to be trusted', LIMIT_MS, async () => {
+    await eventually('the members that were added to be trusted', TIMEOUT_MS, async () => {
       const bytes = `GET /core/1.0/ready HTTP/1.1\r\nHost: ${this.address}\r\nConnection: close\r\n\r\n`;
-      const answer = await this.send('N', 'member', bytes);
-      if (!answer.startsWith('HTTP/1.1 200 ')) throw new Error(answer);
+      const response = await this.send('N', 'member', bytes);
+      if (!response.startsWith('HTTP/1.1 200 ')) throw new Error(response);
     });
   }
 
@@ -268,8 +268,11 @@ export class Subject {
 
 const silent = { log: () => undefined, warn: () => undefined, error: () => undefined };
 
-function isOk(answer: unknown): boolean {
+function isOk(response: unknown): boolean {
   return (
-    typeof answer === 'object' && answer !== null && 'status' in answer && answer.status === 200
+    typeof response === 'object' &&
+    response !== null &&
+    'status' in response &&
+    response.status === 200
   );
 }

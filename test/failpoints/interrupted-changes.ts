@@ -14,7 +14,7 @@ import { eventually } from '../support/eventually.js';
 import { pointsOf } from './points.js';
 import { expectAgreement, type StoppableCluster } from './stoppable-cluster.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const { configuration, identity, reset, rotation } = FAILPOINTS_BY_OPERATION;
 
 type Change = (client: MicroclusterClient, address: string) => Promise<void>;
@@ -24,11 +24,11 @@ const CHANGES: readonly (readonly [string, Change])[] = [
   ['PUT config', (client, address) => client.replaceDaemonConfig({ servers: serverAt(address) })],
   ['PATCH config', (client, address) => client.updateDaemonConfig({ servers: serverAt(address) })],
 ];
-const changes = CHANGES.flatMap(([way, change]) =>
+const changes = CHANGES.flatMap(([method, change]) =>
   pointsOf(
     configuration,
-    ...(way === 'PATCH config' ? (['configuration:stored'] as const) : []),
-  ).map((point) => [way, point, change] as const),
+    ...(method === 'PATCH config' ? (['configuration:stored'] as const) : []),
+  ).map((point) => [method, point, change] as const),
 );
 
 /** Defines the tests for a cluster of members 1 to 3 and an uninitialized daemon 4. They restore that state. */
@@ -45,8 +45,8 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
             client.updateCertificate('cluster', { cert: certificate, key: privateKey, ca: '' }),
           );
         await cluster.killAt(1, point, rotate);
-        await eventually('the retried rotation to succeed', LIMIT_MS, rotate);
-        await eventually('all to present the new certificate alone', LIMIT_MS, async () => {
+        await eventually('the retried rotation to succeed', TIMEOUT_MS, rotate);
+        await eventually('all to present the new certificate alone', TIMEOUT_MS, async () => {
           for (const member of members) {
             expect(await fileOf(member, 'cluster.crt')).toBe(certificate);
             await expectMissing(member, 'cluster.previous');
@@ -66,11 +66,11 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
         const before = await fileOf(member, 'server.crt');
         const renew = () => cluster.call(member, (client) => client.replaceOwnCertificate());
         await cluster.killAt(2, point, renew);
-        await eventually('the retried rotation to succeed', LIMIT_MS, renew);
+        await eventually('the retried rotation to succeed', TIMEOUT_MS, renew);
         const after = await fileOf(member, 'server.crt');
         expect(after).not.toBe(before);
         await expectMissing(member, '.server.next');
-        await eventually('all to trust the new certificate', LIMIT_MS, async () => {
+        await eventually('all to trust the new certificate', TIMEOUT_MS, async () => {
           const rows = await cluster.call(member, (client) => client.clusterMembers());
           expect(rows.map(({ status }) => status)).toEqual(['ONLINE', 'ONLINE', 'ONLINE']);
           const own = rows.find(({ name }) => name === member.name);
@@ -88,18 +88,18 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
       const [address = ''] = await freeAddresses(1);
       const apply = () => cluster.call(member, (client) => change(client, address));
       await cluster.killAt(3, point, apply);
-      await eventually('the retried change to succeed', LIMIT_MS, apply);
+      await eventually('the retried change to succeed', TIMEOUT_MS, apply);
       await cluster.call(member, async (client) => {
         expect(await client.daemonServers()).toEqual(serverAt(address));
       });
-      const stranger = new MicroclusterClient({
+      const untrusted = new MicroclusterClient({
         address,
         trusted: await fileOf(member, 'cluster.crt'),
       });
       try {
-        expect(await stranger.request('GET', '/reports')).toEqual([]);
+        expect(await untrusted.request('GET', '/reports')).toEqual([]);
       } finally {
-        await stranger.close();
+        await untrusted.close();
       }
       await expectAgreement(cluster, 1, 2, 3);
     });
@@ -110,7 +110,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
       'of a removed member completes at the next start after a crash at %s',
       async (point) => {
         const cluster = given();
-        await cluster.initialise(4, await cluster.token(1, 'n4'));
+        await cluster.initialize(4, await cluster.token(1, 'n4'));
         await expectAgreement(cluster, 1, 2, 3, 4);
         await cluster.killAfter(4, point, () => cluster.remove(1, 'n4'));
         expect(await cluster.isMember(4)).toBe(false);
@@ -125,7 +125,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
         const cluster = given();
         const token = await cluster.token(1, 'n4');
         cluster.stops(4).failAt('join:hook-run');
-        await cluster.killAt(4, point, () => cluster.initialise(4, token));
+        await cluster.killAt(4, point, () => cluster.initialize(4, token));
         expect(await cluster.isMember(4)).toBe(false);
         await expectAgreement(cluster, 1, 2, 3);
         await expectToJoin(cluster, token);
@@ -136,7 +136,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
 
 /** Checks that no leftover state prevents member 4 from joining again. */
 async function expectToJoin(cluster: StoppableCluster, token: string): Promise<void> {
-  await cluster.initialise(4, token);
+  await cluster.initialize(4, token);
   await expectAgreement(cluster, 1, 2, 3, 4);
   await cluster.leave(4);
 }

@@ -16,7 +16,7 @@ import { describeInterruptedChanges } from './interrupted-changes.js';
 import { pointsOf } from './points.js';
 import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 const { bootstrap, join, admission, removal } = FAILPOINTS_BY_OPERATION;
 
@@ -31,9 +31,9 @@ describe('a bootstrap', () => {
     async (point) => {
       await using one = await StoppableCluster.prepare(1, 0);
       one.stops(1).failAt(point);
-      await expect(one.initialise(1)).rejects.toThrow(`stopped at ${point}`);
+      await expect(one.initialize(1)).rejects.toThrow(`stopped at ${point}`);
       expect(await one.isMember(1)).toBe(false);
-      await one.initialise(1);
+      await one.initialize(1);
       await expectAgreement(one, 1);
     },
   );
@@ -42,8 +42,8 @@ describe('a bootstrap', () => {
     'that crashes at %s succeeds on retry',
     async (point) => {
       await using one = await StoppableCluster.prepare(1, 0);
-      await one.killAt(1, point, () => one.initialise(1));
-      if (!(await one.isMember(1))) await one.initialise(1);
+      await one.killAt(1, point, () => one.initialize(1));
+      if (!(await one.isMember(1))) await one.initialize(1);
       expect(await one.isMember(1)).toBe(true);
       await expectAgreement(one, 1);
     },
@@ -56,7 +56,7 @@ it('a join completes without a heartbeat when the leader shuts down after the ad
   const other = leader === 1 ? 2 : 1;
   const token = await three.token(leader, 'n3');
   three.stops(3).waitAt('join:admitted', () => three.cluster.stop(leader));
-  await three.initialise(3, token);
+  await three.initialize(3, token);
   expect(await leaderOf(three)).toBe(other);
   expect(await three.isMember(3)).toBe(true);
 });
@@ -78,15 +78,15 @@ describe('with three members', () => {
       'that fails at %s is rolled back on all members, and its token stays valid',
       async (point) => {
         const token = await four.token(1, 'n4');
-        const before = withdrawalsRefused(four);
+        const before = failedWithdrawals(four);
         four.stops(4).failAt(point);
-        await expect(four.initialise(4, token)).rejects.toThrow(`stopped at ${point}`);
+        await expect(four.initialize(4, token)).rejects.toThrow(`stopped at ${point}`);
         expect(await four.isMember(4)).toBe(false);
         // A member that forwarded the request to a new leader may not know the joiner yet, but at least one of the
         // three does.
-        expect(withdrawalsRefused(four) - before).toBeLessThan(3);
+        expect(failedWithdrawals(four) - before).toBeLessThan(3);
         await expectAgreement(four, 1, 2, 3);
-        await four.initialise(4, token);
+        await four.initialize(4, token);
         await expectAgreement(four, 1, 2, 3, 4);
         await four.leave(4);
       },
@@ -102,8 +102,8 @@ describe('with three members', () => {
       ),
     )('whose joiner crashes at %s succeeds on retry with the same token', async (point) => {
       const token = await four.token(1, 'n4');
-      await four.killAt(4, point, () => four.initialise(4, token));
-      if (!(await four.isMember(4))) await four.initialise(4, token);
+      await four.killAt(4, point, () => four.initialize(4, token));
+      if (!(await four.isMember(4))) await four.initialize(4, token);
       expect(await four.isMember(4)).toBe(true);
       await expectAgreement(four, 1, 2, 3, 4);
       await four.leave(4);
@@ -117,13 +117,13 @@ describe('with three members', () => {
         const token = await four.token(other, 'n4');
         let failure: unknown;
         await four.killAt(leader, point, () =>
-          four.initialise(4, token).catch((error: unknown) => {
+          four.initialize(4, token).catch((error: unknown) => {
             failure = error;
           }),
         );
         if (failure !== undefined) {
           await expectAgreement(four, 1, 2, 3);
-          await four.initialise(4, token);
+          await four.initialize(4, token);
         }
         expect(await four.isMember(4)).toBe(true);
         await expectAgreement(four, 1, 2, 3, 4);
@@ -136,34 +136,34 @@ describe('with three members', () => {
     it.each(pointsOf(removal, 'removal:row', 'removal:post-remove-hook'))(
       'whose leader crashes at %s completes on retry',
       async (point) => {
-        await four.initialise(4, await four.token(1, 'n4'));
+        await four.initialize(4, await four.token(1, 'n4'));
         await expectAgreement(four, 1, 2, 3, 4);
         const leader = await leaderOf(four);
         const target = [4, 3, 2].find((number) => number !== leader) ?? 4;
         const rest = [1, 2, 3, 4].filter((number) => number !== target);
-        const asked = rest.find((number) => number !== leader) ?? 1;
-        await four.killAt(leader, point, () => four.remove(asked, `n${target}`));
-        await eventually('the retried removal to succeed', LIMIT_MS, () =>
-          four.remove(asked, `n${target}`),
+        const via = rest.find((number) => number !== leader) ?? 1;
+        await four.killAt(leader, point, () => four.remove(via, `n${target}`));
+        await eventually('the retried removal to succeed', TIMEOUT_MS, () =>
+          four.remove(via, `n${target}`),
         );
         await expectAgreement(four, ...rest);
         await four.forgotten(target);
         expect(await four.isMember(target)).toBe(false);
         if (target === 4) return;
-        await four.initialise(target, await four.token(1, `n${target}`));
+        await four.initialize(target, await four.token(1, `n${target}`));
         await four.leave(4);
       },
     );
 
     it('that the member itself requests skips no step, even if a heartbeat revokes its trust first', async () => {
-      await four.initialise(4, await four.token(1, 'n4'));
+      await four.initialize(4, await four.token(1, 'n4'));
       await expectAgreement(four, 1, 2, 3, 4);
       const leaving = four.cluster.member(4);
       const leader = await four.cluster.leader();
       const trusted = path.join(leader.stateDir, 'truststore');
       expect(await readdir(trusted)).toContain('n4.yaml');
       four.stops(leader.number).waitAt('removal:dqlite', () =>
-        eventually('a round of heartbeats', LIMIT_MS, async () => {
+        eventually('a round of heartbeats', TIMEOUT_MS, async () => {
           expect(await readdir(trusted)).not.toContain('n4.yaml');
         }),
       );
@@ -179,7 +179,7 @@ describe('with three members', () => {
     const leader = await leaderOf(four);
     const member = four.cluster.member(leader);
     const token = await four.token(leader, 'n4');
-    await four.initialise(4, token);
+    await four.initialize(4, token);
     await expectAgreement(four, 1, 2, 3, 4);
     const [address = ''] = await freeAddresses(1);
     const { certificate, privateKey } = await generateKeyPair({ commonName: 'cluster' });
@@ -203,6 +203,6 @@ async function leaderOf({ cluster }: StoppableCluster): Promise<number> {
 }
 
 /** The number of the joiner's withdrawal requests that have failed. */
-function withdrawalsRefused({ cluster }: StoppableCluster): number {
+function failedWithdrawals({ cluster }: StoppableCluster): number {
   return cluster.member(4).logs().split('withdrawal-failed').length - 1;
 }

@@ -11,8 +11,8 @@ import { overSocket } from '../support/requests.js';
 import { Stops } from './stops.js';
 
 /** A halted operation never responds, so calls need a timeout. */
-const CALL_LIMIT_MS = 120_000;
-const LIMIT_MS = 120_000;
+const CALL_TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 @Server('additional-api')
 @Controller('reports')
@@ -91,7 +91,7 @@ export class StoppableCluster implements AsyncDisposable {
   ): Promise<T> {
     const client = new MicroclusterClient({
       socketPath: `${stateDir}/control.socket`,
-      timeoutMs: CALL_LIMIT_MS,
+      timeoutMs: CALL_TIMEOUT_MS,
     });
     try {
       return await work(client);
@@ -109,7 +109,7 @@ export class StoppableCluster implements AsyncDisposable {
   }
 
   /** Bootstraps or, with a token, joins. */
-  initialise(number: number, token = ''): Promise<void> {
+  initialize(number: number, token = ''): Promise<void> {
     const member = this.cluster.member(number);
     const { name, address } = member;
     const control = { bootstrap: token === '', join_token: token, name, address, config: {} };
@@ -119,7 +119,7 @@ export class StoppableCluster implements AsyncDisposable {
   /** Returns whether the daemon is a member. Waits while it is starting or wiping its state. */
   isMember(number: number): Promise<boolean> {
     const member = this.cluster.member(number);
-    return eventually(`${member.name} to have settled`, LIMIT_MS, async () => {
+    return eventually(`${member.name} to have settled`, TIMEOUT_MS, async () => {
       const { status, error } = await overSocket(
         `${member.stateDir}/control.socket`,
         'GET',
@@ -133,7 +133,7 @@ export class StoppableCluster implements AsyncDisposable {
 
   /** Waits until the daemon has wiped its cluster state. */
   async forgotten(number: number): Promise<void> {
-    await eventually(`member ${number} to be none`, LIMIT_MS, async () => {
+    await eventually(`member ${number} to be none`, TIMEOUT_MS, async () => {
       if (await this.isMember(number)) throw new Error('it is still a member');
     });
   }
@@ -180,8 +180,8 @@ export class StoppableCluster implements AsyncDisposable {
 /** Waits for `reached`, with a timeout. */
 async function reachedInTime(reached: Promise<void>, what: string): Promise<void> {
   const over = new AbortController();
-  const late = pause(LIMIT_MS, undefined, { signal: over.signal }).then(() => {
-    throw new Error(`timed out after ${LIMIT_MS / 1000} s waiting for ${what}`);
+  const late = pause(TIMEOUT_MS, undefined, { signal: over.signal }).then(() => {
+    throw new Error(`timed out after ${TIMEOUT_MS / 1000} s waiting for ${what}`);
   });
   try {
     await Promise.race([reached, late]);

@@ -20,7 +20,7 @@ describe('the command line', () => {
 
   it('keeps one fault in effect for the whole run', () => {
     expect(parseOptions(['--throughout', 'distance', '--minutes', '2'])).toMatchObject({
-      moments: [{ faults: ['distance'], durationMs: 120_000 }],
+      steps: [{ faults: ['distance'], durationMs: 120_000 }],
     });
     expect(parseOptions(['--throughout', 'flood'])).toMatch(/--throughout: there is no fault/);
   });

@@ -26,7 +26,7 @@ export const USAGE = `usage: npm run test:faults -- [options]
                     fault ${ROLLING_UPGRADE}; test/faults/cluster/next-release.mjs has a newer schema`;
 
 /** Returns the options of a run, or the help or error text to print. */
-export function parseOptions(args: readonly string[]): Omit<RunOptions, 'say'> | string {
+export function parseOptions(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   try {
     return parse(args);
   } catch (error) {
@@ -34,7 +34,7 @@ export function parseOptions(args: readonly string[]): Omit<RunOptions, 'say'> |
   }
 }
 
-function parse(args: readonly string[]): Omit<RunOptions, 'say'> | string {
+function parse(args: readonly string[]): Omit<RunOptions, 'log'> | string {
   const { values } = parseArgs({
     args: [...args],
     options: {
@@ -80,7 +80,7 @@ function parse(args: readonly string[]): Omit<RunOptions, 'say'> | string {
     leaderCuts: number('--cuts', values.cuts, 0, 1000),
     ...(values.faults !== undefined && { faults: faultNames('--faults', values.faults) }),
     ...(values.throughout !== undefined && {
-      moments: [
+      steps: [
         { faults: faultNames('--throughout', values.throughout), durationMs, pauseMs: 0, seed },
       ],
     }),

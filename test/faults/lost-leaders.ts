@@ -5,7 +5,7 @@ import type { FaultCluster } from './cluster/fault-cluster.js';
 import type { Member } from './cluster/member.js';
 import { Session } from './workloads/index.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /**
  * A member that has just started replays its log for up to a few seconds, and neither votes nor acknowledges entries
  * until then. Losing the leader during that time would be a second, overlapping failure.
@@ -53,7 +53,7 @@ export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<num
   const bringBack = await lose(leader, cluster);
   const lostAt = performance.now();
   try {
-    await eventually('a survivor to accept a write', LIMIT_MS, () =>
+    await eventually('a survivor to accept a write', TIMEOUT_MS, () =>
       Promise.any(survivors.map((member) => write(new Session(-1, member)))),
     );
     return performance.now() - lostAt;
@@ -65,6 +65,6 @@ export async function loseLeader(cluster: FaultCluster, lose: Loss): Promise<num
 async function write(session: Session): Promise<void> {
   const key = `probe ${session.member.host}`;
   nextValue += 1;
-  const reply = await session.ask('register', { kind: 'write', key, value: nextValue });
+  const reply = await session.request('register', { kind: 'write', key, value: nextValue });
   if (reply.outcome !== 'ok') throw new Error(reply.reason);
 }

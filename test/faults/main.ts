@@ -19,9 +19,9 @@ export async function main(args: readonly string[]): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupt);
   // Ctrl-C also stops a `tee` that reads this output, and the namespaces and mounts must still be removed.
   process.stdout.on('error', () => interruption.abort());
-  const say = (text: string): void => void process.stdout.write(`${text}\n`);
-  say(`seed ${options.seed}: repeat this run with --seed ${options.seed}`);
-  const report = await runUnderFaults({ ...options, signal: interruption.signal, say });
-  say(reportText(report));
+  const log = (text: string): void => void process.stdout.write(`${text}\n`);
+  log(`seed ${options.seed}: repeat this run with --seed ${options.seed}`);
+  const report = await runUnderFaults({ ...options, signal: interruption.signal, log });
+  log(reportText(report));
   return isClean(report) ? 0 : 1;
 }

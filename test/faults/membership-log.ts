@@ -12,7 +12,7 @@ import type {
 import type { FaultCluster } from './cluster/fault-cluster.js';
 import type { Member } from './cluster/member.js';
 
-const TOLD_LIMIT_MS = 60_000;
+const NOTIFICATION_TIMEOUT_MS = 60_000;
 const rows = z.array(z.object({ name: z.string(), address: z.string() }));
 
 export class MembershipLog {
@@ -47,11 +47,11 @@ export class MembershipLog {
     await this.join(member, await this.cluster.token(member.name));
     this.joins.push({ member: member.name, witnesses });
     // A timeout here is not an error: the checker decides whether all members were notified.
-    await eventually('all members to be notified', TOLD_LIMIT_MS, async () => {
-      const told = (await this.cluster.hookRuns()).filter(
+    await eventually('all members to be notified', NOTIFICATION_TIMEOUT_MS, async () => {
+      const notified = (await this.cluster.hookRuns()).filter(
         ({ hook, about }) => hook === 'newMember' && about === member.name,
       );
-      if (told.length < witnesses.length) throw new Error(`${told.length} were notified`);
+      if (notified.length < witnesses.length) throw new Error(`${notified.length} were notified`);
     }).catch(() => undefined);
   }
 
@@ -74,7 +74,7 @@ export class MembershipLog {
 }
 
 async function recordsOf(member: Member): Promise<MembershipRecords> {
-  const table = rows.parse(await member.ask('GET', '/core/1.0/cluster'));
+  const table = rows.parse(await member.request('GET', '/core/1.0/cluster'));
   const { nodes } = await member.nodes();
   const names = new Map(table.map(({ name, address }) => [address, name]));
   const files = await readdir(join(member.daemon.stateDir, 'truststore'));

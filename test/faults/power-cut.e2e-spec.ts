@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { Daemon } from '../support/daemon.js';
 import { NamespaceNetwork } from './cluster/network/namespace-network.js';
 
-const LIMIT_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 const CLIENT = join(import.meta.dirname, 'cluster/vanishing-client.mjs');
 
 const whyNot = await NamespaceNetwork.create(1).then(
@@ -22,7 +22,7 @@ it.for([
   ['a Go member, between two statements', 'go', 'rests'],
 ])(
   'other writers are blocked for less than the statement timeout: %s',
-  { timeout: LIMIT_MS },
+  { timeout: TIMEOUT_MS },
   async ([, ...how], { skip }) => {
     if (whyNot !== undefined) skip(whyNot);
     await using network = await NamespaceNetwork.create(2);
@@ -42,18 +42,18 @@ it.for([
       await daemon.bootstrap();
       const args = [...more, process.execPath, CLIENT, daemon.address, daemon.stateDir, ...how];
       const { stdout } = (client = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] }));
-      const said: string[] = [];
-      stdout.on('data', (text: Buffer) => said.push(text.toString().trim()));
+      const output: string[] = [];
+      stdout.on('data', (text: Buffer) => output.push(text.toString().trim()));
       await once(stdout, 'data', { signal: AbortSignal.timeout(60_000) });
 
       await network.shape([
         { from: 0, to: 1, isCut: true },
         { from: 1, to: 0, isCut: true },
       ]);
-      const answer = await daemon.request('POST', '/1.0/items', { name: 'after the power cut' });
+      const reply = await daemon.request('POST', '/1.0/items', { name: 'after the power cut' });
 
-      expect(answer).toMatchObject({ status: 200 });
-      expect(said).toEqual(['begun']);
+      expect(reply).toMatchObject({ status: 200 });
+      expect(output).toEqual(['begun']);
     } finally {
       client?.kill('SIGKILL');
       await daemon.destroy();

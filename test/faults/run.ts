@@ -11,7 +11,7 @@ import { MembershipLog } from './membership-log.js';
 import { FAULTS, rollingUpgrade } from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
-import { schedule, type Moment } from './nemesis/schedule.js';
+import { schedule, type FaultStep } from './nemesis/schedule.js';
 import { Random } from './random.js';
 import { MachineWatch } from './report/machine.js';
 import type { RunReport, WorkloadReport, WriteGap } from './report/report.js';
@@ -19,7 +19,7 @@ import { SchemaWatch } from './schema-watch.js';
 import { createWorkload, Session, type Workload, type WorkloadName } from './workloads/index.js';
 
 /** A cluster without faults must recover within this time. */
-const RECOVERY_LIMIT_MS = 120_000;
+const RECOVERY_TIMEOUT_MS = 120_000;
 
 export interface RunOptions extends FaultClusterOptions {
   readonly seed: number;
@@ -31,7 +31,7 @@ export interface RunOptions extends FaultClusterOptions {
   /** Names of the faults to choose from. Default: all. */
   readonly faults?: readonly string[];
   /** Fixed steps to use instead of a seeded schedule. */
-  readonly moments?: readonly Moment[];
+  readonly steps?: readonly FaultStep[];
   /** How many leaders to kill at the end, one at a time, to measure unavailability. Default: 0. */
   readonly leaderKills?: number;
   /** How many leaders to partition after that. Default: 0. */
@@ -53,7 +53,7 @@ export async function runUnderFaults(options: RunOptions): Promise<RunReport> {
     // Return the report even if the cleanup fails.
     await cluster.close().catch((error: unknown) => {
       if (report === undefined) throw error;
-      options.say(`closing the cluster failed: ${explain(error)}`);
+      options.log(`closing the cluster failed: ${explain(error)}`);
     });
   }
 }
@@ -69,7 +69,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   const faults = faultsOf(options);
   const founders = [...cluster.members];
   const recovered = (since: number): Promise<void> =>
-    eventually('every member to serve requests again', RECOVERY_LIMIT_MS, () => {
+    eventually('every member to serve requests again', RECOVERY_TIMEOUT_MS, () => {
       for (const { host, name } of founders) {
         const last = Math.max(...workloads.map((workload) => workload.lastSuccess(host)));
         if (last < since) throw new Error(`${name} does not`);
@@ -88,7 +88,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
       await inject(nemesis, options, random, clock);
     });
     await cluster.settled();
-    await lastLook(cluster, workloads);
+    await finalReads(cluster, workloads);
     for (const { what, lose, count = 0, times } of [
       { what: 'killed', lose: killed, count: options.leaderKills, times: unavailabilityMs },
       { what: 'cut off', lose: cutOff, count: options.leaderCuts, times: cutOffMs },
@@ -97,7 +97,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
         const ms = await loseLeader(cluster, lose);
         times.push(ms);
         const seconds = (ms / 1000).toFixed(1);
-        options.say(`leader ${times.length} ${what}: a survivor wrote after ${seconds} s`);
+        options.log(`leader ${times.length} ${what}: a survivor wrote after ${seconds} s`);
       }
     }
     await cluster.settled();
@@ -107,7 +107,7 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   } catch (error) {
     failure = explain(error);
     const logs = await Promise.all(cluster.all.map(({ daemon }) => daemon.log(15)));
-    options.say(logs.join('\n'));
+    options.log(logs.join('\n'));
   } finally {
     await schemas.stop();
   }
@@ -119,8 +119,8 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
       checkSchema(schemas.observations),
     ),
   );
-  const moments = { ok: happened.length, failed: 0, unknown: 0 };
-  reports.push(reportOf({ name: 'elections', counts: moments }, checkElections(happened)));
+  const steps = { ok: happened.length, failed: 0, unknown: 0 };
+  reports.push(reportOf({ name: 'elections', counts: steps }, checkElections(happened)));
   if (membershipVerdict !== undefined) {
     const counts = { ok: cluster.all.length, failed: 0, unknown: 0 };
     reports.push(reportOf({ name: 'membership', counts }, membershipVerdict));
@@ -166,17 +166,17 @@ async function inject(
 ): Promise<void> {
   const signal = options.signal ?? new AbortController().signal;
   const names = faultsOf(options).map(({ name }) => name);
-  for (const moment of options.moments ?? schedule(random.fork('schedule'), names)) {
-    if (signal.aborted || (!options.moments && clock() > options.durationMs)) return;
-    await nemesis.carryOut(moment, signal);
+  for (const step of options.steps ?? schedule(random.fork('schedule'), names)) {
+    if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
+    await nemesis.carryOut(step, signal);
   }
 }
 
 /** Reads all data one last time through every member. */
-async function lastLook(cluster: FaultCluster, workloads: readonly Workload[]): Promise<void> {
+async function finalReads(cluster: FaultCluster, workloads: readonly Workload[]): Promise<void> {
   for (const workload of workloads) {
     for (const member of cluster.members) {
-      await eventually(`${workload.name} to be read at ${member.name}`, RECOVERY_LIMIT_MS, () =>
+      await eventually(`${workload.name} to be read at ${member.name}`, RECOVERY_TIMEOUT_MS, () =>
         workload.finish(new Session(-1, member)),
       );
     }

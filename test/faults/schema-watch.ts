@@ -5,10 +5,10 @@ import type { SchemaObservation } from './checkers/schema.js';
 import type { FaultCluster } from './cluster/fault-cluster.js';
 
 const INTERVAL_MS = 1_000;
-const LIMIT_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 
 const version = z.object({ internal: z.number(), external: z.number() });
-const look = z.object({
+const sample = z.object({
   database: version,
   members: z.array(version.extend({ name: z.string() })),
 });
@@ -38,10 +38,10 @@ export class SchemaWatch {
       try {
         const seen = await this.cluster.anywhere(
           'the schema versions',
-          (member) => member.ask('GET', '/1.0/workload/schema'),
-          LIMIT_MS,
+          (member) => member.request('GET', '/1.0/workload/schema'),
+          TIMEOUT_MS,
         );
-        this.observations.push({ at: this.clock(), ...look.parse(seen) });
+        this.observations.push({ at: this.clock(), ...sample.parse(seen) });
       } catch (error) {
         if (error instanceof z.ZodError) throw error;
         // No member is responding. Skip this sample.

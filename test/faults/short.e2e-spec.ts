@@ -9,16 +9,16 @@ import { eventually } from '../support/eventually.js';
 import { FaultCluster } from './cluster/fault-cluster.js';
 import type { Member } from './cluster/member.js';
 import { fillDisk } from './nemesis/faults/disk.js';
-import type { Moment } from './nemesis/schedule.js';
+import type { FaultStep } from './nemesis/schedule.js';
 import { reportText } from './report/print.js';
 import { runOn } from './run.js';
 import { Session, WORKLOAD_NAMES, type Reply } from './workloads/index.js';
 
-const LIMIT_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 /** A generous timeout for steps that take a second on an idle machine. */
-const PATIENCE_MS = 180_000;
+const STEP_TIMEOUT_MS = 180_000;
 
-const moment = (durationMs: number, ...faults: string[]): Moment => ({
+const step = (durationMs: number, ...faults: string[]): FaultStep => ({
   faults,
   durationMs,
   pauseMs: 500,
@@ -34,25 +34,25 @@ const options = {
   durationMs: 0,
   diskMiB: 512,
   workloads: WORKLOAD_NAMES,
-  say: (text: string) => void log.push(text),
+  log: (text: string) => void log.push(text),
 } as const;
 
 let cluster: FaultCluster;
 beforeAll(async () => {
   cluster = await FaultCluster.form(options);
-}, LIMIT_MS);
-afterAll(() => cluster.close(), LIMIT_MS);
+}, TIMEOUT_MS);
+afterAll(() => cluster.close(), TIMEOUT_MS);
 
 it(
   'keeps every guarantee when the leader crashes or is partitioned, and when an application stalls',
   async () => {
-    const moments = [
-      moment(2_000, 'crash-leader'),
-      moment(6_000, 'partition-leader'),
-      moment(0, 'stall-follower'),
-      moment(0, 'stall-leader'),
+    const steps = [
+      step(2_000, 'crash-leader'),
+      step(6_000, 'partition-leader'),
+      step(0, 'stall-follower'),
+      step(0, 'stall-leader'),
     ];
-    const report = await runOn(cluster, { ...options, moments });
+    const report = await runOn(cluster, { ...options, steps });
     const text = [...log, reportText(report)].join('\n');
     const violations = report.workloads.flatMap((workload) => workload.violations);
     expect({ violations, failure: report.failure, text }).toEqual({
@@ -60,9 +60,9 @@ it(
       failure: undefined,
       text,
     });
-    expect(report.injected).toHaveLength(moments.length);
+    expect(report.injected).toHaveLength(steps.length);
   },
-  LIMIT_MS,
+  TIMEOUT_MS,
 );
 
 it.runIf(process.getuid?.() === 0)(
@@ -74,7 +74,7 @@ it.runIf(process.getuid?.() === 0)(
     const processId = follower.daemon.pid;
     const heal = await fillDisk(follower);
     try {
-      await eventually('the follower to reject a write', PATIENCE_MS, async () => {
+      await eventually('the follower to reject a write', STEP_TIMEOUT_MS, async () => {
         const reply = await add(follower, 1);
         expect(reply).toMatchObject({
           outcome: 'failed',
@@ -84,18 +84,18 @@ it.runIf(process.getuid?.() === 0)(
         });
       });
       for (let element = 2; element < 30; element += 1) {
-        const asked = element % 2 === 0 ? leader : other;
-        await eventually('the others to accept a write', PATIENCE_MS, async () => {
-          expect(await add(asked, element)).toMatchObject({ outcome: 'ok' });
+        const via = element % 2 === 0 ? leader : other;
+        await eventually('the others to accept a write', STEP_TIMEOUT_MS, async () => {
+          expect(await add(via, element)).toMatchObject({ outcome: 'ok' });
           // More data than the follower has preallocated.
-          await asked.ask('POST', '/1.0/workload/ballast', { bytes: 512 * 1024 });
+          await via.request('POST', '/1.0/workload/ballast', { bytes: 512 * 1024 });
         });
       }
       expect(await read(follower)).toEqual(await read(leader));
     } finally {
       await heal();
     }
-    await eventually('the follower to accept a write', PATIENCE_MS, async () => {
+    await eventually('the follower to accept a write', STEP_TIMEOUT_MS, async () => {
       expect(await add(follower, 30)).toMatchObject({ outcome: 'ok' });
     });
     expect(follower.daemon.pid).toBe(processId);
@@ -103,7 +103,7 @@ it.runIf(process.getuid?.() === 0)(
     // With the third member frozen, every commit needs the follower's disk.
     other.signalAll('SIGSTOP');
     try {
-      await eventually('the follower to complete the quorum', PATIENCE_MS, async () => {
+      await eventually('the follower to complete the quorum', STEP_TIMEOUT_MS, async () => {
         expect(await add(leader, 31)).toMatchObject({ outcome: 'ok' });
       });
       expect(await read(follower)).toEqual(
@@ -113,7 +113,7 @@ it.runIf(process.getuid?.() === 0)(
       other.signalAll('SIGCONT');
     }
   },
-  LIMIT_MS,
+  TIMEOUT_MS,
 );
 
 /** Elements that no workload uses. */
@@ -121,14 +121,17 @@ const BASE = 2_000_000_000;
 
 /** A duplicate counts as success, because the response to an earlier attempt may have been lost. */
 async function add(member: Member, element: number): Promise<Reply> {
-  const reply = await new Session(-1, member).ask('set', { kind: 'add', element: BASE + element });
+  const reply = await new Session(-1, member).request('set', {
+    kind: 'add',
+    element: BASE + element,
+  });
   const isThere = reply.outcome !== 'ok' && reply.reason.startsWith('409 CONSTRAINT');
   return isThere ? { outcome: 'ok', value: null } : reply;
 }
 
 async function read(member: Member): Promise<number[]> {
   const body = { kind: 'read', consistency: 'linearizable' };
-  const reply = await new Session(-1, member).ask('set', body);
+  const reply = await new Session(-1, member).request('set', body);
   if (reply.outcome !== 'ok') throw new Error(reply.reason);
   return z.array(z.number()).parse(reply.value);
 }

@@ -15,7 +15,7 @@ import { REPOSITORY, runFile } from '../support/programs.js';
 import { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** The golden members have fixed addresses. Listening on this port is the lock for using them. */
 const TURN = { host: '127.87.65.1', port: 18_442 };
 
@@ -53,13 +53,13 @@ async function expectResults(daemon: Daemon, expected: Record<string, unknown>):
 
 let turn: Server;
 beforeAll(async () => {
-  turn = await eventually('other runs of this test to end', 5 * LIMIT_MS, async () => {
+  turn = await eventually('other runs of this test to end', 5 * TIMEOUT_MS, async () => {
     const server = createServer();
     server.listen(TURN);
     await once(server, 'listening');
     return server;
   });
-}, 6 * LIMIT_MS);
+}, 6 * TIMEOUT_MS);
 afterAll(() => {
   turn.close();
 });
@@ -109,7 +109,7 @@ describe.each(versions)('a member of version %s', (version) => {
       expect(added.status).toBe(200);
       expect(await opened.stop()).toEqual({ code: 0, signal: null });
     },
-    3 * LIMIT_MS,
+    3 * TIMEOUT_MS,
   );
 });
 
@@ -129,7 +129,7 @@ describe.each(ENGINES)('a new cluster on %s', (engine) => {
       await expectResults(target, (await recordedBy(version, source)).application);
       expect((await target.request('POST', '/1.0/items', { name: 'new' })).status).toBe(200);
     },
-    3 * LIMIT_MS,
+    3 * TIMEOUT_MS,
   );
 });
 

@@ -13,9 +13,9 @@ import { Load } from '../support/load.js';
 import { raftTerm } from '../support/raft-term.js';
 import { overSocket, overTls } from '../support/requests.js';
 import { descriptorLimit, resourcesOf, type Resources } from './resources.js';
-import { placeOf, Strangers } from './strangers.js';
+import { placeOf, FloodClients } from './flood-clients.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 /** The default of `maxUntrustedConnections`. */
 const KEPT = 1_024;
 /** Twice that limit, if this process may open that many descriptors. */
@@ -65,16 +65,16 @@ describe('a leader under a flood of unauthenticated clients', () => {
   /** Waits until `count` more writes were acknowledged. */
   async function written(count: number): Promise<void> {
     const wanted = load.successes + count;
-    await eventually(`${count} writes`, LIMIT_MS, () => {
+    await eventually(`${count} writes`, TIMEOUT_MS, () => {
       if (load.successes < wanted) throw new Error(`${wanted - load.successes} are missing`);
     });
   }
 
   /** Waits for writes, and for heartbeats of all members that came after this call. */
-  async function worksOn(): Promise<void> {
+  async function staysAvailable(): Promise<void> {
     const since = new Date();
     await written(WRITES);
-    await eventually('heartbeats of all members', LIMIT_MS, async () => {
+    await eventually('heartbeats of all members', TIMEOUT_MS, async () => {
       const { metadata } = await leader.request('GET', '/core/1.0/cluster');
       const late = heartbeats.parse(metadata).filter((row) => row.last_heartbeat <= since);
       if (late.length > 0) throw new Error(`none of ${late.map(({ name }) => name).join(', ')}`);
@@ -82,8 +82,8 @@ describe('a leader under a flood of unauthenticated clients', () => {
   }
 
   /** Waits until the daemon has closed the flood's descriptors. */
-  async function isRidOfThem(): Promise<void> {
-    await eventually('the descriptors to be closed', LIMIT_MS, () => {
+  async function descriptorsAreReleased(): Promise<void> {
+    await eventually('the descriptors to be closed', TIMEOUT_MS, () => {
       const { descriptors } = resourcesOf(leader.pid);
       const excess = descriptors - before.descriptors;
       if (excess > OWN_DESCRIPTORS) throw new Error(`${excess} more than before are open`);
@@ -91,54 +91,54 @@ describe('a leader under a flood of unauthenticated clients', () => {
   }
 
   it('stays available while headers and bodies never finish', async () => {
-    using strangers = new Strangers();
+    using clients = new FloodClients();
     for (let count = 0; count < 50; count += 1) {
       const path = leader.socketPath;
       for (const bytes of [HEADERS_WITHOUT_END, BODY_WITHOUT_END]) {
-        strangers.drip(await strangers.secure(leader.address, bytes), 'x');
-        strangers.drip(await strangers.plain({ path }, bytes), 'x');
+        clients.drip(await clients.secure(leader.address, bytes), 'x');
+        clients.drip(await clients.plain({ path }, bytes), 'x');
       }
     }
     // On a busy machine, the first connections have already hit the header timeout.
-    expect(strangers.open).toBeGreaterThanOrEqual(100);
+    expect(clients.open).toBeGreaterThanOrEqual(100);
 
-    await worksOn();
+    await staysAvailable();
 
-    strangers.leave();
-    await isRidOfThem();
+    clients.leave();
+    await descriptorsAreReleased();
   });
 
   it('stays available while oversized bodies arrive', async () => {
     const onNetwork = { path: '/core/internal/cluster', tls: { rejectUnauthorized: false } };
-    const answers = Promise.all(
+    const responses = Promise.all(
       Array.from({ length: 20 }, async (_, at) => {
-        const answer =
+        const response =
           at % 2 === 0
             ? await overTls(leader.address, onNetwork.tls, 'POST', onNetwork.path, LARGE_BODY)
             : await overSocket(leader.socketPath, 'POST', '/core/control/tokens', LARGE_BODY);
-        return answer.status;
+        return response.status;
       }),
     );
 
-    await worksOn();
+    await staysAvailable();
 
-    expect(new Set(await answers)).toEqual(new Set([413]));
-    await isRidOfThem();
+    expect(new Set(await responses)).toEqual(new Set([413]));
+    await descriptorsAreReleased();
   });
 
   it('stays available, with a bounded number of connections, while handshakes never start or finish', async () => {
     expect(HALF_OPEN).toBeGreaterThan(KEPT);
-    using strangers = new Strangers();
+    using clients = new FloodClients();
     for (let count = 0; count < HALF_OPEN; count += 1) {
-      await strangers.plain(placeOf(leader.address), count % 2 === 0 ? '' : HALF_HELLO);
+      await clients.plain(placeOf(leader.address), count % 2 === 0 ? '' : HALF_HELLO);
     }
     const { descriptors } = resourcesOf(leader.pid);
     expect(descriptors - before.descriptors).toBeLessThan(KEPT + OWN_DESCRIPTORS);
 
-    await worksOn();
+    await staysAvailable();
 
-    strangers.leave();
-    await isRidOfThem();
+    clients.leave();
+    await descriptorsAreReleased();
   });
 
   it('stays available while unauthenticated clients send allowed and forbidden requests', async () => {
@@ -157,7 +157,7 @@ describe('a leader under a flood of unauthenticated clients', () => {
     const logged = (await stat(leader.logFile)).size;
     const over = new AbortController();
     const statuses = new Set<number>();
-    const ask = async (first: number) => {
+    const sendRequests = async (first: number) => {
       for (let at = first; !over.signal.aborted; at += 1) {
         const [method, path, body] = requests[at % requests.length] ?? ['GET', '/core/1.0'];
         const tls = { rejectUnauthorized: false };
@@ -165,10 +165,10 @@ describe('a leader under a flood of unauthenticated clients', () => {
         statuses.add(status);
       }
     };
-    const flood = Array.from({ length: 16 }, (_, at) => ask(at));
+    const flood = Array.from({ length: 16 }, (_, at) => sendRequests(at));
 
     try {
-      await worksOn();
+      await staysAvailable();
     } finally {
       over.abort();
       await Promise.all(flood);
@@ -176,7 +176,7 @@ describe('a leader under a flood of unauthenticated clients', () => {
     expect([...statuses].toSorted()).toEqual([200, 400, 403, 404]);
     // Unauthenticated clients must not be able to fill the disk with log lines.
     expect((await stat(leader.logFile)).size - logged).toBeLessThan(KEPT_LOG);
-    await isRidOfThem();
+    await descriptorsAreReleased();
   });
 
   it('acknowledged every write without an election, and released its memory', async () => {

@@ -66,8 +66,8 @@ export class DqliteDemo implements AsyncDisposable {
   }
 
   async put(key: string, value: string): Promise<void> {
-    const answer = await this.#request(key, { method: 'PUT', body: value });
-    if (answer.trim() !== 'done') throw new Error(`dqlite-demo responded: ${answer}`);
+    const reply = await this.#request(key, { method: 'PUT', body: value });
+    if (reply.trim() !== 'done') throw new Error(`dqlite-demo responded: ${reply}`);
   }
 
   async get(key: string): Promise<string> {

@@ -15,8 +15,8 @@ import { eventually } from '../support/eventually.js';
 import { runProgram, testProgram } from '../support/programs.js';
 import { GoDaemon, goControl, missingMicrocluster } from './go-microcluster.js';
 
-const LIMIT_MS = 120_000;
-const TEST_LIMIT_MS = 900_000;
+const TIMEOUT_MS = 120_000;
+const TEST_TIMEOUT_MS = 900_000;
 
 type Kind = 'ours' | 'Go';
 const other = (kind: Kind): Kind => (kind === 'ours' ? 'Go' : 'ours');
@@ -67,7 +67,7 @@ async function control(
   return out;
 }
 
-const found = (member: Member, by: Kind) =>
+const bootstrap = (member: Member, by: Kind) =>
   control(by, member, ['init', member.name, member.daemon.address, '--bootstrap']);
 
 async function addMember(joiner: Member, through: Member, by: Kind): Promise<void> {
@@ -83,9 +83,9 @@ async function table({ daemon }: Member) {
 }
 
 /** Waits until the member lists exactly these members, all online, with the full number of voters. */
-async function settled(asked: Member, names: readonly string[]): Promise<void> {
-  await eventually(`${names.join(', ')} to be online`, LIMIT_MS, async () => {
-    const rows = await table(asked);
+async function settled(via: Member, names: readonly string[]): Promise<void> {
+  await eventually(`${names.join(', ')} to be online`, TIMEOUT_MS, async () => {
+    const rows = await table(via);
     expect(rows.map(({ name, status }) => `${name} ${status}`).toSorted()).toEqual(
       names.map((name) => `${name} ONLINE`),
     );
@@ -95,7 +95,7 @@ async function settled(asked: Member, names: readonly string[]): Promise<void> {
 }
 
 async function write(by: Kind, member: Member, text: string): Promise<void> {
-  await eventually(`a write of "${text}"`, LIMIT_MS, () =>
+  await eventually(`a write of "${text}"`, TIMEOUT_MS, () =>
     control(by, member, ['sql', `INSERT OR IGNORE INTO kept (text) VALUES ('${text}')`]),
   );
 }
@@ -148,7 +148,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
     const members = await prepare(...kinds);
     const [first, ...joiners] = members;
     if (first === undefined) throw new Error('there are no members');
-    await found(first, kinds[0]);
+    await bootstrap(first, kinds[0]);
     if (kinds[0] === 'ours') {
       for (const statement of tables) await control('ours', first, ['sql', statement]);
     }
@@ -162,7 +162,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
     env = {};
     const [alone] = await prepare('Go');
     if (alone === undefined) throw new Error('there is no member');
-    await found(alone, 'Go');
+    await bootstrap(alone, 'Go');
     const { metadata } = await alone.daemon.request('GET', '/core/1.0');
     const extensions = serverSchema.parse(metadata).extensions ?? [];
     const [row] = await table(alone);
@@ -177,7 +177,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
 
   it.each(['Go', 'ours'] as const)(
     'members of the other kind join a cluster that %s bootstrapped, lead it, and remove its first member',
-    { timeout: TEST_LIMIT_MS },
+    { timeout: TEST_TIMEOUT_MS },
     async (kind) => {
       const [founder, second, third] = await form(kind, other(kind), other(kind));
       if (!founder || !second || !third) throw new Error('there are three members');
@@ -201,7 +201,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
 
   it(
     'a Go cluster is migrated to our members in place, one at a time, and back',
-    { timeout: TEST_LIMIT_MS },
+    { timeout: TEST_TIMEOUT_MS },
     async () => {
       const members = await form('Go', 'Go', 'Go');
       const [first] = members;
@@ -230,7 +230,7 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
 
   it.each(['Go', 'ours'] as const)(
     'after %s recovers from the loss of a quorum, the other kind loads the recovered data',
-    { timeout: TEST_LIMIT_MS },
+    { timeout: TEST_TIMEOUT_MS },
     async (kind) => {
       const [first, second, lost] = await form(kind, other(kind), kind);
       if (!first || !second || !lost) throw new Error('there are three members');

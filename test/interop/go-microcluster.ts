@@ -9,9 +9,9 @@ import { eventually } from '../support/eventually.js';
 import { ProcessGroups } from '../support/process-group.js';
 
 const FOLDER = process.env['GO_MICROCLUSTER'] ?? '';
-const START_LIMIT_MS = 120_000;
-const STOP_LIMIT_MS = 60_000;
-const COMMAND_LIMIT_MS = 120_000;
+const START_TIMEOUT_MS = 120_000;
+const STOP_TIMEOUT_MS = 60_000;
+const COMMAND_TIMEOUT_MS = 120_000;
 
 /** Names the missing programs, or returns `undefined` if the tests can run. */
 export function missingMicrocluster(): string | undefined {
@@ -38,7 +38,7 @@ export class GoDaemon {
     closeSync(log);
     this.#groups.add(child);
     this.#process = child;
-    await eventually(`${name} in Go to be ready`, START_LIMIT_MS, async () => {
+    await eventually(`${name} in Go to be ready`, START_TIMEOUT_MS, async () => {
       const { status, error } = await this.member.request('GET', '/core/1.0/ready');
       if (status !== 200) throw new Error(`${error}\n${await this.member.log()}`);
     });
@@ -48,7 +48,7 @@ export class GoDaemon {
   async stop(): Promise<void> {
     const child = this.#process;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const ended = once(child, 'exit', { signal: AbortSignal.timeout(STOP_LIMIT_MS) });
+    const ended = once(child, 'exit', { signal: AbortSignal.timeout(STOP_TIMEOUT_MS) });
     child.kill('SIGTERM');
     await ended;
   }
@@ -68,7 +68,7 @@ export async function goControl(
   const running = promisify(execFile)(
     join(FOLDER, 'microctl'),
     ['--state-dir', stateDir, ...args],
-    { timeout: COMMAND_LIMIT_MS },
+    { timeout: COMMAND_TIMEOUT_MS },
   );
   running.child.stdin?.end(input);
   return (await running).stdout;

@@ -15,7 +15,7 @@ const LEADER_KILLS = Math.ceil(KILLS / 4);
 /** About how long a restarted member needs to rejoin its cluster. */
 const START_MS = 3_000;
 const MS_PER_KILL = 60_000;
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 describe(`a member killed ${KILLS} times`, () => {
   let cluster: TestCluster;
@@ -50,9 +50,9 @@ describe(`a member killed ${KILLS} times`, () => {
       // Check the member's own copy, not only its reads from the leader: the quorum now depends on it.
       await cluster.settled();
       await other.kill();
-      await eventually('the two that are left to accept a write', LIMIT_MS, async () => {
-        const answer = await victim.request('POST', '/1.0/items', { name: 'alone' });
-        if (answer.status !== 200) throw new Error(answer.error);
+      await eventually('the two that are left to accept a write', TIMEOUT_MS, async () => {
+        const response = await victim.request('POST', '/1.0/items', { name: 'alone' });
+        if (response.status !== 200) throw new Error(response.error);
       });
       expect(await lostWrites(victim, acknowledged())).toEqual([]);
       await other.start();

@@ -4,18 +4,18 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import { expectRecords, isUninitialised } from './records.js';
+import { expectRecords, isUninitialized } from './records.js';
 import { VoterSamples } from './voter-samples.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 it('promotes three members to voters without waiting for a heartbeat', async () => {
   await using cluster = await TestCluster.form(3, { heartbeat: '10m' });
 
-  await eventually('three voters', LIMIT_MS, async () => {
-    await using looks = new VoterSamples(cluster.member(1));
+  await eventually('three voters', TIMEOUT_MS, async () => {
+    await using sampler = new VoterSamples(cluster.member(1));
     await pause(500);
-    expect((await looks.end()).at(-1)).toEqual({ size: 3, voters: 3 });
+    expect((await sampler.end()).at(-1)).toEqual({ size: 3, voters: 3 });
   });
 });
 
@@ -39,7 +39,7 @@ describe('a join to three members', () => {
     const leader = await cluster.leader(three);
     const names = (await cluster.table(leader)).map(({ name }) => name);
     if (names.includes(joiner.name)) await leader.control('cluster', 'remove', joiner.name);
-    await isUninitialised(joiner);
+    await isUninitialized(joiner);
     await cluster.until(
       'three voters',
       (rows) =>

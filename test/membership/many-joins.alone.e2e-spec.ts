@@ -5,11 +5,11 @@ import { eventually } from '../support/eventually.js';
 import { expectRecords } from './records.js';
 import { lostVotes, VoterSamples } from './voter-samples.js';
 
-const LIMIT_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 
 it(
   'ten concurrent joins all succeed, and the number of voters never drops',
-  { timeout: 3 * LIMIT_MS },
+  { timeout: 3 * TIMEOUT_MS },
   async () => {
     await using cluster = await TestCluster.prepare(10, {
       heartbeat: '5s',
@@ -30,7 +30,7 @@ it(
       joiners.map((joiner, at) => joiner.tryJoin(tokens[at] ?? '')),
     );
     expect(results.map(({ err }) => err)).toEqual(joiners.map(() => ''));
-    await eventually('all to agree', LIMIT_MS, () =>
+    await eventually('all to agree', TIMEOUT_MS, () =>
       expectRecords(
         members,
         members.map(({ name }) => name),

@@ -11,8 +11,8 @@ import { eventually } from '../support/eventually.js';
 import { identityOf, leads, type MemberAt } from '../support/leader.js';
 import { overSocket } from '../support/requests.js';
 
-const LIMIT_MS = 120_000;
-const QUESTION_LIMIT_MS = 5_000;
+const TIMEOUT_MS = 120_000;
+const QUERY_TIMEOUT_MS = 5_000;
 
 const rows = z.array(z.object({ name: z.string(), address: z.string(), role: z.string() }));
 
@@ -22,7 +22,7 @@ export async function expectRecords(
   names: readonly string[],
 ): Promise<void> {
   const wanted = names.toSorted();
-  await eventually(`the records to be ${wanted.join(', ')}`, LIMIT_MS, async () => {
+  await eventually(`the records to be ${wanted.join(', ')}`, TIMEOUT_MS, async () => {
     // Check the trust stores first: they converge last and are the cheapest to read.
     for (const member of members) {
       expect({ trusted: await trustedBy(member) }).toEqual({ trusted: wanted });
@@ -47,9 +47,9 @@ async function leaderOf(members: readonly MemberAt[]): Promise<MemberAt> {
 }
 
 async function tableOf(member: MemberAt): Promise<z.infer<typeof rows>> {
-  const answer = await overSocket(socketOf(member), 'GET', '/core/1.0/cluster');
-  expect(answer.error).toBe('');
-  return rows.parse(answer.metadata);
+  const response = await overSocket(socketOf(member), 'GET', '/core/1.0/cluster');
+  expect(response.error).toBe('');
+  return rows.parse(response.metadata);
 }
 
 async function trustedBy({ stateDir }: MemberAt): Promise<string[]> {
@@ -61,8 +61,8 @@ async function trustedBy({ stateDir }: MemberAt): Promise<string[]> {
 }
 
 /** Waits until the daemon is ready and uninitialized. */
-export async function isUninitialised(daemon: Daemon): Promise<void> {
-  await eventually(`${daemon.name} to be uninitialised`, LIMIT_MS, async () => {
+export async function isUninitialized(daemon: Daemon): Promise<void> {
+  await eventually(`${daemon.name} to be uninitialised`, TIMEOUT_MS, async () => {
     const info = z
       .object({ ready: z.boolean(), address: z.string() })
       .parse((await daemon.request('GET', '/core/1.0')).metadata);
@@ -81,10 +81,10 @@ async function nodeAddresses(member: MemberAt): Promise<string[]> {
   const connection = await DqliteConnection.connect({
     dial: (address, signal) => dialTunnel({ address, identity, trusted, signal }),
     address: member.address,
-    signal: AbortSignal.timeout(QUESTION_LIMIT_MS),
+    signal: AbortSignal.timeout(QUERY_TIMEOUT_MS),
   });
   try {
-    const nodes = await connection.cluster({ deadlineMs: QUESTION_LIMIT_MS });
+    const nodes = await connection.cluster({ deadlineMs: QUERY_TIMEOUT_MS });
     return nodes.map((node) => node.address);
   } finally {
     connection.close();

@@ -9,12 +9,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import { expectRecords, isUninitialised } from './records.js';
+import { expectRecords, isUninitialized } from './records.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
-function remove(asked: Daemon, name: string, query = '') {
-  return asked.request('DELETE', `/core/1.0/cluster/${name}${query}`);
+function remove(via: Daemon, name: string, query = '') {
+  return via.request('DELETE', `/core/1.0/cluster/${name}${query}`);
 }
 
 let cluster: TestCluster;
@@ -26,32 +26,32 @@ afterAll(() => cluster.close());
 describe('in a cluster of three', () => {
   // Rejoin the member that the previous test removed.
   beforeEach(async () => {
-    const asked = await cluster.leader();
-    const names = (await cluster.table(asked)).map(({ name }) => name);
+    const via = await cluster.leader();
+    const names = (await cluster.table(via)).map(({ name }) => name);
     for (const member of cluster.members.filter(({ name }) => !names.includes(name))) {
-      await isUninitialised(member);
-      await cluster.join(member, asked);
+      await isUninitialized(member);
+      await cluster.join(member, via);
     }
-    await cluster.settled(asked);
+    await cluster.settled(via);
   });
 
   it('a member removes itself, and responds before it wipes its state', async () => {
     const { members } = cluster;
     const [first, second, third] = members;
     if (!first || !second || !third) throw new Error('no members');
-    const answer = await third.requestTls(first, 'DELETE', '/core/1.0/cluster/c3');
-    expect(answer.text).toContain('"status_code":200');
-    await isUninitialised(third);
+    const response = await third.requestTls(first, 'DELETE', '/core/1.0/cluster/c3');
+    expect(response.text).toContain('"status_code":200');
+    await isUninitialized(third);
     await expectRecords([first, second], ['c1', 'c2']);
   });
 
   it('the leader transfers leadership before it is removed through another member', async () => {
     const leader = await cluster.leader();
     const rest = cluster.members.filter((member) => member !== leader);
-    const [asked] = rest;
-    if (!asked) throw new Error('no members');
-    expect((await remove(asked, leader.name)).text).toContain('"status_code":200');
-    await isUninitialised(leader);
+    const [via] = rest;
+    if (!via) throw new Error('no members');
+    expect((await remove(via, leader.name)).text).toContain('"status_code":200');
+    await isUninitialized(leader);
     await expectRecords(
       rest,
       rest.map((member) => member.name),
@@ -60,15 +60,15 @@ describe('in a cluster of three', () => {
 
   it('an offline member is removed by force, and is uninitialized when it restarts', async () => {
     const leader = await cluster.leader();
-    const [asked, away] = cluster.members.filter((member) => member !== leader);
-    if (!asked || !away) throw new Error('no members');
-    await away.kill();
-    const refused = await remove(leader, away.name);
-    expect(refused.error).toContain(
-      `Failed to execute pre-remove hook on cluster member "${away.name}"`,
+    const [via, offline] = cluster.members.filter((member) => member !== leader);
+    if (!via || !offline) throw new Error('no members');
+    await offline.kill();
+    const rejected = await remove(leader, offline.name);
+    expect(rejected.error).toContain(
+      `Failed to execute pre-remove hook on cluster member "${offline.name}"`,
     );
     // The member that received the request reports the steps that the leader skipped.
-    const forced = await asked.tryControl('cluster', 'remove', away.name, '--force');
+    const forced = await via.tryControl('cluster', 'remove', offline.name, '--force');
     expect(forced.err.split('\n')).toEqual([
       expect.stringMatching(/^Warning: the step "reach" was skipped: /),
       'Warning: the step "pre-remove hook" was skipped: the member cannot be reached',
@@ -76,14 +76,14 @@ describe('in a cluster of three', () => {
       expect.stringMatching(/^c\d had the key .* certificates renew --cluster$/),
       '',
     ]);
-    expect((await remove(asked, away.name)).text).toContain('"metadata":{}');
-    await expectRecords([leader, asked], [leader.name, asked.name]);
-    await away.start();
-    await isUninitialised(away);
-    const kept = (await readdir(away.stateDir)).filter((name) => name.startsWith('removed.'));
+    expect((await remove(via, offline.name)).text).toContain('"metadata":{}');
+    await expectRecords([leader, via], [leader.name, via.name]);
+    await offline.start();
+    await isUninitialized(offline);
+    const kept = (await readdir(offline.stateDir)).filter((name) => name.startsWith('removed.'));
     expect(kept).toHaveLength(1);
-    expect(await readdir(join(away.stateDir, kept[0] ?? '', 'database'))).toContain('info.yaml');
-    await cluster.join(away, leader);
+    expect(await readdir(join(offline.stateDir, kept[0] ?? '', 'database'))).toContain('info.yaml');
+    await cluster.join(offline, leader);
     await expectRecords(cluster.members, ['c1', 'c2', 'c3']);
   });
 
@@ -101,18 +101,18 @@ describe('in a cluster of three', () => {
 
   it('a removal whose leader was killed completes on retry', async () => {
     const leader = await cluster.leader();
-    const [asked, target] = cluster.members.filter((member) => member !== leader);
-    if (!asked || !target) throw new Error('no members');
-    const running = remove(asked, target.name, '?force=1').catch(() => undefined);
+    const [via, target] = cluster.members.filter((member) => member !== leader);
+    if (!via || !target) throw new Error('no members');
+    const running = remove(via, target.name, '?force=1').catch(() => undefined);
     // Kill the leader at a random point of the removal.
     await pause(Math.random() * 300);
     await leader.kill();
     await running;
     await leader.start();
-    await eventually('the retried removal to succeed', LIMIT_MS, async () => {
-      expect((await remove(asked, target.name, '?force=1')).text).toContain('"status_code":200');
+    await eventually('the retried removal to succeed', TIMEOUT_MS, async () => {
+      expect((await remove(via, target.name, '?force=1')).text).toContain('"status_code":200');
     });
-    await expectRecords([leader, asked], [leader.name, asked.name]);
+    await expectRecords([leader, via], [leader.name, via.name]);
   });
 });
 
@@ -135,7 +135,7 @@ describe('in a cluster of two', () => {
       leader,
     );
     expect((await remove(leader, leader.name)).text).toContain('"status_code":200');
-    await isUninitialised(leader);
+    await isUninitialized(leader);
     await expectRecords([other], [other.name]);
     expect((await remove(other, other.name)).error).toBe('Cannot leave a cluster with 1 members');
   });

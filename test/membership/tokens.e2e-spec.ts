@@ -102,12 +102,12 @@ describe('a join token', () => {
 
   it('admits exactly one of two daemons that use it at the same time', async () => {
     const token = await tokenFor('n3');
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       join(cluster.member(3), 'n3', token),
       join(cluster.member(4), 'n3', token),
     ]);
-    expect(answers.filter(([status]) => status === 200)).toHaveLength(1);
-    expect(answers.filter(([status]) => status === 404 || status === 409)).toHaveLength(1);
+    expect(responses.filter(([status]) => status === 200)).toHaveLength(1);
+    expect(responses.filter(([status]) => status === 404 || status === 409)).toHaveLength(1);
     expect(await members()).toEqual(['n1', 'n2', 'n3']);
   });
 

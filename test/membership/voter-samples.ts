@@ -4,7 +4,7 @@ import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 import { identityOf, type MemberAt } from '../support/leader.js';
 
 const PAUSE_MS = 20;
-const QUESTION_LIMIT_MS = 5_000;
+const QUERY_TIMEOUT_MS = 5_000;
 
 /** One sample. */
 export interface VoterSample {
@@ -38,23 +38,23 @@ export class VoterSamples implements AsyncDisposable {
     const { signal } = this.ending;
     while (!signal.aborted) {
       // A trust change closes the connection.
-      await this.look().catch(() => undefined);
+      await this.sample().catch(() => undefined);
       await pause(PAUSE_MS, undefined, { signal }).catch(() => undefined);
     }
   }
 
-  private async look(): Promise<void> {
+  private async sample(): Promise<void> {
     const { signal } = this.ending;
     const { identity, trusted } = await identityOf(this.member);
     const connection = await DqliteConnection.connect({
       dial: (address, limit) => dialTunnel({ address, identity, trusted, signal: limit }),
       address: this.member.address,
-      deadlineMs: QUESTION_LIMIT_MS,
+      deadlineMs: QUERY_TIMEOUT_MS,
       signal,
     });
     try {
       for (;;) {
-        const nodes = await connection.cluster({ deadlineMs: QUESTION_LIMIT_MS, signal });
+        const nodes = await connection.cluster({ deadlineMs: QUERY_TIMEOUT_MS, signal });
         const voters = nodes.filter(({ role }) => role === 'voter').length;
         this.samples.push({ size: nodes.length, voters });
         await pause(PAUSE_MS, undefined, { signal });

@@ -5,7 +5,7 @@ import { Test, inject, type InjectRequest } from '@microcluster/testing';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { catalogue } from '../conformance/catalogue.js';
+import { catalog } from '../conformance/catalog.js';
 import { NotesModule } from './notes.fixture.js';
 
 let app: NestFastifyApplication;
@@ -53,7 +53,7 @@ describe('the document of a listener', () => {
     const letters = { core: 'N', unix: 'U', 'pre-init': 'P' } as const;
     for (const [listener, letter] of Object.entries(letters)) {
       const { paths } = openApiDocument(app, listener);
-      const expected = catalogue.filter((row) => row.listeners.some((served) => served === letter));
+      const expected = catalog.filter((row) => row.listeners.some((served) => served === letter));
       for (const { method, path, untrusted } of expected) {
         const operation = paths[path]?.[method.toLowerCase()];
         expect({ listener, method, path, summary: operation?.summary }).toMatchObject({
@@ -185,12 +185,12 @@ describe('the served document', () => {
   });
 
   it('is hidden from untrusted clients, and served only on the configured listeners', async () => {
-    const stranger = await inject(app, {
+    const untrusted = await inject(app, {
       listener: 'core',
       peer: 'untrusted',
       url: '/openapi.json',
     });
-    expect(stranger.statusCode).toBe(403);
+    expect(untrusted.statusCode).toBe(403);
     const elsewhere = await inject(app, { listener: 'pre-init', url: '/openapi.json' });
     expect(elsewhere.statusCode).toBe(404);
   });

@@ -9,7 +9,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { REPOSITORY } from '../support/programs.js';
 
 const EXAMPLE = 'examples/notes';
-const LIMIT_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 
 let project: Sandbox;
 
@@ -28,26 +28,26 @@ beforeAll(async () => {
   // sqlite3 has no prebuilt binary, and compiling it takes minutes.
   const built = 'node_modules/sqlite3/build';
   await cp(join(REPOSITORY, built), join(project.directory, built), { recursive: true });
-}, LIMIT_MS);
+}, TIMEOUT_MS);
 
 afterAll(async () => {
   await project[Symbol.asyncDispose]();
 });
 
 describe('the example', () => {
-  it('builds with the Nest CLI', { timeout: LIMIT_MS }, async () => {
+  it('builds with the Nest CLI', { timeout: TIMEOUT_MS }, async () => {
     const { code, output } = await project.run('npm run build');
     expect(code, output).toBe(0);
     expect(existsSync(join(project.directory, 'dist/main.js'))).toBe(true);
   });
 
-  it('passes its own tests, with and without a cluster', { timeout: LIMIT_MS }, async () => {
+  it('passes its own tests, with and without a cluster', { timeout: TIMEOUT_MS }, async () => {
     const { code, output } = await project.run('npm test', { VITEST: '' });
     expect(code, output).toBe(0);
     expect(output).toMatch(/Tests\s+5 passed/);
   });
 
-  it('runs as its README says', { timeout: LIMIT_MS }, async () => {
+  it('runs as its README says', { timeout: TIMEOUT_MS }, async () => {
     const [, commands = ''] = await blocksOf(`${EXAMPLE}/README.md`, 'sh');
     const [core = '', reports = ''] = await freeAddresses(2);
     const script = commands

@@ -66,15 +66,15 @@ export class InstalledProject implements AsyncDisposable {
   }
 
   /**
-   * Runs shell commands in a new folder next to the project. The `noted` programs are replaced by stubs that record
+   * Runs shell commands in a new folder next to the project. The `stubbed` programs are replaced by stubs that record
    * their calls and fail.
    */
-  async inNewFolder(script: string, noted: readonly string[] = []): Promise<NotedResult> {
+  async inNewFolder(script: string, stubbed: readonly string[] = []): Promise<StubbedResult> {
     const folder = join(this.sandbox.directory, `new-${Math.random().toString(36).slice(2)}`);
     const [programs, notes] = [join(folder, 'programs'), join(folder, 'notes')];
     mkdirSync(programs, { recursive: true });
     mkdirSync(join(folder, 'empty'));
-    for (const name of noted) {
+    for (const name of stubbed) {
       const text = `#!/bin/sh\necho "${name} $*" >> "${notes}"\nexit 1\n`;
       writeFileSync(join(programs, name), text, { mode: 0o755 });
     }
@@ -159,7 +159,7 @@ export class InstalledProject implements AsyncDisposable {
 }
 
 /** The result of a script, with its calls of stubbed programs. */
-export interface NotedResult extends ScriptResult {
+export interface StubbedResult extends ScriptResult {
   /** The command lines of the stubbed programs. */
   readonly used: string;
 }

@@ -6,7 +6,7 @@ import { REPOSITORY } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
 
-const LIMIT_MS = 900_000;
+const TIMEOUT_MS = 900_000;
 /** Any call of these programs means that a package was compiled. */
 const COMPILERS = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'cmake', 'node-gyp'];
 
@@ -23,7 +23,7 @@ let project: InstalledProject;
 beforeAll(async () => {
   project = await InstalledProject.fromTutorial('installed');
   if (project.printed.code !== 0) throw new Error(project.printed.output);
-}, LIMIT_MS);
+}, TIMEOUT_MS);
 
 afterAll(async () => {
   await project[Symbol.asyncDispose]();
@@ -85,7 +85,7 @@ it('packing removes earlier packages of any version and platform, and no other f
 });
 
 describe('another project', () => {
-  const limit = { timeout: LIMIT_MS };
+  const limit = { timeout: TIMEOUT_MS };
 
   it(
     'installs the packages offline for production from its lockfile, without compiling',
@@ -127,7 +127,7 @@ describe('another project', () => {
 
 describe("in the tutorial's project", () => {
   it('every entry point loads with only the declared dependencies', () => {
-    const said = project.run(`
+    const output = project.run(`
       import { DqliteApp, DqliteError, isDqliteError, findLibrary } from '@microcluster/dqlite';
       import { timeLimit } from '@microcluster/dqlite/time-limit';
       import { MicroclusterModule, CoreApi, MicroclusterAdapter } from '@microcluster/nest';
@@ -147,7 +147,7 @@ describe("in the tutorial's project", () => {
       }));
     `);
 
-    expect(JSON.parse(said)).toEqual({
+    expect(JSON.parse(output)).toEqual({
       kinds: Array.from({ length: 7 }, () => 'function'),
       error: ['It is closed', true],
       child: true,
@@ -156,7 +156,7 @@ describe("in the tutorial's project", () => {
   });
 
   it('the client needs neither Nest nor a database', () => {
-    const said = project.run(`
+    const output = project.run(`
       import { renameSync } from 'node:fs';
       for (const name of ['@nestjs', 'fastify', 'koffi', 'reflect-metadata', 'rxjs', 'typeorm']) {
         renameSync('node_modules/' + name, 'node_modules/.without-' + name.replace('@', ''));
@@ -174,17 +174,17 @@ describe("in the tutorial's project", () => {
       }
     `);
 
-    expect(said).toMatch(/\/nonexistent\/control\.socket.*\nERR_MODULE_NOT_FOUND\n$/);
+    expect(output).toMatch(/\/nonexistent\/control\.socket.*\nERR_MODULE_NOT_FOUND\n$/);
   });
 
   it('paths outside the exports map cannot be imported', () => {
-    const said = project.run(`
+    const output = project.run(`
       const attempt = (name) => import(name).then(() => 'imported', (error) => error.code);
       console.log(await attempt('@microcluster/nest/dist/lifecycle/daemon.js'));
       console.log(await attempt('@microcluster/dqlite/dist/wire/index.js'));
     `);
 
-    expect(said).toBe('ERR_PACKAGE_PATH_NOT_EXPORTED\nERR_PACKAGE_PATH_NOT_EXPORTED\n');
+    expect(output).toBe('ERR_PACKAGE_PATH_NOT_EXPORTED\nERR_PACKAGE_PATH_NOT_EXPORTED\n');
   });
 
   const program = `
@@ -255,11 +255,11 @@ describe("in the tutorial's project", () => {
   });
 
   it('a type error in the application is detected', () => {
-    const said = project.check(
+    const output = project.check(
       `import { timeLimit } from '@microcluster/dqlite/time-limit';\ntimeLimit('5');`,
       { module: 'esnext', resolution: 'bundler' },
     );
 
-    expect(said).toMatch(/^program\.ts\(2,11\): error TS2345/);
+    expect(output).toMatch(/^program\.ts\(2,11\): error TS2345/);
   });
 });

@@ -9,7 +9,7 @@ import { REPOSITORY } from '../support/programs.js';
 import { anysIn, requirementsOf, undeclaredImports } from './quality.js';
 
 const LIBRARIES = ['libs/cli', 'libs/dqlite', 'libs/microcluster', 'libs/testing'];
-const LIMIT_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 
 const manifestSchema = z.object({
   exports: z.record(z.string(), z.union([z.string(), z.object({ types: z.string() })])),
@@ -43,7 +43,7 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
         // Its `prepack` script would rebuild while other tests use the build.
         env: { ...process.env, npm_config_ignore_scripts: 'true' },
         encoding: 'utf8',
-        timeout: LIMIT_MS,
+        timeout: TIMEOUT_MS,
       },
     );
     expect(status, stdout).toBe(0);

@@ -70,7 +70,7 @@ async function newerOf(a: Daemon, b: Daemon): Promise<[newer: Daemon, older: Dae
 }
 
 /** Starts a daemon that is expected to fail, and returns its last log line. */
-async function refusalOf(member: Daemon): Promise<string> {
+async function rejectionOf(member: Daemon): Promise<string> {
   const child = member.spawn();
   await eventually(`${member.name} to reject the archive`, 30_000, async () => {
     if (child.exitCode === null) throw new Error(await member.log(5));
@@ -100,10 +100,10 @@ it('rejects a stale archive, and keeps the write when recovered as advised', TES
 
   for (const member of [first, second, first]) {
     const before = await filesOf(member);
-    const refusal = await refusalOf(member);
-    expect(refusal).toContain(`"${member.name}" ends at ${(await positionOf(member)).text}`);
-    expect(refusal).toContain(`the archive ends at ${stalePosition.text}`);
-    expect(refusal).toContain(`Recover from "${member.name}"`);
+    const rejection = await rejectionOf(member);
+    expect(rejection).toContain(`"${member.name}" ends at ${(await positionOf(member)).text}`);
+    expect(rejection).toContain(`the archive ends at ${stalePosition.text}`);
+    expect(rejection).toContain(`Recover from "${member.name}"`);
     expect(await filesOf(member)).toEqual(before);
   }
   expect(await positionOf(stale)).toEqual(stalePosition);
@@ -121,7 +121,7 @@ it('starts with its own data when the rejected archive is deleted', TEST, async 
   const [first, second, stale] = await stopWithStaleThird(cluster);
   await edit(stale);
   await copyArchive(stale, first);
-  await refusalOf(first);
+  await rejectionOf(first);
 
   await rm(join(first.stateDir, ARCHIVE));
   await Promise.all([first.start(), second.start()]);
@@ -168,11 +168,11 @@ it(
 
     await edit(stale);
     await copyArchive(stale, newest);
-    expect(await refusalOf(newest)).toContain('have diverged');
+    expect(await rejectionOf(newest)).toContain('have diverged');
 
     await rm(join(newest.stateDir, ARCHIVE));
     await edit(newest);
     await copyArchive(newest, stale);
-    expect(await refusalOf(stale)).toContain('have diverged');
+    expect(await rejectionOf(stale)).toContain('have diverged');
   },
 );

@@ -31,8 +31,8 @@ it.each([
 it('cleans up when it is interrupted repeatedly', async () => {
   const demo = await startDemo('--single');
   await expect.poll(demo.output).toContain('its database is open');
-  const impatience = setInterval(() => demo.child.kill('SIGINT'), 1);
-  onTestFinished(() => clearInterval(impatience));
+  const interrupts = setInterval(() => demo.child.kill('SIGINT'), 1);
+  onTestFinished(() => clearInterval(interrupts));
   await demo.code;
   await expect.poll(demo.processes).toEqual([]);
   expect(demo.files()).toEqual([]);

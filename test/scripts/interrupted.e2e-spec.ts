@@ -4,11 +4,11 @@ import { eventually } from '../support/eventually.js';
 import { signalGroup } from '../support/process-group.js';
 import { type Script, startScript } from './script.js';
 
-const START_LIMIT_MS = 180_000;
+const START_TIMEOUT_MS = 180_000;
 
 /** Signals the script's process group, as a terminal does, once it has started a database. */
 async function interrupt(script: Script, signal: NodeJS.Signals): Promise<void> {
-  await eventually('a database process', START_LIMIT_MS, () => {
+  await eventually('a database process', START_TIMEOUT_MS, () => {
     expect(script.processes().join('\n'), script.output()).toContain('microcluster-database');
   });
   signalGroup(Number(script.child.pid), signal);

@@ -10,10 +10,10 @@ import { IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.js';
 import { overTls } from '../support/requests.js';
-import { Members, ask, isClosed, shownAt, type Member } from './members.js';
+import { Members, requestServer, isClosed, presentedAt, type Member } from './members.js';
 
 const DEDICATED = 'certificates/additional-api.crt';
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** The signal that lets slow requests finish. */
 const RELEASE = 'SIGUSR2';
 
@@ -36,7 +36,7 @@ beforeAll(async () => {
     'additional-api': addresses['additional-api'],
     'setup-api': addresses['setup-api'],
     preInit: addresses['preInit'],
-    drain: LIMIT_MS,
+    drain: TIMEOUT_MS,
   }));
   [first, second] = [members.member(1), members.member(2)];
   await Promise.all(members.all.map(({ daemon }) => daemon.start()));
@@ -48,7 +48,7 @@ describe('the pre-init listener', () => {
     const address = at(first, 'preInit');
     const tls = {
       ca: await first.daemon.file('server.crt'),
-      servername: (await shownAt(address)).names.split(',')[0]?.slice('DNS:'.length) ?? '',
+      servername: (await presentedAt(address)).names.split(',')[0]?.slice('DNS:'.length) ?? '',
     };
     const info = await overTls(address, tls, 'GET', '/core/1.0');
     expect(info.metadata).toMatchObject({ ready: false, address });
@@ -64,7 +64,7 @@ describe('the pre-init listener', () => {
     await first.daemon.bootstrap();
     expect(await isClosed(address)).toBe(true);
     first.daemon.signal(RELEASE);
-    expect((await slow.answer).metadata).toBe('done');
+    expect((await slow.reply).metadata).toBe('done');
   });
 });
 
@@ -72,13 +72,17 @@ describe('an additional server', () => {
   it('listens before initialization if it is tagged PreInit, and presents the cluster certificate afterwards', async () => {
     const address = at(second, 'setup-api');
     expect(await isClosed(at(second, 'additional-api'))).toBe(true);
-    const before = await shownAt(address);
-    expect((await ask(second, address, 'server.crt', '/setup')).metadata).toBe('setting up');
+    const before = await presentedAt(address);
+    expect((await requestServer(second, address, 'server.crt', '/setup')).metadata).toBe(
+      'setting up',
+    );
     await second.daemon.join(await first.daemon.issueToken('c2'));
-    const after = await shownAt(address);
+    const after = await presentedAt(address);
     expect(after.fingerprint).not.toBe(before.fingerprint);
-    expect(after.fingerprint).toBe((await shownAt(second.daemon.address)).fingerprint);
-    expect((await ask(second, address, 'cluster.crt', '/setup')).metadata).toBe('setting up');
+    expect(after.fingerprint).toBe((await presentedAt(second.daemon.address)).fingerprint);
+    expect((await requestServer(second, address, 'cluster.crt', '/setup')).metadata).toBe(
+      'setting up',
+    );
   });
 });
 
@@ -93,19 +97,25 @@ describe('PUT /core/1.0/daemon/servers', () => {
     expect(
       (await put(first, { 'additional-api': additional, 'metrics-api': metrics })).status,
     ).toBe(200);
-    expect((await ask(first, metrics, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
+    expect((await requestServer(first, metrics, 'cluster.crt', '/reports')).metadata).toEqual({
+      up: 1,
+    });
     expect(await kept.again()).toBe(true);
 
     expect((await put(first, { 'metrics-api': elsewhere })).status).toBe(200);
     expect(await isClosed(metrics)).toBe(true);
     expect(await isClosed(additional)).toBe(true);
-    expect((await ask(first, elsewhere, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
+    expect((await requestServer(first, elsewhere, 'cluster.crt', '/reports')).metadata).toEqual({
+      up: 1,
+    });
     const shown = await first.daemon.request('GET', '/core/1.0/daemon/servers');
     expect(shown.metadata).toEqual({ 'metrics-api': { address: elsewhere } });
 
     await first.daemon.kill();
     await first.daemon.start();
-    expect((await ask(first, elsewhere, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
+    expect((await requestServer(first, elsewhere, 'cluster.crt', '/reports')).metadata).toEqual({
+      up: 1,
+    });
     expect(await isClosed(additional)).toBe(true);
     // The pre-init listener never reopens.
     expect(await isClosed(at(first, 'preInit'))).toBe(true);
@@ -116,8 +126,10 @@ describe('PUT /core/1.0/daemon/servers', () => {
     const [one, other] = [at(first, 'additional-api'), at(first, 'metrics-api')];
     expect((await put(first, { 'additional-api': one, 'metrics-api': other })).status).toBe(200);
     expect((await put(first, { 'additional-api': other, 'metrics-api': one })).status).toBe(200);
-    expect((await ask(first, other, DEDICATED, '/reports')).metadata).toEqual(['report']);
-    expect((await ask(first, one, 'cluster.crt', '/reports')).metadata).toEqual({ up: 1 });
+    expect((await requestServer(first, other, DEDICATED, '/reports')).metadata).toEqual(['report']);
+    expect((await requestServer(first, one, 'cluster.crt', '/reports')).metadata).toEqual({
+      up: 1,
+    });
   });
 
   it('changes nothing if the request is invalid', async () => {
@@ -125,33 +137,33 @@ describe('PUT /core/1.0/daemon/servers', () => {
     const [additional, metrics] = [at(first, 'additional-api'), at(first, 'metrics-api')];
     expect((await put(first, { 'additional-api': additional })).status).toBe(200);
     const before = await daemon.file('daemon.yaml');
-    const refused = async (map: Readonly<Record<string, string>>) => {
-      const answer = await put(first, map);
+    const rejected = async (map: Readonly<Record<string, string>>) => {
+      const reply = await put(first, map);
       expect(await daemon.file('daemon.yaml')).toBe(before);
-      expect((await ask(first, additional, DEDICATED, '/reports')).status).toBe(200);
-      return [answer.status, answer.error];
+      expect((await requestServer(first, additional, DEDICATED, '/reports')).status).toBe(200);
+      return [reply.status, reply.error];
     };
-    expect(await refused({ nobody: metrics })).toEqual([
+    expect(await rejected({ nobody: metrics })).toEqual([
       400,
       'No matching additional listener found for "nobody"',
     ]);
-    expect(await refused({ 'extend-core-api': metrics })).toEqual([
+    expect(await rejected({ 'extend-core-api': metrics })).toEqual([
       400,
       'No matching additional listener found for "extend-core-api"',
     ]);
-    expect(await refused({ 'metrics-api': daemon.address })).toEqual([
+    expect(await rejected({ 'metrics-api': daemon.address })).toEqual([
       400,
       `Address "${daemon.address}" is already in use`,
     ]);
-    expect(await refused({ 'metrics-api': metrics, 'additional-api': metrics })).toEqual([
+    expect(await rejected({ 'metrics-api': metrics, 'additional-api': metrics })).toEqual([
       400,
       `Address "${metrics}" is already in use`,
     ]);
-    expect((await refused({ 'metrics-api': 'localhost:1' }))[0]).toBe(400);
+    expect((await rejected({ 'metrics-api': 'localhost:1' }))[0]).toBe(400);
 
     const busy = createServer().listen(Number(metrics.split(':')[1]), '127.0.0.1');
     await once(busy, 'listening');
-    expect(await refused({ 'metrics-api': metrics })).toEqual([
+    expect(await rejected({ 'metrics-api': metrics })).toEqual([
       500,
       `"tcp" listener with address "${metrics}" is already running`,
     ]);
@@ -216,35 +228,39 @@ describe('draining', () => {
   it('lets a request finish within the drain timeout when the server closes', async () => {
     const address = at(first, 'additional-api');
     expect((await put(first, { 'additional-api': address })).status).toBe(200);
-    const slow = await begun(first, () => ask(first, address, DEDICATED, '/reports/slow'));
+    const slow = await begun(first, () =>
+      requestServer(first, address, DEDICATED, '/reports/slow'),
+    );
     expect((await put(first, {})).status).toBe(200);
     expect(await isClosed(address)).toBe(true);
     first.daemon.signal(RELEASE);
-    expect((await slow.answer).metadata).toBe('done');
+    expect((await slow.reply).metadata).toBe('done');
   });
 
   it('aborts requests immediately without a drain timeout', async () => {
     const address = at(first, 'metrics-api');
     expect((await put(first, { 'metrics-api': address })).status).toBe(200);
     const slow = await begun(first, () =>
-      ask(first, address, 'cluster.crt', '/reports/slow').then(
+      requestServer(first, address, 'cluster.crt', '/reports/slow').then(
         () => 'answered',
         (error: unknown) => (error instanceof Error && 'code' in error ? error.code : 'failed'),
       ),
     );
     expect((await put(first, {})).status).toBe(200);
-    expect(await slow.answer).toBe('ECONNRESET');
+    expect(await slow.reply).toBe('ECONNRESET');
   });
 
   it('lets requests on every server finish before the process exits', async () => {
     const address = at(second, 'additional-api');
-    const slow = await begun(second, () => ask(second, address, DEDICATED, '/reports/slow'));
+    const slow = await begun(second, () =>
+      requestServer(second, address, DEDICATED, '/reports/slow'),
+    );
     const exit = second.daemon.stop();
-    await eventually('the server to close', LIMIT_MS, async () => {
+    await eventually('the server to close', TIMEOUT_MS, async () => {
       expect(await isClosed(address)).toBe(true);
     });
     second.daemon.signal(RELEASE);
-    expect((await slow.answer).metadata).toBe('done');
+    expect((await slow.reply).metadata).toBe('done');
     expect(await exit).toEqual({ code: 0, signal: null });
   });
 });
@@ -253,9 +269,9 @@ describe('an offline member', () => {
   it('is named in the error of a server change, which is still applied', async () => {
     const metrics = at(first, 'metrics-api');
     for (const map of [{ 'metrics-api': metrics }, {}]) {
-      const untold = await put(first, map);
-      expect(untold.status).toBe(500);
-      expect(untold.error).toContain('"c2"');
+      const partial = await put(first, map);
+      expect(partial.status).toBe(500);
+      expect(partial.error).toContain('"c2"');
       expect(await isClosed(metrics)).toBe(!('metrics-api' in map));
     }
   });
@@ -265,14 +281,14 @@ describe('an offline member', () => {
 async function begun<T>(
   { daemon }: Member,
   send: () => Promise<T>,
-): Promise<{ readonly answer: Promise<T> }> {
+): Promise<{ readonly reply: Promise<T> }> {
   const count = async () => (await daemon.log(10_000)).split('slow-request-began').length;
   const before = await count();
-  const answer = send();
-  await eventually('the slow request to begin', LIMIT_MS, async () => {
+  const reply = send();
+  await eventually('the slow request to begin', TIMEOUT_MS, async () => {
     if ((await count()) === before) throw new Error('it has not');
   });
-  return { answer };
+  return { reply };
 }
 
 /** A connection that stays open between requests. */

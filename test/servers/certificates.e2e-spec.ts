@@ -9,9 +9,9 @@ import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/
 import { fingerprintOf } from '../../libs/microcluster/src/state/certificates/inspect.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from './load.js';
-import { Members, digestOf, shownAt, type Member } from './members.js';
+import { Members, digestOf, presentedAt, type Member } from './members.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 let members: Members;
 let first: Member;
@@ -37,8 +37,8 @@ const replace = ({ daemon }: Member, name: string, body: unknown) =>
   daemon.request('PUT', `/core/1.0/cluster/certificates/${name}`, body);
 
 function eventuallyShows(address: string, fingerprint: string): Promise<void> {
-  return eventually(`the new certificate at ${address}`, LIMIT_MS, async () => {
-    expect((await shownAt(address)).fingerprint).toBe(fingerprint);
+  return eventually(`the new certificate at ${address}`, TIMEOUT_MS, async () => {
+    expect((await presentedAt(address)).fingerprint).toBe(fingerprint);
   });
 }
 
@@ -49,16 +49,16 @@ describe('the cluster certificate of a new cluster', () => {
     await first.daemon.start();
     expect((await replace(first, 'cluster', before.body)).status).toBe(200);
     await first.daemon.control('init', 'c1', first.daemon.address, '--bootstrap');
-    expect((await shownAt(first.daemon.address)).fingerprint).toBe(before.fingerprint);
+    expect((await presentedAt(first.daemon.address)).fingerprint).toBe(before.fingerprint);
     expect((await replace(first, 'cluster', next.body)).status).toBe(200);
     await first.daemon.kill();
     await first.daemon.start();
-    expect((await shownAt(first.daemon.address)).fingerprint).toBe(next.fingerprint);
+    expect((await presentedAt(first.daemon.address)).fingerprint).toBe(next.fingerprint);
 
     await Promise.all([second.daemon.start(), third.daemon.start()]);
     const token = (await first.daemon.control('tokens', 'add', 'c2')).trim();
     await second.daemon.joinByCommand(token);
-    expect((await shownAt(second.daemon.address)).fingerprint).toBe(next.fingerprint);
+    expect((await presentedAt(second.daemon.address)).fingerprint).toBe(next.fingerprint);
     await third.daemon.join(await second.daemon.issueToken('c3'));
   });
 });
@@ -118,8 +118,8 @@ describe('an unusable key pair', () => {
       ],
     ];
     for (const [what, name, body, status, text] of cases) {
-      const answer = await replace(first, name, body);
-      expect([what, answer.status, answer.error.slice(0, text.length)]).toEqual([
+      const response = await replace(first, name, body);
+      expect([what, response.status, response.error.slice(0, text.length)]).toEqual([
         what,
         status,
         text,
@@ -137,26 +137,26 @@ describe('the cluster certificate', () => {
     await using load = await Load.on(second.daemon, [old, next.certificate]);
     await load.until(20);
 
-    const answer = await replace(first, 'cluster', next.body);
-    expect(answer.status).toBe(200);
-    expect(Object.keys(membersIn(answer.metadata))).toEqual(['c3']);
+    const response = await replace(first, 'cluster', next.body);
+    expect(response.status).toBe(200);
+    expect(Object.keys(membersIn(response.metadata))).toEqual(['c3']);
     for (const { daemon } of [first, second]) {
-      expect((await shownAt(daemon.address)).fingerprint).toBe(next.fingerprint);
+      expect((await presentedAt(daemon.address)).fingerprint).toBe(next.fingerprint);
       expect(await daemon.file('cluster.crt')).toBe(next.certificate);
     }
-    expect((await shownAt(first.addresses['metrics-api'] ?? '')).fingerprint).toBe(
+    expect((await presentedAt(first.addresses['metrics-api'] ?? '')).fingerprint).toBe(
       next.fingerprint,
     );
-    await load.until(load.answered + 40);
+    await load.until(load.successes + 40);
     expect(load.failures).toEqual([]);
 
-    expect((await shownAtAfterStart(third)).fingerprint).toBe(next.fingerprint);
-    await eventually('all members to drop the old certificate', LIMIT_MS, async () => {
+    expect((await presentedAfterStart(third)).fingerprint).toBe(next.fingerprint);
+    await eventually('all members to drop the old certificate', TIMEOUT_MS, async () => {
       for (const member of members.all) {
         expect(Object.keys(await digestOf(member))).not.toContain('cluster.previous');
       }
     });
-    await load.until(load.answered + 20);
+    await load.until(load.successes + 20);
     expect(load.failures).toEqual([]);
     const rows = await third.daemon.request('GET', '/core/1.0/cluster');
     expect(rows.metadata).toMatchObject([
@@ -173,9 +173,9 @@ describe('a member whose disk is full', () => {
     // A directory at this path makes the write fail, as a full disk would.
     const full = join(second.daemon.stateDir, 'cluster.announced');
     await mkdir(full);
-    const answer = await replace(first, 'cluster', next.body);
-    expect(answer).toMatchObject({ status: 200 });
-    expect(Object.keys(membersIn(answer.metadata))).toEqual(['c2']);
+    const response = await replace(first, 'cluster', next.body);
+    expect(response).toMatchObject({ status: 200 });
+    expect(Object.keys(membersIn(response.metadata))).toEqual(['c2']);
     await rm(full, { recursive: true });
     await eventuallyShows(second.daemon.address, next.fingerprint);
   });
@@ -185,37 +185,39 @@ describe('the certificate of an additional server', () => {
   it('does not block a rotation of the cluster certificate while its files are being replaced manually', async () => {
     const { daemon, addresses } = first;
     const metrics = addresses['metrics-api'] ?? '';
-    const before = (await shownAt(metrics)).fingerprint;
+    const before = (await presentedAt(metrics)).fingerprint;
     const next = await pair('rotated');
     const half = await pair('metrics');
     await writeFile(join(daemon.stateDir, 'certificates', 'metrics-api.crt'), half.certificate);
 
-    const answer = await replace(first, 'cluster', next.body);
+    const response = await replace(first, 'cluster', next.body);
 
-    expect([answer.status, membersIn(answer.metadata)]).toEqual([200, {}]);
-    expect((await shownAt(daemon.address)).fingerprint).toBe(next.fingerprint);
-    expect((await shownAt(metrics)).fingerprint).toBe(before);
+    expect([response.status, membersIn(response.metadata)]).toEqual([200, {}]);
+    expect((await presentedAt(daemon.address)).fingerprint).toBe(next.fingerprint);
+    expect((await presentedAt(metrics)).fingerprint).toBe(before);
   });
 
   it('is rotated on all members, and on offline ones when they return', async () => {
     const next = await pair('metrics.example');
     await third.daemon.kill();
-    const answer = await replace(first, 'metrics-api', next.body);
-    expect([answer.status, answer.error]).toEqual([200, '']);
-    expect(Object.keys(membersIn(answer.metadata))).toEqual(['c3']);
+    const response = await replace(first, 'metrics-api', next.body);
+    expect([response.status, response.error]).toEqual([200, '']);
+    expect(Object.keys(membersIn(response.metadata))).toEqual(['c3']);
     for (const { addresses } of [first, second]) {
-      expect((await shownAt(addresses['metrics-api'] ?? '')).fingerprint).toBe(next.fingerprint);
+      expect((await presentedAt(addresses['metrics-api'] ?? '')).fingerprint).toBe(
+        next.fingerprint,
+      );
     }
-    expect((await shownAt(first.daemon.address)).fingerprint).not.toBe(next.fingerprint);
+    expect((await presentedAt(first.daemon.address)).fingerprint).not.toBe(next.fingerprint);
     await third.daemon.start();
     await eventuallyShows(third.addresses['metrics-api'] ?? '', next.fingerprint);
   });
 });
 
 /** Starts a member that still has the old certificate, and returns the one that it presents once it is ready. */
-async function shownAtAfterStart({ daemon }: Member) {
+async function presentedAfterStart({ daemon }: Member) {
   await daemon.start();
-  return shownAt(daemon.address);
+  return presentedAt(daemon.address);
 }
 
 function membersIn(metadata: unknown): object {

@@ -3,11 +3,11 @@ import { MicroclusterClient } from '@microcluster/nest/client';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** Reads over TLS and writes over the control socket in a loop, until it is disposed. */
 export class Load implements AsyncDisposable {
-  answered = 0;
+  successes = 0;
   readonly failures: string[] = [];
   private stopped = false;
   private readonly ended: Promise<unknown>;
@@ -30,9 +30,9 @@ export class Load implements AsyncDisposable {
     );
   }
 
-  async until(answered: number): Promise<void> {
-    await eventually(`${answered} answers`, LIMIT_MS, () => {
-      if (this.answered < answered) throw new Error(`there are ${this.answered}`);
+  async until(successes: number): Promise<void> {
+    await eventually(`${successes} answers`, TIMEOUT_MS, () => {
+      if (this.successes < successes) throw new Error(`there are ${this.successes}`);
     });
   }
 
@@ -45,7 +45,7 @@ export class Load implements AsyncDisposable {
     for (let at = 0; !this.stopped; at += 1) {
       try {
         await request(at);
-        this.answered += 1;
+        this.successes += 1;
       } catch (error) {
         this.failures.push(`${what}: ${error instanceof Error ? error.message : String(error)}`);
       }

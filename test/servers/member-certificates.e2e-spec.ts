@@ -8,13 +8,13 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from './load.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 const certificateOf = (daemon: Daemon) => daemon.file('server.crt');
 
 /** Waits until every member trusts the current certificate of every member. */
 async function expectTrust(members: readonly Daemon[]): Promise<void> {
-  await eventually('all to trust the present certificates', LIMIT_MS, async () => {
+  await eventually('all to trust the present certificates', TIMEOUT_MS, async () => {
     for (const { stateDir } of members) {
       for (const other of members) {
         const entry = await readFile(join(stateDir, 'truststore', `${other.name}.yaml`), 'utf8');
@@ -63,21 +63,21 @@ it('every member rotates its certificate without a failed request, and all persi
   const { members } = cluster;
   const before = await Promise.all(members.map(certificateOf));
   const leader = await cluster.leader();
-  const [away, busy] = members.filter((member) => member !== leader);
-  if (away === undefined || busy === undefined) throw new Error('there are three members');
+  const [offline, busy] = members.filter((member) => member !== leader);
+  if (offline === undefined || busy === undefined) throw new Error('there are three members');
   await using load = await Load.on(busy, [await busy.file('cluster.crt')]);
   await load.until(20);
 
-  await away.kill();
+  await offline.kill();
   await leader.control('certificates', 'renew');
   await busy.control('certificates', 'renew');
-  await load.until(load.answered + 20);
+  await load.until(load.successes + 20);
 
   // This member still trusts the leader's old certificate.
-  await away.start();
+  await offline.start();
   await expectTrust(members);
-  await away.control('certificates', 'renew');
-  await load.until(load.answered + 20);
+  await offline.control('certificates', 'renew');
+  await load.until(load.successes + 20);
   await expectTrust(members);
   await cluster.settled(busy);
   expect(load.failures).toEqual([]);

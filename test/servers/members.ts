@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { freeAddresses } from '../support/addresses.js';
 import { Daemon } from '../support/daemon.js';
 import { testProgram } from '../support/programs.js';
-import { overTls, type Answer } from '../support/requests.js';
+import { overTls, type ParsedResponse } from '../support/requests.js';
 
 const PROGRAM = testProgram('test/servers/application');
 
@@ -47,14 +47,17 @@ export class Members implements AsyncDisposable {
       );
       const addresses = Object.fromEntries(servers.map((name, index) => [name, own[index] ?? '']));
       const name = `c${at + 1}`;
-      const told = { hookLog: join(directory, `${name}.hooks`), ...settings(addresses, directory) };
+      const environment = {
+        hookLog: join(directory, `${name}.hooks`),
+        ...settings(addresses, directory),
+      };
       const daemon = new Daemon({
         name,
         address,
         stateDir: join(directory, name),
         logFile: join(directory, `${name}.log`),
         program: PROGRAM,
-        env: { TEST_SERVERS: JSON.stringify(told) },
+        env: { TEST_SERVERS: JSON.stringify(environment) },
       });
       return { daemon, addresses };
     });
@@ -86,7 +89,9 @@ export class Members implements AsyncDisposable {
 }
 
 /** The fingerprint and alternative names of the certificate that an address presents. */
-export async function shownAt(address: string): Promise<{ fingerprint: string; names: string }> {
+export async function presentedAt(
+  address: string,
+): Promise<{ fingerprint: string; names: string }> {
   const { hostname: host, port } = new URL(`https://${address}`);
   const socket = connect({ host, port: Number(port), rejectUnauthorized: false });
   try {
@@ -102,15 +107,15 @@ export async function shownAt(address: string): Promise<{ fingerprint: string; n
 }
 
 /** Sends a request to an additional server, trusting the certificate in one of the member's files. */
-export async function ask(
+export async function requestServer(
   { daemon }: Member,
   address: string,
   trusted: string,
   path: string,
   caller?: Daemon,
-): Promise<Answer> {
+): Promise<ParsedResponse> {
   const ca = await daemon.file(trusted);
-  const servername = (await shownAt(address)).names.split(',')[0]?.replace('DNS:', '') ?? '';
+  const servername = (await presentedAt(address)).names.split(',')[0]?.replace('DNS:', '') ?? '';
   const identity = caller
     ? { cert: await caller.file('server.crt'), key: await caller.file('server.key') }
     : {};
@@ -120,7 +125,7 @@ export async function ask(
 /** Whether connections to the address are refused. */
 export async function isClosed(address: string): Promise<boolean> {
   try {
-    await shownAt(address);
+    await presentedAt(address);
     return false;
   } catch (error) {
     return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';

@@ -13,7 +13,7 @@ import { eventually } from '../support/eventually.js';
 import { REPOSITORY } from '../support/programs.js';
 import { overSocket } from '../support/requests.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 let directory: string;
 let manager: DatagramReceiver;
@@ -21,7 +21,7 @@ let sockets: ListeningSocket[];
 let daemon: ChildProcess;
 let coreAddress: string;
 let metricsAddress: string;
-const told: string[] = [];
+const received: string[] = [];
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'microcluster-service-'));
@@ -71,11 +71,11 @@ afterAll(async () => {
 });
 
 /** Waits until the service manager has received `line`. */
-function untilTold(line: string): Promise<void> {
-  return eventually(`the service manager to receive ${line}`, LIMIT_MS, async () => {
-    told.push(...manager.take().flatMap((message) => message.split('\n')));
-    if (told.includes(line)) return;
-    throw new Error(`it received ${JSON.stringify(told)}\n${await log()}`);
+function untilReceived(line: string): Promise<void> {
+  return eventually(`the service manager to receive ${line}`, TIMEOUT_MS, async () => {
+    received.push(...manager.take().flatMap((message) => message.split('\n')));
+    if (received.includes(line)) return;
+    throw new Error(`it received ${JSON.stringify(received)}\n${await log()}`);
   });
 }
 
@@ -88,32 +88,32 @@ function request(method: string, path: string, body?: unknown) {
 }
 
 it('the daemon sends readiness, status and watchdog notifications', async () => {
-  await untilTold('READY=1');
-  await untilTold('STATUS=Not a member of a cluster yet; bootstrap it or join one');
-  await untilTold('WATCHDOG=1');
-  expect(told.indexOf('READY=1')).toBe(told.lastIndexOf('READY=1'));
+  await untilReceived('READY=1');
+  await untilReceived('STATUS=Not a member of a cluster yet; bootstrap it or join one');
+  await untilReceived('WATCHDOG=1');
+  expect(received.indexOf('READY=1')).toBe(received.lastIndexOf('READY=1'));
 });
 
 it('the daemon uses the inherited control socket and Core API socket', async () => {
   const bootstrap = { bootstrap: true, name: 'c1', address: coreAddress };
   expect((await request('POST', '/core/control', bootstrap)).error).toBe('');
-  await untilTold(`STATUS=Member "c1" of the cluster, at ${coreAddress}`);
-  await eventually('the member to be ready', LIMIT_MS, async () => {
+  await untilReceived(`STATUS=Member "c1" of the cluster, at ${coreAddress}`);
+  await eventually('the member to be ready', TIMEOUT_MS, async () => {
     const { status, error } = await request('GET', '/core/1.0/readyz');
     expect({ status, error }).toEqual({ status: 200, error: '' });
   });
 });
 
 it('the daemon uses the inherited metrics socket', async () => {
-  const answer = await fetch(`http://${metricsAddress}/metrics`);
-  expect(await answer.text()).toContain('\nmicrocluster_is_leader 1\n');
+  const response = await fetch(`http://${metricsAddress}/metrics`);
+  expect(await response.text()).toContain('\nmicrocluster_is_leader 1\n');
 });
 
 it('the daemon reports its shutdown, and every log line is a JSON object', async () => {
   daemon.kill('SIGTERM');
-  const [code] = await once(daemon, 'exit', { signal: AbortSignal.timeout(LIMIT_MS) });
+  const [code] = await once(daemon, 'exit', { signal: AbortSignal.timeout(TIMEOUT_MS) });
   expect(code).toBe(0);
-  await untilTold('STOPPING=1');
+  await untilReceived('STOPPING=1');
   const lines = (await log()).trimEnd().split('\n');
   const events = lines.map((line) => {
     const record: unknown = JSON.parse(line);

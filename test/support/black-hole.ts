@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
 /** Much longer than a connection over loopback takes. */
-const NO_ANSWER_MS = 500;
+const CONNECT_TIMEOUT_MS = 500;
 /** More connections than a backlog of one can hold. */
 const MOST_CONNECTIONS = 16;
 
@@ -56,7 +56,7 @@ export class BlackHole implements AsyncDisposable {
       socket.on('error', () => undefined);
       this.queued.push(socket);
       try {
-        await once(socket, 'connect', { signal: AbortSignal.timeout(NO_ANSWER_MS) });
+        await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) });
       } catch {
         return;
       }

@@ -8,7 +8,7 @@ import { Daemon, type DaemonOptions } from './daemon.js';
 import { eventually } from './eventually.js';
 import { leads } from './leader.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 type Settings = Pick<DaemonOptions, 'engine' | 'heartbeat' | 'env' | 'args' | 'program'>;
 
@@ -72,20 +72,20 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** The member table as the given member returns it. */
-  async table(asked: Daemon = this.member(1)): Promise<MemberRow[]> {
-    const answer = await asked.request('GET', '/core/1.0/cluster');
-    if (answer.status !== 200) throw new Error(answer.error);
-    return memberRows.parse(answer.metadata);
+  async table(via: Daemon = this.member(1)): Promise<MemberRow[]> {
+    const response = await via.request('GET', '/core/1.0/cluster');
+    if (response.status !== 200) throw new Error(response.error);
+    return memberRows.parse(response.metadata);
   }
 
   /** Waits until the member table satisfies `condition`. */
   async until(
     what: string,
     condition: (rows: readonly MemberRow[]) => boolean,
-    asked: Daemon = this.member(1),
+    via: Daemon = this.member(1),
   ): Promise<MemberRow[]> {
-    return eventually(what, LIMIT_MS, async () => {
-      const rows = await this.table(asked);
+    return eventually(what, TIMEOUT_MS, async () => {
+      const rows = await this.table(via);
       if (!condition(rows)) {
         throw new Error(rows.map((row) => `${row.name} ${row.role} ${row.status}`).join(', '));
       }
@@ -94,23 +94,23 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Waits until all members are online voters. Works for up to three members. */
-  async settled(asked: Daemon = this.member(1)): Promise<void> {
+  async settled(via: Daemon = this.member(1)): Promise<void> {
     await this.until(
       'all members to be online voters',
       (rows) =>
         rows.length === this.members.length &&
         rows.every((row) => row.status === 'ONLINE' && row.role === 'voter'),
-      asked,
+      via,
     );
   }
 
   /** The leader among the `running` members. */
   async leader(running: readonly Daemon[] = this.members): Promise<Daemon> {
-    return eventually('a leader', LIMIT_MS, async () => {
-      const answers = await Promise.allSettled(running.map(leads));
+    return eventually('a leader', TIMEOUT_MS, async () => {
+      const responses = await Promise.allSettled(running.map(leads));
       const leader = running.find((_, at) => {
-        const answer = answers[at];
-        return answer?.status === 'fulfilled' && answer.value;
+        const response = responses[at];
+        return response?.status === 'fulfilled' && response.value;
       });
       if (!leader) throw new Error('no member reports that it leads');
       return leader;

@@ -6,14 +6,14 @@ import { closeSync, openSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ProcessGroups } from './process-group.js';
-import { type Answer, overSocket, overTls } from './requests.js';
+import { type ParsedResponse, overSocket, overTls } from './requests.js';
 import { REPOSITORY, runProgram, type ProgramResult } from './programs.js';
 import { eventually } from './eventually.js';
 
-const READY_LIMIT_MS = 120_000;
+const READY_TIMEOUT_MS = 120_000;
 /** For a bootstrap or join. */
-const INITIALISE_LIMIT_MS = 120_000;
-const EXIT_LIMIT_MS = 120_000;
+const INITIALIZE_TIMEOUT_MS = 120_000;
+const EXIT_TIMEOUT_MS = 120_000;
 /** Short, so that tests see trust changes, role changes and failures quickly. */
 const DEFAULT_HEARTBEAT = '500ms';
 /** Half the default, which halves election times and is still enough for a loaded machine. */
@@ -112,7 +112,7 @@ export class Daemon {
   }
 
   private async ready(): Promise<void> {
-    await eventually(`${this.name} to be ready`, READY_LIMIT_MS, async () => {
+    await eventually(`${this.name} to be ready`, READY_TIMEOUT_MS, async () => {
       const { status, error } = await this.request('GET', '/core/1.0/ready');
       if (status !== 200) throw new Error(error);
     });
@@ -120,7 +120,7 @@ export class Daemon {
 
   /** Bootstraps a cluster, as `microctl init --bootstrap` does. */
   async bootstrap(): Promise<void> {
-    await this.initialise({ bootstrap: true });
+    await this.initialize({ bootstrap: true });
   }
 
   /**
@@ -145,22 +145,22 @@ export class Daemon {
 
   /** Joins the cluster that has issued the token, as `microctl init --token` does. */
   async join(token: string): Promise<void> {
-    await this.initialise({ join_token: token });
+    await this.initialize({ join_token: token });
   }
 
-  private async initialise(how: { bootstrap?: true; join_token?: string }): Promise<void> {
+  private async initialize(how: { bootstrap?: true; join_token?: string }): Promise<void> {
     const { name, address } = this;
     const control = { bootstrap: false, join_token: '', name, address, config: {}, ...how };
-    const limit = INITIALISE_LIMIT_MS;
-    const answer = await overSocket(this.socketPath, 'POST', '/core/control', control, limit);
-    if (answer.status !== 200) throw new Error(`${name}: ${answer.error}\n${await this.log()}`);
+    const limit = INITIALIZE_TIMEOUT_MS;
+    const response = await overSocket(this.socketPath, 'POST', '/core/control', control, limit);
+    if (response.status !== 200) throw new Error(`${name}: ${response.error}\n${await this.log()}`);
   }
 
   /** Issues a join token for the name, as `microctl tokens add` does. */
   async issueToken(name: string): Promise<string> {
-    const answer = await this.request('POST', '/core/control/tokens', { name });
-    if (typeof answer.metadata !== 'string') throw new Error(`${this.name}: ${answer.error}`);
-    return answer.metadata;
+    const response = await this.request('POST', '/core/control/tokens', { name });
+    if (typeof response.metadata !== 'string') throw new Error(`${this.name}: ${response.error}`);
+    return response.metadata;
   }
 
   /**
@@ -183,7 +183,7 @@ export class Daemon {
   }
 
   /** A request over the control socket. */
-  request(method: string, path: string, body?: unknown): Promise<Answer> {
+  request(method: string, path: string, body?: unknown): Promise<ParsedResponse> {
     return overSocket(this.socketPath, method, path, body);
   }
 
@@ -193,7 +193,7 @@ export class Daemon {
     method: string,
     path: string,
     body?: unknown,
-  ): Promise<Answer> {
+  ): Promise<ParsedResponse> {
     const clusterCertificate = await this.file('cluster.crt');
     const servername = /DNS:([^,]+)/.exec(
       new X509Certificate(clusterCertificate).subjectAltName ?? '',
@@ -234,7 +234,8 @@ export class Daemon {
   async exit(): Promise<Exit> {
     const { child } = this;
     if (!child) throw new Error(`${this.name} was not started`);
-    if (this.isRunning()) await once(child, 'exit', { signal: AbortSignal.timeout(EXIT_LIMIT_MS) });
+    if (this.isRunning())
+      await once(child, 'exit', { signal: AbortSignal.timeout(EXIT_TIMEOUT_MS) });
     return { code: child.exitCode, signal: child.signalCode };
   }
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
 
-const LIMIT_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** A member, in a separate process or in this one. */
 export interface MemberAt {
@@ -18,7 +18,7 @@ export async function leads(member: MemberAt): Promise<boolean> {
   const connection = await DqliteConnection.connect({
     dial: (address, signal) => dialTunnel({ address, identity, trusted, signal }),
     address: member.address,
-    signal: AbortSignal.timeout(LIMIT_MS),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
   });
   try {
     return (await connection.leader())?.address === member.address;

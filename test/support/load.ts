@@ -5,7 +5,7 @@ import { request as httpsRequest } from 'node:https';
 import { connect, type TLSSocket } from 'node:tls';
 import type { Daemon } from './daemon.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** The outcome of one request. */
 export type Outcome =
@@ -72,7 +72,7 @@ export class Load {
       method: 'POST',
       path: '/1.0/items',
       createConnection: () => socket,
-      signal: AbortSignal.timeout(LIMIT_MS),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
       headers: {
         host: this.address,
         connection: 'close',
@@ -104,7 +104,7 @@ export class Load {
     });
     socket.on('error', () => undefined);
     try {
-      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(LIMIT_MS) });
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
       return socket;
     } catch {
       socket.destroy();

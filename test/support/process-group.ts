@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { startWatchdog } from '../../libs/testing/src/cluster/process/watchdog.js';
 import { eventually } from './eventually.js';
 
-const END_LIMIT_MS = 120_000;
+const EXIT_TIMEOUT_MS = 120_000;
 
 /** Process groups that are killed when this process exits. Ctrl-C does not reach them, and does not run test hooks. */
 export class ProcessGroups {
@@ -21,7 +21,7 @@ export class ProcessGroups {
 
   /** Waits until all groups have exited, and forgets them, because their ids can be reused. */
   async gone(): Promise<void> {
-    await eventually(`all processes of ${this.owner} to end`, END_LIMIT_MS, () => {
+    await eventually(`all processes of ${this.owner} to end`, EXIT_TIMEOUT_MS, () => {
       for (const [group, release] of this.groups) {
         if (groupIsAlive(group)) throw new Error(`group ${group} is alive`);
         release();

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { type ClientRequest, IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** A parsed response. */
-export interface Answer {
+export interface ParsedResponse {
   readonly status: number;
   readonly text: string;
   /** The parsed body, or undefined if it is not JSON. */
@@ -24,15 +24,15 @@ export function overSocket(
   method: string,
   path: string,
   body?: unknown,
-  limitMs = LIMIT_MS,
-): Promise<Answer> {
+  timeoutMs = TIMEOUT_MS,
+): Promise<ParsedResponse> {
   // Do not reuse connections: the process behind one may have been killed.
   return send(
     (options) => httpRequest({ socketPath, agent: false, ...options }),
     method,
     path,
     body,
-    limitMs,
+    timeoutMs,
   );
 }
 
@@ -42,7 +42,7 @@ export function overTls(
   method: string,
   path: string,
   body?: unknown,
-): Promise<Answer> {
+): Promise<ParsedResponse> {
   const { hostname: host, port } = new URL(`https://${address}`);
   return send(
     (options) =>
@@ -58,10 +58,10 @@ async function send(
   method: string,
   path: string,
   body: unknown,
-  limitMs = LIMIT_MS,
-): Promise<Answer> {
+  timeoutMs = TIMEOUT_MS,
+): Promise<ParsedResponse> {
   const payload = body === undefined ? undefined : JSON.stringify(body);
-  const signal = AbortSignal.timeout(limitMs);
+  const signal = AbortSignal.timeout(timeoutMs);
   const request = open({
     method,
     path,
@@ -79,14 +79,14 @@ async function send(
   const chunks: Buffer[] = [];
   for await (const chunk of response) chunks.push(Buffer.from(chunk));
   const code = response.headers['x-microcluster-error'];
-  return answerOf(
+  return toParsedResponse(
     response.statusCode ?? 0,
     Buffer.concat(chunks).toString('utf8'),
     typeof code === 'string' ? code : '',
   );
 }
 
-function answerOf(status: number, text: string, code: string): Answer {
+function toParsedResponse(status: number, text: string, code: string): ParsedResponse {
   let json: unknown;
   try {
     json = JSON.parse(text);

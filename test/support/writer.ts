@@ -6,7 +6,7 @@ import { eventually } from './eventually.js';
 
 /** The pause after a failed attempt, for example during an election. */
 const RETRY_MS = 20;
-const PROGRESS_LIMIT_MS = 120_000;
+const PROGRESS_TIMEOUT_MS = 120_000;
 
 const items = z.array(z.object({ name: z.string() }));
 
@@ -27,8 +27,8 @@ export class Writer {
     for (let number = 0; !this.stopped; number += 1) {
       const name = `${this.prefix}-${number}`;
       try {
-        const answer = await this.daemon.request('POST', '/1.0/items', { name });
-        if (answer.status === 200) this.acknowledged.push(name);
+        const response = await this.daemon.request('POST', '/1.0/items', { name });
+        if (response.status === 200) this.acknowledged.push(name);
         else await sleep(RETRY_MS);
       } catch {
         await sleep(RETRY_MS); // the daemon may be the one that was killed
@@ -39,7 +39,7 @@ export class Writer {
   /** Waits until `count` further writes have been acknowledged. */
   async progress(count: number): Promise<void> {
     const wanted = this.acknowledged.length + count;
-    await eventually(`${this.daemon.name} to accept ${count} writes`, PROGRESS_LIMIT_MS, () => {
+    await eventually(`${this.daemon.name} to accept ${count} writes`, PROGRESS_TIMEOUT_MS, () => {
       if (this.acknowledged.length < wanted) throw new Error('not yet');
     });
   }
@@ -56,8 +56,8 @@ export async function lostWrites(
   acknowledged: readonly string[],
 ): Promise<string[]> {
   const expected = [...acknowledged];
-  const answer = await daemon.request('GET', '/1.0/items');
-  if (answer.status !== 200) throw new Error(`${daemon.name}: ${answer.error}`);
-  const present = new Set(items.parse(answer.metadata).map((item) => item.name));
+  const response = await daemon.request('GET', '/1.0/items');
+  if (response.status !== 200) throw new Error(`${daemon.name}: ${response.error}`);
+  const present = new Set(items.parse(response.metadata).map((item) => item.name));
   return expected.filter((name) => !present.has(name));
 }

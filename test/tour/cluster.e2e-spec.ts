@@ -9,7 +9,7 @@ import { copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { expectRecords, isUninitialised } from '../membership/records.js';
+import { expectRecords, isUninitialized } from '../membership/records.js';
 import { freeAddresses } from '../support/addresses.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
@@ -17,7 +17,7 @@ import { eventually } from '../support/eventually.js';
 import { REPOSITORY } from '../support/programs.js';
 import { lostWrites, Writer } from '../support/writer.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const items = z.array(z.object({ name: z.string() }));
 
 let cluster: TestCluster;
@@ -33,14 +33,14 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 async function create(member: Daemon, name: string): Promise<void> {
-  const answer = await member.request('POST', '/1.0/items', { name });
-  expect(answer.status, answer.error).toBe(200);
+  const response = await member.request('POST', '/1.0/items', { name });
+  expect(response.status, response.error).toBe(200);
 }
 
 async function listed(member: Daemon): Promise<string[]> {
-  const answer = await member.request('GET', '/1.0/items');
-  expect(answer.status, answer.error).toBe(200);
-  return items.parse(answer.metadata).map(({ name }) => name);
+  const response = await member.request('GET', '/1.0/items');
+  expect(response.status, response.error).toBe(200);
+  return items.parse(response.metadata).map(({ name }) => name);
 }
 
 async function joinByToken(joiner: Daemon, through: Daemon): Promise<void> {
@@ -123,9 +123,9 @@ describe('a backup', () => {
     ]);
     const damaged = join(cluster.directory, 'damaged.mcb');
     await writeFile(damaged, (await readFile(file)).subarray(0, 500));
-    const refused = await first.tryControl('restore', damaged, '--yes');
-    expect(refused.code).toBe(1);
-    expect(refused.err).toContain(`${damaged} is not a valid backup: `);
+    const rejected = await first.tryControl('restore', damaged, '--yes');
+    expect(rejected.code).toBe(1);
+    expect(rejected.err).toContain(`${damaged} is not a valid backup: `);
     expect(await listed(second)).toEqual([...before, 'after the backup']);
     await second.control('restore', file, '--yes');
     expect(await listed(first)).toEqual(before);
@@ -138,17 +138,17 @@ describe('a member that is removed', () => {
     const { pid } = third;
     const removed = await first.request('DELETE', '/core/1.0/cluster/c3');
     expect(removed.text).toContain('"status_code":200');
-    await isUninitialised(third);
+    await isUninitialized(third);
     await expectRecords([first, second], ['c1', 'c2']);
     await cluster.join(third);
     await cluster.settled();
     expect(third.pid).toBe(pid);
     await expectRecords(cluster.members, ['c1', 'c2', 'c3']);
-    await eventually('the data to be there', LIMIT_MS, async () => {
-      const answer = await third.request('POST', '/core/control/sql', {
+    await eventually('the data to be there', TIMEOUT_MS, async () => {
+      const response = await third.request('POST', '/core/control/sql', {
         query: 'SELECT count(*) FROM core_cluster_members',
       });
-      expect(answer.status).toBe(200);
+      expect(response.status).toBe(200);
     });
   });
 });

@@ -18,7 +18,7 @@ import {
   waiting,
 } from '../upgrades/releases.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 let cluster: TestCluster;
 let members: readonly Daemon[];
@@ -49,7 +49,7 @@ async function reportedBy(member: Daemon): Promise<StreamedEvent[]> {
     // An event id from another process makes the daemon replay all events that it has retained.
     for await (const event of client.events({
       lastEventId: 'of-another-process',
-      signal: AbortSignal.timeout(LIMIT_MS),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
     })) {
       events.push(event);
       if (event.type === 'schema-upgraded' && event.member === member.name) return events;
@@ -83,7 +83,7 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
         const { out: findings } = await first.tryControl('doctor');
         expect(findings).toContain(`The upgrade is waiting for ${last.name}`);
         expect(findings).not.toContain('critical');
-        await eventually('the log to name it', LIMIT_MS, async () => {
+        await eventually('the log to name it', TIMEOUT_MS, async () => {
           expect(await first.log(1_000)).toContain(`"blockedBy":["${last.name}"]`);
         });
         expect(await statusesAt(last)).toMatchObject({
@@ -93,7 +93,7 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
         expect(await updatesAt(last)).toEqual(['1', 1]);
         await eventually(
           'the member that is behind to run its update program',
-          LIMIT_MS,
+          TIMEOUT_MS,
           async () => {
             expect(await readFile(updateRuns, 'utf8')).toContain(`${last.pid} 0\n`);
           },
@@ -119,6 +119,6 @@ describe(`${MEMBERS} members, upgraded one at a time`, () => {
         );
       }
     },
-    LIMIT_MS * MEMBERS,
+    TIMEOUT_MS * MEMBERS,
   );
 });

@@ -9,7 +9,7 @@ import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
 import { online, restartAs } from './releases.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const sales = z.array(z.object({ seller: z.string(), amount: z.number(), count: z.number() }));
 
 let cluster: TestCluster;
@@ -27,9 +27,9 @@ afterAll(() => cluster.close());
 
 /** The price of each seller's sales, and the number of opening sales. */
 async function soldAt(member: Daemon): Promise<{ prices: string[]; openings: number }> {
-  const answer = await member.request('GET', '/1.0/sales');
-  if (answer.status !== 200) throw new Error(answer.error);
-  const rows = sales.parse(answer.metadata);
+  const response = await member.request('GET', '/1.0/sales');
+  if (response.status !== 200) throw new Error(response.error);
+  const rows = sales.parse(response.metadata);
   const opening = rows.find(({ seller }) => seller === 'opening');
   return {
     prices: rows.map(({ seller, amount }) => `${seller}: ${amount}`),
@@ -38,7 +38,7 @@ async function soldAt(member: Daemon): Promise<{ prices: string[]; openings: num
 }
 
 async function logged(member: Daemon, text: string): Promise<void> {
-  await eventually(`${member.name} to log "${text}"`, LIMIT_MS, async () => {
+  await eventually(`${member.name} to log "${text}"`, TIMEOUT_MS, async () => {
     const log = await member.log(1_000);
     if (!log.includes(text)) throw new Error(log);
   });
@@ -50,7 +50,7 @@ it('creates its initial data once for the whole cluster', async () => {
   await first.bootstrap();
   expect((await soldAt(first)).openings).toBe(1);
   await cluster.join(second);
-  await eventually('the timers to sell', LIMIT_MS, async () => {
+  await eventually('the timers to sell', TIMEOUT_MS, async () => {
     expect(await soldAt(second)).toEqual(euros);
   });
   await restartAs(first, { RELEASE: '1' });
@@ -66,7 +66,7 @@ it('writes nothing to the old schema while it waits for the other members to upg
   await restartAs(first, { RELEASE: '2' });
   await Promise.all([first, second].map(online));
 
-  await eventually('the timers to sell', LIMIT_MS, async () => {
+  await eventually('the timers to sell', TIMEOUT_MS, async () => {
     expect(await soldAt(second)).toEqual({
       prices: ['opening: 500', 'release 1: 500', 'release 2: 500'],
       openings: 1,

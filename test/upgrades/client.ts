@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
-import type { Answer } from '../support/requests.js';
+import type { ParsedResponse } from '../support/requests.js';
 
 const RETRY_MS = 20;
-const PROGRESS_LIMIT_MS = 120_000;
+const PROGRESS_TIMEOUT_MS = 120_000;
 const names = z.array(z.string());
 
 export class Client {
@@ -27,7 +27,7 @@ export class Client {
   /** Waits until `count` further entries have been acknowledged. */
   async progress(count: number): Promise<void> {
     const wanted = this.acknowledged.length + count;
-    await eventually(`${count} more entries`, PROGRESS_LIMIT_MS, () => {
+    await eventually(`${count} more entries`, PROGRESS_TIMEOUT_MS, () => {
       if (this.acknowledged.length < wanted) throw new Error(this.failures.at(-1) ?? 'not yet');
     });
   }
@@ -48,10 +48,12 @@ export class Client {
   private async add(name: string): Promise<boolean> {
     for (let turn = 0; !this.stopped; turn += 1) {
       const member = this.members[turn % this.members.length];
-      const answer = await member?.request('POST', '/1.0/entries', { name }).catch(() => undefined);
-      if (answer?.status === 200) return true;
-      if (answer !== undefined && !isAway(answer)) {
-        this.failures.push(`${member?.name}: ${answer.status} ${answer.error}`);
+      const response = await member
+        ?.request('POST', '/1.0/entries', { name })
+        .catch(() => undefined);
+      if (response?.status === 200) return true;
+      if (response !== undefined && !isRetryable(response)) {
+        this.failures.push(`${member?.name}: ${response.status} ${response.error}`);
       }
       await sleep(RETRY_MS);
     }
@@ -63,13 +65,13 @@ export class Client {
  * Whether to retry on another member. This one is starting, stopping, waiting for an upgrade or without a leader, or an
  * election made the outcome unknown. Adding an entry is idempotent.
  */
-function isAway({ status, code }: Answer): boolean {
+function isRetryable({ status, code }: ParsedResponse): boolean {
   return status === 503 || code === 'OUTCOME_UNKNOWN';
 }
 
 /** The entries that `daemon` lists. */
 export async function entriesOf(daemon: Daemon): Promise<string[]> {
-  const answer = await daemon.request('GET', '/1.0/entries');
-  if (answer.status !== 200) throw new Error(`${daemon.name}: ${answer.error}`);
-  return names.parse(answer.metadata);
+  const response = await daemon.request('GET', '/1.0/entries');
+  if (response.status !== 200) throw new Error(`${daemon.name}: ${response.error}`);
+  return names.parse(response.metadata);
 }

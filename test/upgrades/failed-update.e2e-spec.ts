@@ -22,7 +22,7 @@ import {
   updatesAt,
 } from './releases.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const OLD = { RELEASE: '1' };
 const NEW = { RELEASE: '2', UNIQUE_UPDATE: '2' };
 const REASON =
@@ -48,8 +48,8 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 async function add(member: Daemon, name: string): Promise<void> {
-  const answer = await member.request('POST', '/1.0/entries', { name });
-  if (answer.status !== 200) throw new Error(answer.error);
+  const response = await member.request('POST', '/1.0/entries', { name });
+  if (response.status !== 200) throw new Error(response.error);
 }
 
 /** Installs the release on a member. It exits once, and is restarted as a service manager would. */
@@ -61,9 +61,9 @@ async function install(member: Daemon): Promise<void> {
 
 async function startWithFailedUpdate(member: Daemon): Promise<void> {
   begin(member, NEW);
-  await eventually(`${member.name} to wait until the update is possible`, LIMIT_MS, async () => {
-    const answer = await member.request('GET', '/1.0/entries');
-    expect({ status: answer.status, error: answer.error }).toEqual({
+  await eventually(`${member.name} to wait until the update is possible`, TIMEOUT_MS, async () => {
+    const response = await member.request('GET', '/1.0/entries');
+    expect({ status: response.status, error: response.error }).toEqual({
       status: 503,
       error:
         "Database is waiting for an upgrade: update 2 cannot be applied; see this member's log for the reason",
@@ -118,7 +118,7 @@ it(
     await expect.poll(() => findingsAt(first)).toEqual([]);
     await add(last, 'after the rollback');
   },
-  LIMIT_MS,
+  TIMEOUT_MS,
 );
 
 it(
@@ -132,7 +132,7 @@ it(
       'Roll back: install the previous release',
     );
   },
-  LIMIT_MS * MEMBERS,
+  TIMEOUT_MS * MEMBERS,
 );
 
 it(
@@ -144,7 +144,7 @@ it(
     expect(await goBack('after the trial')).toEqual(members.map(() => after));
     expect(await updatesAt(first)).toEqual(['1', 1]);
   },
-  2 * LIMIT_MS,
+  2 * TIMEOUT_MS,
 );
 
 it(
@@ -152,7 +152,7 @@ it(
   async () => {
     const before = await entriesOf(first);
     await exchange(members, { ...NEW, UPDATE_TRIAL: '0' });
-    await eventually('the update to fail', LIMIT_MS, async () => {
+    await eventually('the update to fail', TIMEOUT_MS, async () => {
       const logs = await Promise.all(members.map((member) => member.log()));
       expect(logs.join('\n')).toMatch(REASON);
     });
@@ -160,7 +160,7 @@ it(
     expect(await goBack('after the failure')).toEqual(members.map(() => after));
     expect(await updatesAt(first)).toEqual(['1', 1]);
   },
-  2 * LIMIT_MS,
+  2 * TIMEOUT_MS,
 );
 
 it(
@@ -175,5 +175,5 @@ it(
     await add(last, 'ANNA');
     expect(await entriesOf(first)).not.toContain('ANNA');
   },
-  LIMIT_MS * MEMBERS,
+  TIMEOUT_MS * MEMBERS,
 );

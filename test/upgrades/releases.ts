@@ -9,7 +9,7 @@ import { testProgram } from '../support/programs.js';
 
 /** The size of the cluster in upgrade tests. */
 export const MEMBERS = Number(process.env['UPGRADE_MEMBERS'] ?? 3);
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const PROGRAM = testProgram('test/upgrades/application');
 
 const statuses = z.array(z.object({ name: z.string(), status: z.string() }));
@@ -27,7 +27,7 @@ export async function form(members: readonly Daemon[]): Promise<void> {
   await Promise.all(members.map((member) => member.start()));
   await first.bootstrap();
   for (const joiner of joiners) await joiner.join(await first.issueToken(joiner.name));
-  await eventually('all members to have a role', LIMIT_MS, async () => {
+  await eventually('all members to have a role', TIMEOUT_MS, async () => {
     expect(new Set(Object.values(await statusesAt(first)))).toEqual(new Set(['ONLINE']));
   });
 }
@@ -65,7 +65,7 @@ export function tryUpdates(
   const env = { ...process.env, ...environment, MICROCLUSTER_TRY_UPDATES: '1' };
   const program = spawn(process.execPath, [PROGRAM, '--state-dir', member.stateDir], {
     env,
-    timeout: LIMIT_MS,
+    timeout: TIMEOUT_MS,
   });
   let [out, err] = ['', ''];
   program.stdout.setEncoding('utf8').on('data', (text: string) => (out += text));
@@ -85,9 +85,9 @@ export async function failed(member: Daemon): Promise<string> {
 
 /** Waits until the member reports that it is waiting for `count` others to upgrade. */
 export async function waiting(member: Daemon, count: number): Promise<void> {
-  await eventually(`${member.name} to wait for ${count} others`, LIMIT_MS, async () => {
-    const answer = await member.request('GET', '/1.0/entries');
-    expect({ status: answer.status, error: answer.error }).toEqual({
+  await eventually(`${member.name} to wait for ${count} others`, TIMEOUT_MS, async () => {
+    const response = await member.request('GET', '/1.0/entries');
+    expect({ status: response.status, error: response.error }).toEqual({
       status: 503,
       error: `Database is waiting for an upgrade: ${count} cluster members have not yet received the update`,
     });
@@ -96,25 +96,25 @@ export async function waiting(member: Daemon, count: number): Promise<void> {
 
 /** Waits until the daemon has finished starting. */
 export async function online(member: Daemon): Promise<void> {
-  await eventually(`${member.name} to be ready`, LIMIT_MS, async () => {
-    const answer = await member.request('GET', '/core/1.0/ready');
-    if (answer.status !== 200) throw new Error(`${answer.error}\n${await member.log()}`);
+  await eventually(`${member.name} to be ready`, TIMEOUT_MS, async () => {
+    const response = await member.request('GET', '/core/1.0/ready');
+    if (response.status !== 200) throw new Error(`${response.error}\n${await member.log()}`);
   });
 }
 
 /** The status of each member, as the given member reports it. */
-export async function statusesAt(asked: Daemon): Promise<Record<string, string>> {
-  const answer = await asked.request('GET', '/core/1.0/cluster');
-  if (answer.status !== 200) throw new Error(answer.error);
-  return Object.fromEntries(statuses.parse(answer.metadata).map((row) => [row.name, row.status]));
+export async function statusesAt(via: Daemon): Promise<Record<string, string>> {
+  const response = await via.request('GET', '/core/1.0/cluster');
+  if (response.status !== 200) throw new Error(response.error);
+  return Object.fromEntries(statuses.parse(response.metadata).map((row) => [row.name, row.status]));
 }
 
 /** The applied migrations: the recorded versions, and the number of rows that the migrations inserted. */
-export async function updatesAt(asked: Daemon): Promise<unknown> {
-  const answer = await asked.request('POST', '/core/internal/sql', {
+export async function updatesAt(via: Daemon): Promise<unknown> {
+  const response = await via.request('POST', '/core/internal/sql', {
     query:
       'SELECT group_concat(version) FROM (SELECT version FROM schemas WHERE type = 1 ORDER BY version); SELECT count(*) FROM updates',
   });
-  if (answer.status !== 200) throw new Error(answer.error);
-  return batches.parse(answer.metadata).Results.map(({ rows }) => rows[0]?.[0]);
+  if (response.status !== 200) throw new Error(response.error);
+  return batches.parse(response.metadata).Results.map(({ rows }) => rows[0]?.[0]);
 }

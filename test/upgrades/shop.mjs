@@ -39,7 +39,7 @@ async function countCents({ execute }) {
 class Shop {
   constructor(source) {
     this.sales = source.getRepository(Sale);
-    this.refusals = new Set();
+    this.rejections = new Set();
     this.timer = setInterval(() => void this.sell(), SALE_MS);
   }
   async onModuleInit() {
@@ -51,8 +51,8 @@ class Shop {
     try {
       await this.sales.insert({ amount: PRICE, seller: `release ${release}` });
     } catch (error) {
-      if (this.refusals.has(error.message)) return;
-      this.refusals.add(error.message);
+      if (this.rejections.has(error.message)) return;
+      this.rejections.add(error.message);
       logger.log({ event: 'sale-refused', reason: error.message });
     }
   }

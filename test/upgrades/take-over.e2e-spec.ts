@@ -39,8 +39,8 @@ it("a member takes over a Go member's state directory while the others run", asy
   expect(removed).toContain('database/engine');
   await chmod(second.stateDir, 0o711);
 
-  const trial = await runProgram('microd', ['--state-dir', second.stateDir, '--try-updates']);
-  expect(trial).toEqual({
+  const dryRun = await runProgram('microd', ['--state-dir', second.stateDir, '--try-updates']);
+  expect(dryRun).toEqual({
     code: 0,
     err: '',
     out: 'No migrations are pending for this release\n',

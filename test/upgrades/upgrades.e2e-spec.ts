@@ -26,7 +26,7 @@ import {
   waiting,
 } from './releases.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 /** Read the whole log, so that later lines cannot hide the expected one. */
 const ALL_LINES = 100_000;
 /** Half the interval at which waiting members poll the versions. */
@@ -49,7 +49,7 @@ afterAll(() => cluster.close());
 
 /** Waits until any member logs the pattern. It is usually the last one to start, but a waiting member can be faster. */
 async function logged(pattern: RegExp): Promise<void> {
-  await eventually(`a member to log ${pattern.source}`, LIMIT_MS, async () => {
+  await eventually(`a member to log ${pattern.source}`, TIMEOUT_MS, async () => {
     const logs = await Promise.all(members.map((member) => member.log(ALL_LINES)));
     if (!logs.some((log) => pattern.test(log))) throw new Error(logs.join('\n'));
   });
@@ -135,16 +135,16 @@ describe('a lost member on the old release', () => {
   it('is removed by force while all others wait, and they come online immediately', async () => {
     await exchange(others, { RELEASE: '5' });
     for (const member of others) await waiting(member, 1);
-    const refusedWhileUp = await first.tryControl('cluster', 'remove', last.name, '--force');
+    const rejectedWhileUp = await first.tryControl('cluster', 'remove', last.name, '--force');
     await last.kill();
-    expect(refusedWhileUp.err).toMatch(/is running; upgrade it, or stop its daemon/);
-    const answered = await eventually('the removal', LIMIT_MS, async () => {
+    expect(rejectedWhileUp.err).toMatch(/is running; upgrade it, or stop its daemon/);
+    const removedAt = await eventually('the removal', TIMEOUT_MS, async () => {
       const removed = await first.tryControl('cluster', 'remove', last.name, '--force');
       if (removed.code !== 0) throw new Error(removed.err);
       return performance.now();
     });
     await Promise.all(others.map(online));
-    expect(performance.now() - answered).toBeLessThan(AT_ONCE_MS);
+    expect(performance.now() - removedAt).toBeLessThan(AT_ONCE_MS);
     expect(Object.keys(await statusesAt(first))).toEqual(others.map(({ name }) => name));
     expect(await updatesAt(first)).toEqual(['1,2,3,4,5', 5]);
   });

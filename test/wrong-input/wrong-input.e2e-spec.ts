@@ -12,7 +12,7 @@ import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
 const RUNS = Number(process.env['WRONG_INPUT_RUNS'] ?? 400);
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Every endpoint that takes a body, and every one that takes a name. */
 const withBody = [
@@ -121,9 +121,9 @@ describe('a member that receives invalid input', () => {
   });
 
   it('rejects an oversized body', async () => {
-    const answer = await send(member, 'POST', '/core/control/tokens', ' '.repeat(5 * 1024 * 1024));
-    expect(answer.status).toBe(413);
-    expect(JSON.parse(answer.text)).toMatchObject({ type: 'error', error_code: 413 });
+    const reply = await send(member, 'POST', '/core/control/tokens', ' '.repeat(5 * 1024 * 1024));
+    expect(reply.status).toBe(413);
+    expect(JSON.parse(reply.text)).toMatchObject({ type: 'error', error_code: 413 });
   });
 });
 
@@ -133,14 +133,14 @@ async function expectClear(
   path: string,
   sent: string,
 ): Promise<void> {
-  const { status, text: answered } = await send(member, method, path, sent);
-  const what = `${method} ${path} ${sent} -> ${status} ${answered}`;
-  expect(answered).not.toMatch(/Internal server error|\\n\s+at /);
-  expect(isClear(status, answered, path), what).toBe(true);
+  const { status, text: responseText } = await send(member, method, path, sent);
+  const what = `${method} ${path} ${sent} -> ${status} ${responseText}`;
+  expect(responseText).not.toMatch(/Internal server error|\\n\s+at /);
+  expect(isClear(status, responseText, path), what).toBe(true);
 }
 
-function isClear(status: number, answered: string, path: string): boolean {
-  const { type, error, error_code: code } = envelope.parse(JSON.parse(answered));
+function isClear(status: number, responseText: string, path: string): boolean {
+  const { type, error, error_code: code } = envelope.parse(JSON.parse(responseText));
   // Only a no-op may succeed: a map of servers or settings without any known key.
   if (status === 200) return path.startsWith('/core/1.0/daemon/');
   if (type !== 'error' || code !== status || error === '') return false;
@@ -174,14 +174,14 @@ async function send(
     socketPath: member.socketPath,
     method,
     path,
-    timeout: LIMIT_MS,
+    timeout: TIMEOUT_MS,
     // The response may arrive before the body is sent.
     agent: false,
     headers: { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(sent) },
   });
-  const answered = once(outgoing, 'response');
+  const responseText = once(outgoing, 'response');
   outgoing.end(sent);
-  const [incoming] = await answered;
+  const [incoming] = await responseText;
   // The server may not read the rest of an oversized body.
   outgoing.on('error', () => undefined);
   return { status: Number(incoming.statusCode), text: await text(incoming) };

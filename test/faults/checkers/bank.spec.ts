@@ -8,7 +8,7 @@ const read = (balances: number[]): BankOperation => ({
   ended: 1,
   call: { kind: 'read' },
   outcome: 'ok',
-  answer: balances,
+  result: balances,
 });
 const transfer: BankOperation = {
   client: 1,

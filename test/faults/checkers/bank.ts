@@ -15,8 +15,8 @@ export type BankCall =
   | { readonly kind: 'read' };
 
 /** A read returns the balances by account. A transfer returns whether the funds were sufficient. */
-export type BankAnswer = readonly number[] | boolean;
-export type BankOperation = Operation<BankCall, BankAnswer>;
+export type BankResult = readonly number[] | boolean;
+export type BankOperation = Operation<BankCall, BankResult>;
 
 export interface BankRules {
   readonly accounts: number;
@@ -26,9 +26,9 @@ export interface BankRules {
 export function checkBank(history: readonly BankOperation[], rules: BankRules): Verdict {
   const violations: Violation[] = [];
   for (const operation of history) {
-    if (operation.outcome !== 'ok' || !Array.isArray(operation.answer)) continue;
-    const { answer } = operation;
-    const balances = answer.map(Number);
+    if (operation.outcome !== 'ok' || !Array.isArray(operation.result)) continue;
+    const { result } = operation;
+    const balances = result.map(Number);
     const total = balances.reduce((sum, balance) => sum + balance, 0);
     const evidence = [
       `client ${operation.client}, ${operation.began.toFixed(1)} ms: ${balances.join(' + ')} = ${total}`,

@@ -21,7 +21,7 @@ describe('elections', () => {
   });
 
   it('are not attributed to either of two simultaneous faults', () => {
-    const moment = { faults: ['stall-follower', 'crash-leader'], elections: 2 };
-    expect(checkElections([moment]).violations).toEqual([]);
+    const step = { faults: ['stall-follower', 'crash-leader'], elections: 2 };
+    expect(checkElections([step]).violations).toEqual([]);
   });
 });

@@ -21,9 +21,9 @@ const ALLOWED: Readonly<Record<string, number>> = {
 };
 
 /** Checks only faults that were injected alone. */
-export function checkElections(moments: readonly ObservedElections[]): Verdict {
+export function checkElections(steps: readonly ObservedElections[]): Verdict {
   return verdict(
-    moments.flatMap(({ faults, elections }) => {
+    steps.flatMap(({ faults, elections }) => {
       const [fault = '', ...others] = faults;
       const allowed = ALLOWED[fault];
       if (others.length > 0 || allowed === undefined || elections <= allowed) return [];

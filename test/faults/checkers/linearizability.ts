@@ -5,16 +5,16 @@
 import type { Operation } from '../history/operation.js';
 
 /** The sequential specification of the object. States are strings. */
-export interface Model<Call, Answer> {
+export interface Model<Call, Result> {
   readonly initial: string;
   /**
-   * Returns the state after `call`, or undefined if the object could not have returned `answer`. If the result is
+   * Returns the state after `call`, or undefined if the object could not have returned `result`. If the result is
    * unknown, the call must be possible in every state.
    */
   step(
     state: string,
     call: Call,
-    answer: { readonly value: Answer } | undefined,
+    result: { readonly value: Result } | undefined,
   ): string | undefined;
 }
 
@@ -35,9 +35,9 @@ const MAX_CONFIGURATIONS = 500_000;
  * @param operations the operations on one object. Failed operations had no effect and are ignored. An operation with an
  * unknown outcome may take effect at any time after its start, or never, which is equivalent to the very end.
  */
-export function linearizability<Call, Answer>(
-  operations: readonly Operation<Call, Answer>[],
-  model: Model<Call, Answer>,
+export function linearizability<Call, Result>(
+  operations: readonly Operation<Call, Result>[],
+  model: Model<Call, Result>,
   maxConfigurations: number = MAX_CONFIGURATIONS,
 ): Linearizability {
   const relevant = operations.filter(({ outcome }) => outcome !== 'failed');
@@ -84,18 +84,18 @@ export function linearizability<Call, Answer>(
   }
 }
 
-function stepOf<Call, Answer>(
-  model: Model<Call, Answer>,
+function stepOf<Call, Result>(
+  model: Model<Call, Result>,
   state: string,
-  operation: Operation<Call, Answer>,
+  operation: Operation<Call, Result>,
 ): string | undefined {
-  const answer = operation.outcome === 'ok' ? { value: operation.answer } : undefined;
-  return model.step(state, operation.call, answer);
+  const result = operation.outcome === 'ok' ? { value: operation.result } : undefined;
+  return model.step(state, operation.call, result);
 }
 
 /** Builds the list of calls and returns in time order. An operation with an unknown outcome has no return. */
-function timeline<Call, Answer>(
-  operations: readonly Operation<Call, Answer>[],
+function timeline<Call, Result>(
+  operations: readonly Operation<Call, Result>[],
 ): { head: Event; returns: (Event | undefined)[] } {
   const make = (operation: number, isCall: boolean): Event => ({
     operation,

@@ -16,8 +16,8 @@ export interface ListCall {
 }
 
 /** For each step, the list that a read saw, or `null` for an append. */
-export type ListAnswer = readonly (readonly number[] | null)[];
-export type ListOperation = Operation<ListCall, ListAnswer>;
+export type ListResult = readonly (readonly number[] | null)[];
+export type ListOperation = Operation<ListCall, ListResult>;
 
 /** A read of other transactions' appends, without those of the reading transaction. */
 export interface ExternalRead {
@@ -100,7 +100,7 @@ function readsOf(
       });
       return;
     }
-    const seen = operation.answer[at] ?? [];
+    const seen = operation.result[at] ?? [];
     if (before !== undefined) {
       const compared = before.known ? seen : seen.slice(seen.length - before.list.length);
       if (compared.join() !== before.list.join()) {

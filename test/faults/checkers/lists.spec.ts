@@ -17,7 +17,7 @@ function txn(
     ended,
     call: { steps: steps.map(([step]) => step), mayBeStale },
     outcome: 'ok',
-    answer: steps.map(([, seen]) => seen ?? null),
+    result: steps.map(([, seen]) => seen ?? null),
   };
 }
 

@@ -12,7 +12,7 @@ import {
 import { realTimeEdges } from './real-time.js';
 import { verdict, type Verdict, type Violation } from './violation.js';
 
-export type { ListAnswer, ListCall, ListOperation, ListStep } from './list-observations.js';
+export type { ListResult, ListCall, ListOperation, ListStep } from './list-observations.js';
 
 /**
  * Checks strict serializability: one serial order must explain all results and agree with real time. Read-only

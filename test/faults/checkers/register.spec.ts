@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { linearizability } from './linearizability.js';
 import {
   checkRegisters,
-  type RegisterAnswer,
+  type RegisterResult,
   type RegisterCall,
   type RegisterOperation,
 } from './register.js';
@@ -15,9 +15,9 @@ function ok(
   began: number,
   ended: number,
   call: RegisterCall,
-  answer: RegisterAnswer = null,
+  result: RegisterResult = null,
 ): RegisterOperation {
-  return { client: (clients += 1), began, ended, call, outcome: 'ok', answer };
+  return { client: (clients += 1), began, ended, call, outcome: 'ok', result };
 }
 
 function not(outcome: 'failed' | 'unknown', began: number, call: RegisterCall): RegisterOperation {
@@ -122,12 +122,12 @@ describe('the search', () => {
             : step.kind === 'write'
               ? write(step.value)
               : swap(step.expected, step.value);
-        const answer =
+        const result =
           step.kind === 'swap' ? state === step.expected : step.kind === 'read' ? state : null;
-        if (step.kind === 'write' || answer === true) state = step.value;
+        if (step.kind === 'write' || result === true) state = step.value;
         return step.isUnknown && step.kind !== 'read'
           ? { client: at, call, began, ended, outcome: 'unknown', reason: 'test' }
-          : { client: at, call, began, ended, outcome: 'ok', answer };
+          : { client: at, call, began, ended, outcome: 'ok', result };
       });
     });
 

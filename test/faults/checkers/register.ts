@@ -13,20 +13,20 @@ export type RegisterCall = { readonly key: string } & (
  * A read returns the value, or `null` before the first write. A swap returns whether it matched. A write returns
  * `null`.
  */
-export type RegisterAnswer = number | null | boolean;
-export type RegisterOperation = Operation<RegisterCall, RegisterAnswer>;
+export type RegisterResult = number | null | boolean;
+export type RegisterOperation = Operation<RegisterCall, RegisterResult>;
 
-const REGISTER: Model<RegisterCall, RegisterAnswer> = {
+const REGISTER: Model<RegisterCall, RegisterResult> = {
   initial: 'null',
-  step(state, call, answer) {
+  step(state, call, result) {
     switch (call.kind) {
       case 'read':
-        return answer === undefined || String(answer.value) === state ? state : undefined;
+        return result === undefined || String(result.value) === state ? state : undefined;
       case 'write':
         return String(call.value);
       case 'swap': {
         const matches = state === String(call.expected);
-        if (answer !== undefined && answer.value !== matches) return undefined;
+        if (result !== undefined && result.value !== matches) return undefined;
         return matches ? String(call.value) : state;
       }
     }
@@ -43,9 +43,9 @@ export function checkRegisters(history: readonly RegisterOperation[]): Verdict {
     const relevant = operations.filter(
       ({ call, outcome }) => call.kind !== 'read' || outcome === 'ok',
     );
-    const result = linearizability(relevant, REGISTER);
-    if (result === 'undecided') undecided.push(`register ${key}`);
-    if (result !== 'no') continue;
+    const verdictOfKey = linearizability(relevant, REGISTER);
+    if (verdictOfKey === 'undecided') undecided.push(`register ${key}`);
+    if (verdictOfKey !== 'no') continue;
     const culprit = shortestBrokenPrefix(relevant);
     violations.push({
       what: `the operations on register ${key} are not linearizable`,
@@ -93,6 +93,6 @@ function describe(operation: RegisterOperation): string {
       : call.kind === 'write'
         ? `write ${call.value}`
         : `swap ${call.expected} for ${call.value}`;
-  const answer = outcome === 'ok' ? String(operation.answer) : outcome;
-  return `${began.toFixed(1)}-${ended.toFixed(1)} ms, client ${client}: ${what} -> ${answer}`;
+  const result = outcome === 'ok' ? String(operation.result) : outcome;
+  return `${began.toFixed(1)}-${ended.toFixed(1)} ms, client ${client}: ${what} -> ${result}`;
 }

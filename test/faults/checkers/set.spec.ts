@@ -2,10 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { checkSet, type SetOperation } from './set.js';
 
 const add = (element: number, outcome: SetOperation['outcome'] = 'ok', began = 0): SetOperation => {
-  const asked = { client: 0, began, ended: began + 1, call: { kind: 'add', element } } as const;
+  const invocation = {
+    client: 0,
+    began,
+    ended: began + 1,
+    call: { kind: 'add', element },
+  } as const;
   return outcome === 'ok'
-    ? { ...asked, outcome, answer: null }
-    : { ...asked, outcome, reason: 'test' };
+    ? { ...invocation, outcome, result: null }
+    : { ...invocation, outcome, reason: 'test' };
 };
 const read = (elements: number[], began = 10, mayBeStale = false): SetOperation => ({
   client: 1,
@@ -13,7 +18,7 @@ const read = (elements: number[], began = 10, mayBeStale = false): SetOperation 
   ended: began + 1,
   call: { kind: 'read', mayBeStale },
   outcome: 'ok',
-  answer: elements,
+  result: elements,
 });
 
 describe('a set', () => {

@@ -8,8 +8,8 @@ export type SetCall =
   | { readonly kind: 'read'; readonly mayBeStale: boolean };
 
 /** A read returns the elements. An addition returns `null`. */
-export type SetAnswer = readonly number[] | null;
-export type SetOperation = Operation<SetCall, SetAnswer>;
+export type SetResult = readonly number[] | null;
+export type SetOperation = Operation<SetCall, SetResult>;
 
 export function checkSet(history: readonly SetOperation[]): Verdict {
   const violations: Violation[] = [];
@@ -19,7 +19,7 @@ export function checkSet(history: readonly SetOperation[]): Verdict {
   }
   for (const operation of history) {
     if (operation.outcome !== 'ok' || operation.call.kind !== 'read') continue;
-    const elements = operation.answer ?? [];
+    const elements = operation.result ?? [];
     const present = new Set(elements);
     const where = `read by client ${operation.client}, ${operation.began.toFixed(1)} ms`;
     const blame = (what: string, wrong: readonly number[]): void => {

@@ -1,7 +1,7 @@
 /** Runs a system program and waits for it to exit. */
 import { spawn } from 'node:child_process';
 
-const LIMIT_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /**
  * @param input the program's standard input
@@ -11,7 +11,11 @@ const LIMIT_MS = 30_000;
 export function run(command: readonly string[], input = ''): Promise<string> {
   const [program = '', ...args] = command;
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { stdio: 'pipe', timeout: LIMIT_MS, killSignal: 'SIGKILL' });
+    const child = spawn(program, args, {
+      stdio: 'pipe',
+      timeout: TIMEOUT_MS,
+      killSignal: 'SIGKILL',
+    });
     let out = '';
     let err = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -14,7 +14,7 @@ import {
   type NetworkChoice,
 } from './network/index.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 export interface FaultClusterOptions {
   /** Daemons that form the cluster: 3 or 5. */
@@ -28,7 +28,7 @@ export interface FaultClusterOptions {
   readonly diskMiB?: number;
   readonly heartbeat?: string;
   readonly program?: string;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export class FaultCluster implements AsyncDisposable {
@@ -60,8 +60,8 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   static async form(options: FaultClusterOptions): Promise<FaultCluster> {
-    const { members, spares, say } = options;
-    const network = await createNetwork(options.network, members + spares, say);
+    const { members, spares, log } = options;
+    const network = await createNetwork(options.network, members + spares, log);
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-faults-'));
     const cluster = new FaultCluster(directory, network, options);
     try {
@@ -103,28 +103,28 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   /** Returns the leader. Throws if no member reports one in time. */
-  async leader(limitMs = LIMIT_MS): Promise<Member> {
+  async leader(timeoutMs = TIMEOUT_MS): Promise<Member> {
     return this.anywhere(
       'a leader',
-      async (asked) => {
-        const { leader } = await asked.nodes();
+      async (via) => {
+        const { leader } = await via.nodes();
         const found = this.members.find(({ address }) => address === leader);
         if (!found) throw new Error(`${leader} is not a member`);
         return found;
       },
-      limitMs,
+      timeoutMs,
     );
   }
 
   /** Calls all members, and returns the first successful result. */
   async anywhere<T>(
     what: string,
-    ask: (member: Member) => Promise<T>,
-    limitMs = LIMIT_MS,
+    request: (member: Member) => Promise<T>,
+    timeoutMs = TIMEOUT_MS,
   ): Promise<T> {
-    return eventually(what, limitMs, async () => {
+    return eventually(what, timeoutMs, async () => {
       try {
-        return await Promise.any(this.members.map(ask));
+        return await Promise.any(this.members.map(request));
       } catch (error) {
         const all: unknown[] = error instanceof AggregateError ? error.errors : [error];
         const reasons = all.map((it) => (it instanceof Error ? it.message : String(it)));
@@ -151,7 +151,7 @@ export class FaultCluster implements AsyncDisposable {
   /** Waits until every member's database responds and lists all members, with up to three voters. */
   async settled(): Promise<void> {
     const voters = Math.min(3, this.members.length);
-    await eventually('the cluster to settle', LIMIT_MS, async () => {
+    await eventually('the cluster to settle', TIMEOUT_MS, async () => {
       const views = await Promise.all(this.members.map((member) => member.nodes()));
       for (const { nodes } of views) {
         const voting = nodes.filter(({ role }) => role === 'voter').length;
@@ -177,7 +177,7 @@ export class FaultCluster implements AsyncDisposable {
     for (const member of this.all) await member.daemon.destroy();
     await this.network.close();
     for (const directory of this.mounted.splice(0)) await run(['umount', '--lazy', directory]);
-    if (process.env['KEEP_TEST_FILES']) this.options.say(`kept ${this.directory}`);
+    if (process.env['KEEP_TEST_FILES']) this.options.log(`kept ${this.directory}`);
     else await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
@@ -186,7 +186,7 @@ export class FaultCluster implements AsyncDisposable {
   }
 
   private async mountDisks(): Promise<void> {
-    const { diskMiB, say } = this.options;
+    const { diskMiB, log } = this.options;
     if (diskMiB === undefined) return;
     for (const { daemon } of this.all) {
       await mkdir(daemon.stateDir, { mode: 0o700 });
@@ -195,7 +195,7 @@ export class FaultCluster implements AsyncDisposable {
         await run(['mount', '-t', 'tmpfs', '-o', options, 'faults', daemon.stateDir]);
         this.mounted.push(daemon.stateDir);
       } catch (error) {
-        say(
+        log(
           `cannot mount file systems for the full-disk fault (${error instanceof Error ? error.message : 'unknown'})`,
         );
         return;

@@ -5,7 +5,7 @@ import { Daemon, type DaemonOptions } from '../../support/daemon.js';
 import { raftTerm } from '../../support/raft-term.js';
 import { overSocket } from '../../support/requests.js';
 
-const QUESTION_LIMIT_MS = 5_000;
+const QUERY_TIMEOUT_MS = 5_000;
 
 const nodes = z.object({
   leader: z.string(),
@@ -43,16 +43,16 @@ export class Member {
   }
 
   /** Sends a request with a short timeout and returns its `metadata`. Throws on an error response. */
-  async ask(method: string, path: string, body?: unknown): Promise<unknown> {
+  async request(method: string, path: string, body?: unknown): Promise<unknown> {
     const { socketPath } = this.daemon;
-    const answer = await overSocket(socketPath, method, path, body, QUESTION_LIMIT_MS);
-    if (answer.status !== 200) throw new Error(`${this.name}: ${answer.error}`);
-    return answer.metadata;
+    const response = await overSocket(socketPath, method, path, body, QUERY_TIMEOUT_MS);
+    if (response.status !== 200) throw new Error(`${this.name}: ${response.error}`);
+    return response.metadata;
   }
 
   /** The leader, and the nodes as the leader lists them. */
   async nodes(): Promise<Nodes> {
-    return nodes.parse(await this.ask('GET', '/1.0/workload/nodes'));
+    return nodes.parse(await this.request('GET', '/1.0/workload/nodes'));
   }
 
   /** The Raft term on this member's disk. Every election increases it. */

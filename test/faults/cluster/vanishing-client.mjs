@@ -26,8 +26,8 @@ async function dialAsGo() {
     `POST /core/internal/database HTTP/1.1\r\nHost: ${address}\r\nContent-Length: 0\r\nUpgrade: dqlite\r\nX-Dqlite-Version: 1\r\n\r\n`,
   );
   await once(socket, 'readable');
-  const answer = String(socket.read());
-  if (!/^HTTP\/1.1 101 [^]*\r\n\r\n$/.test(answer)) throw new Error(answer);
+  const response = String(socket.read());
+  if (!/^HTTP\/1.1 101 [^]*\r\n\r\n$/.test(response)) throw new Error(response);
   return socket;
 }
 

@@ -1,6 +1,6 @@
 /** One operation in a history: the client's call, its times and its outcome. */
 
-interface Asked<Call> {
+interface Invocation<Call> {
   /** The client's number. A client runs one operation at a time. */
   readonly client: number;
   readonly call: Call;
@@ -9,14 +9,14 @@ interface Asked<Call> {
 }
 
 /** It took effect, between `began` and `ended`. */
-export interface Succeeded<Call, Answer> extends Asked<Call> {
+export interface Succeeded<Call, Result> extends Invocation<Call> {
   readonly outcome: 'ok';
   readonly ended: number;
-  readonly answer: Answer;
+  readonly result: Result;
 }
 
 /** It had no effect and never will. */
-export interface Failed<Call> extends Asked<Call> {
+export interface Failed<Call> extends Invocation<Call> {
   readonly outcome: 'failed';
   readonly ended: number;
   readonly reason: string;
@@ -25,10 +25,10 @@ export interface Failed<Call> extends Asked<Call> {
 /**
  * It may take effect at any time after `began`, or never. Checkers treat it as concurrent with all later operations.
  */
-export interface Unknown<Call> extends Asked<Call> {
+export interface Unknown<Call> extends Invocation<Call> {
   readonly outcome: 'unknown';
   readonly ended: number;
   readonly reason: string;
 }
 
-export type Operation<Call, Answer> = Succeeded<Call, Answer> | Failed<Call> | Unknown<Call>;
+export type Operation<Call, Result> = Succeeded<Call, Result> | Failed<Call> | Unknown<Call>;

@@ -5,7 +5,7 @@ import type { MembershipLog } from '../membership-log.js';
 import type { Random } from '../random.js';
 
 /** The context in which a fault runs. */
-export interface Scene {
+export interface FaultContext {
   readonly cluster: FaultCluster;
   readonly random: Random;
   readonly membership: MembershipLog;
@@ -23,32 +23,35 @@ export interface Fault {
   /** Whether this machine and this cluster allow it. */
   isPossible(cluster: FaultCluster): boolean;
   /** Resolves when the fault is in effect. If it rejects, there is nothing to heal. */
-  begin(scene: Scene): Promise<Heal>;
+  begin(context: FaultContext): Promise<Heal>;
 }
 
 export const always = (): boolean => true;
 export const nothingToHeal: Heal = async () => {};
 
 /** Picks a member that no other fault affects, and reserves it until the faults are healed. */
-export function take(scene: Scene, candidates: readonly Member[] = scene.cluster.members): Member {
-  const free = candidates.filter((member) => !scene.taken.has(member));
+export function take(
+  context: FaultContext,
+  candidates: readonly Member[] = context.cluster.members,
+): Member {
+  const free = candidates.filter((member) => !context.taken.has(member));
   if (free.length === 0) throw new Error('every member is affected by another fault');
-  const victim = scene.random.pick(free);
-  scene.taken.add(victim);
+  const victim = context.random.pick(free);
+  context.taken.add(victim);
   return victim;
 }
 
 /** How long to look for the leader before the fault is skipped. */
-const LEADER_LIMIT_MS = 15_000;
+const LEADER_TIMEOUT_MS = 15_000;
 
-export async function takeLeader(scene: Scene): Promise<Member> {
-  return take(scene, [await scene.cluster.leader(LEADER_LIMIT_MS)]);
+export async function takeLeader(context: FaultContext): Promise<Member> {
+  return take(context, [await context.cluster.leader(LEADER_TIMEOUT_MS)]);
 }
 
-export async function takeFollower(scene: Scene): Promise<Member> {
-  const leader = await scene.cluster.leader(LEADER_LIMIT_MS);
+export async function takeFollower(context: FaultContext): Promise<Member> {
+  const leader = await context.cluster.leader(LEADER_TIMEOUT_MS);
   return take(
-    scene,
-    scene.cluster.members.filter((member) => member !== leader),
+    context,
+    context.cluster.members.filter((member) => member !== leader),
   );
 }

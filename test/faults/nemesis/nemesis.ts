@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultCluster } from '../cluster/fault-cluster.js';
 import type { MembershipLog } from '../membership-log.js';
 import { Random } from '../random.js';
-import type { Fault, Heal, Scene } from './fault.js';
-import type { Moment } from './schedule.js';
+import type { Fault, Heal, FaultContext } from './fault.js';
+import type { FaultStep } from './schedule.js';
 
 /** The result of one step of the schedule. */
-export interface Injected extends Moment {
+export interface Injected extends FaultStep {
   /** Milliseconds since the run began. */
   readonly at: number;
   /** The faults that could not be injected, with the reasons. */
@@ -25,7 +25,7 @@ export interface NemesisOptions {
   readonly clock: () => number;
   /** Resolves when a request that started after `since` has succeeded on every member. Rejects on timeout. */
   readonly recovered: (since: number) => Promise<void>;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export class Nemesis {
@@ -34,14 +34,14 @@ export class Nemesis {
   constructor(private readonly options: NemesisOptions) {}
 
   /** @throws Error if the cluster does not recover or a member does not restart */
-  async carryOut(moment: Moment, signal: AbortSignal): Promise<void> {
-    const { clock, say, recovered, cluster } = this.options;
+  async carryOut(step: FaultStep, signal: AbortSignal): Promise<void> {
+    const { clock, log, recovered, cluster } = this.options;
     const at = clock();
     const termBefore = cluster.term();
-    say(`${(at / 1000).toFixed(1)} s: ${moment.faults.join(' and ')}`);
-    const { heals, skipped } = await this.begin(moment);
+    log(`${(at / 1000).toFixed(1)} s: ${step.faults.join(' and ')}`);
+    const { heals, skipped } = await this.begin(step);
     try {
-      if (heals.length > 0) await pause(moment.durationMs, signal);
+      if (heals.length > 0) await pause(step.durationMs, signal);
     } finally {
       await healAll(heals);
     }
@@ -49,23 +49,23 @@ export class Nemesis {
     await recovered(healedAt);
     const recoveryMs = clock() - healedAt;
     const elections = Number(cluster.term() - termBefore);
-    this.injected.push({ ...moment, at, skipped, recoveryMs, elections });
-    for (const why of skipped) say(`  skipped ${why}`);
-    say(`  recovered within ${(recoveryMs / 1000).toFixed(1)} s, elections: ${elections}`);
-    await pause(moment.pauseMs, signal);
+    this.injected.push({ ...step, at, skipped, recoveryMs, elections });
+    for (const why of skipped) log(`  skipped ${why}`);
+    log(`  recovered within ${(recoveryMs / 1000).toFixed(1)} s, elections: ${elections}`);
+    await pause(step.pauseMs, signal);
   }
 
-  private async begin(moment: Moment): Promise<{ heals: Heal[]; skipped: string[] }> {
+  private async begin(step: FaultStep): Promise<{ heals: Heal[]; skipped: string[] }> {
     const { cluster, membership, faults } = this.options;
-    const random = new Random(moment.seed);
-    const scene: Scene = { cluster, membership, random, taken: new Set() };
+    const random = new Random(step.seed);
+    const context: FaultContext = { cluster, membership, random, taken: new Set() };
     const heals: { readonly isLast: boolean; readonly heal: Heal }[] = [];
     const skipped: string[] = [];
-    for (const name of moment.faults) {
+    for (const name of step.faults) {
       const fault = faults.find((it) => it.name === name);
       try {
         if (fault?.isPossible(cluster) !== true) throw new Error('not possible here');
-        const heal = await fault.begin(scene);
+        const heal = await fault.begin(context);
         heals.push({ isLast: fault.concerns === 'members', heal });
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);

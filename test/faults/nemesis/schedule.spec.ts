@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { Random } from '../random.js';
-import { schedule, type Moment } from './schedule.js';
+import { schedule, type FaultStep } from './schedule.js';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
-function take(count: number, seed: number): Moment[] {
-  const moments = schedule(new Random(seed), NAMES);
-  return Array.from({ length: count }, () => moments.next().value);
+function take(count: number, seed: number): FaultStep[] {
+  const steps = schedule(new Random(seed), NAMES);
+  return Array.from({ length: count }, () => steps.next().value);
 }
 
 describe('a schedule', () => {

@@ -2,7 +2,7 @@
 import type { Random } from '../random.js';
 
 /** One step of a schedule: one or two simultaneous faults. */
-export interface Moment {
+export interface FaultStep {
   readonly faults: readonly string[];
   /** How long the faults last after they take effect. */
   readonly durationMs: number;
@@ -22,7 +22,7 @@ const MAX_SEED = 2 ** 31;
  *
  * @param names the faults to choose from, in an order that is stable between runs
  */
-export function* schedule(random: Random, names: readonly string[]): Generator<Moment, never> {
+export function* schedule(random: Random, names: readonly string[]): Generator<FaultStep, never> {
   let rest: string[] = [];
   const next = (): string => {
     if (rest.length === 0) rest = random.shuffled(names);

@@ -57,8 +57,8 @@ function faults({ injected }: RunReport): string[] {
 function longestWriteGaps({ writeGaps, injected }: RunReport): string[] {
   const longest = writeGaps.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, GAPS_SHOWN);
   return longest.map(({ at, durationMs }) => {
-    const moment = injected.findLast((it) => it.at <= at + durationMs);
-    const cause = moment ? ` (${moment.faults.join(' and ')}, ${seconds(moment.durationMs)})` : '';
+    const step = injected.findLast((it) => it.at <= at + durationMs);
+    const cause = step ? ` (${step.faults.join(' and ')}, ${seconds(step.durationMs)})` : '';
     return `no acknowledged write for ${seconds(durationMs)} from ${seconds(at)}${cause}`;
   });
 }

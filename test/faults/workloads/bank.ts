@@ -1,6 +1,6 @@
 /** Transfers between accounts, and reads of all balances. */
 import { z } from 'zod';
-import { checkBank, type BankAnswer, type BankCall } from '../checkers/bank.js';
+import { checkBank, type BankResult, type BankCall } from '../checkers/bank.js';
 import type { Verdict } from '../checkers/violation.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
@@ -10,9 +10,9 @@ import { RecordedWorkload } from './workload.js';
 const ACCOUNTS = 5;
 const BALANCE = 100;
 
-const answers = z.union([z.array(z.number()), z.boolean()]);
+const resultSchema = z.union([z.array(z.number()), z.boolean()]);
 
-export class BankWorkload extends RecordedWorkload<BankCall, BankAnswer> {
+export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
   readonly name = 'bank';
 
   async act(session: Session, random: Random): Promise<void> {
@@ -33,6 +33,8 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankAnswer> {
   }
 
   private send(session: Session, call: BankCall) {
-    return this.perform(session, call, { path: 'bank', body: call }, (it) => answers.parse(it));
+    return this.perform(session, call, { path: 'bank', body: call }, (it) =>
+      resultSchema.parse(it),
+    );
   }
 }

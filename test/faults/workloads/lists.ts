@@ -1,6 +1,6 @@
 /** Transactions that append to lists and read them. Read-only transactions use both consistency levels. */
 import { z } from 'zod';
-import { checkLists, type ListAnswer, type ListCall, type ListStep } from '../checkers/lists.js';
+import { checkLists, type ListResult, type ListCall, type ListStep } from '../checkers/lists.js';
 import type { Verdict } from '../checkers/violation.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
@@ -11,9 +11,9 @@ const LISTS_AT_A_TIME = 3;
 const TRANSACTIONS_PER_GENERATION = 120;
 const MAX_STEPS = 4;
 
-const answers = z.array(z.union([z.array(z.number()), z.null()]));
+const resultSchema = z.array(z.union([z.array(z.number()), z.null()]));
 
-export class ListWorkload extends RecordedWorkload<ListCall, ListAnswer> {
+export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
   readonly name = 'lists';
   private transactions = 0;
   private nextValue = 1;
@@ -51,6 +51,6 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListAnswer> {
     const onlyReads = call.steps.every(({ kind }) => kind === 'read');
     const consistency = onlyReads && !call.mayBeStale ? 'linearizable' : 'leader';
     const body = { steps: call.steps, consistency };
-    return this.perform(session, call, { path: 'lists', body }, (it) => answers.parse(it));
+    return this.perform(session, call, { path: 'lists', body }, (it) => resultSchema.parse(it));
   }
 }

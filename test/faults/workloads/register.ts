@@ -1,6 +1,6 @@
 /** Reads, writes and swaps of a few registers, all linearizable. */
 import { z } from 'zod';
-import { checkRegisters, type RegisterAnswer, type RegisterCall } from '../checkers/register.js';
+import { checkRegisters, type RegisterResult, type RegisterCall } from '../checkers/register.js';
 import type { Verdict } from '../checkers/violation.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
@@ -12,9 +12,9 @@ const OPERATIONS_PER_KEY = 150;
 /** Swaps guess among the latest values, so that about half of them succeed. */
 const LATEST_VALUES = 2;
 
-const answers = z.union([z.number(), z.boolean(), z.null()]);
+const resultSchema = z.union([z.number(), z.boolean(), z.null()]);
 
-export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterAnswer> {
+export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterResult> {
   readonly name = 'register';
   private operations = 0;
   private nextValue = 1;
@@ -56,6 +56,6 @@ export class RegisterWorkload extends RecordedWorkload<RegisterCall, RegisterAns
 
   private send(session: Session, call: RegisterCall) {
     const body = { ...call, consistency: 'linearizable' };
-    return this.perform(session, call, { path: 'register', body }, (it) => answers.parse(it));
+    return this.perform(session, call, { path: 'register', body }, (it) => resultSchema.parse(it));
   }
 }

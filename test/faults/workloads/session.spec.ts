@@ -21,10 +21,10 @@ afterEach(async () => {
 
 const socketPath = (): string => join(directory, 's');
 
-async function session(answer: RequestListener, patienceMs?: number): Promise<Session> {
-  server = createServer(answer).listen(socketPath());
+async function session(listener: RequestListener, timeoutMs?: number): Promise<Session> {
+  server = createServer(listener).listen(socketPath());
   await once(server, 'listening');
-  return new Session(0, { host: 0, daemon: { socketPath: socketPath() } }, patienceMs);
+  return new Session(0, { host: 0, daemon: { socketPath: socketPath() } }, timeoutMs);
 }
 
 function error(status: number, code: string): RequestListener {
@@ -36,7 +36,7 @@ function error(status: number, code: string): RequestListener {
 describe('a client classifies', () => {
   it('200 as a success, with its result', async () => {
     const client = await session((_request, response) => response.end('{"metadata":[1]}'));
-    expect(await client.ask('set', {})).toEqual({ outcome: 'ok', value: [1] });
+    expect(await client.request('set', {})).toEqual({ outcome: 'ok', value: [1] });
   });
 
   it.each([
@@ -48,7 +48,7 @@ describe('a client classifies', () => {
     [503, 'DATABASE_NOT_OPEN'],
   ])('%d with %s as failed without effect', async (status, code) => {
     const client = await session(error(status, code));
-    expect(await client.ask('set', {})).toMatchObject({ outcome: 'failed' });
+    expect(await client.request('set', {})).toMatchObject({ outcome: 'failed' });
   });
 
   it.each([
@@ -57,19 +57,19 @@ describe('a client classifies', () => {
     [500, ''],
   ])('%d with %j as unknown', async (status, code) => {
     const client = await session(error(status, code));
-    expect(await client.ask('set', {})).toMatchObject({ outcome: 'unknown' });
+    expect(await client.request('set', {})).toMatchObject({ outcome: 'unknown' });
   });
 
   it('a refused connection as failed without effect', async () => {
-    const nobody = new Session(0, { host: 0, daemon: { socketPath: socketPath() } });
-    expect(await nobody.ask('set', {})).toMatchObject({ outcome: 'failed' });
+    const unconnected = new Session(0, { host: 0, daemon: { socketPath: socketPath() } });
+    expect(await unconnected.request('set', {})).toMatchObject({ outcome: 'failed' });
   });
 
   it.each<[string, RequestListener]>([
     ['the connection closes', (request) => request.socket.destroy()],
     ['the request times out', () => undefined],
-  ])('the outcome as unknown when %s', async (_, answer) => {
-    const client = await session(answer, 300);
-    expect(await client.ask('set', {})).toMatchObject({ outcome: 'unknown' });
+  ])('the outcome as unknown when %s', async (_, listener) => {
+    const client = await session(listener, 300);
+    expect(await client.request('set', {})).toMatchObject({ outcome: 'unknown' });
   });
 });

@@ -2,7 +2,7 @@
 import { overSocket } from '../../support/requests.js';
 
 /** The client's timeout. The member may still execute the request afterwards. */
-const PATIENCE_MS = 12_000;
+const CLIENT_TIMEOUT_MS = 12_000;
 
 /** Error codes that guarantee that the request had no effect (`docs/explanation/consistency.md`). */
 const NOTHING_WAS_DONE = new Set([
@@ -40,18 +40,18 @@ export class Session {
   constructor(
     readonly client: number,
     readonly member: Endpoint,
-    private readonly patienceMs = PATIENCE_MS,
+    private readonly timeoutMs = CLIENT_TIMEOUT_MS,
   ) {}
 
   /** Sends one request to the workload called `path`. */
-  async ask(path: string, body: unknown): Promise<Reply> {
+  async request(path: string, body: unknown): Promise<Reply> {
     const { socketPath } = this.member.daemon;
     const url = `/1.0/workload/${path}`;
     try {
-      const answer = await overSocket(socketPath, 'POST', url, body, this.patienceMs);
-      if (answer.status === 200) return { outcome: 'ok', value: answer.metadata };
-      const reason = `${answer.status} ${answer.code} ${answer.error}`;
-      return { outcome: NOTHING_WAS_DONE.has(answer.code) ? 'failed' : 'unknown', reason };
+      const response = await overSocket(socketPath, 'POST', url, body, this.timeoutMs);
+      if (response.status === 200) return { outcome: 'ok', value: response.metadata };
+      const reason = `${response.status} ${response.code} ${response.error}`;
+      return { outcome: NOTHING_WAS_DONE.has(response.code) ? 'failed' : 'unknown', reason };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       return { outcome: wasNotSent(error) ? 'failed' : 'unknown', reason };

@@ -1,14 +1,14 @@
 /** Additions to a set, and occasional reads of the whole set at both consistency levels. */
 import { z } from 'zod';
-import { checkSet, type SetAnswer, type SetCall } from '../checkers/set.js';
+import { checkSet, type SetResult, type SetCall } from '../checkers/set.js';
 import type { Verdict } from '../checkers/violation.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
 import { RecordedWorkload } from './workload.js';
 
-const answers = z.union([z.array(z.number()), z.null()]);
+const resultSchema = z.union([z.array(z.number()), z.null()]);
 
-export class SetWorkload extends RecordedWorkload<SetCall, SetAnswer> {
+export class SetWorkload extends RecordedWorkload<SetCall, SetResult> {
   readonly name = 'set';
   private nextElement = 1;
 
@@ -38,6 +38,6 @@ export class SetWorkload extends RecordedWorkload<SetCall, SetAnswer> {
   private send(session: Session, call: SetCall) {
     const isFresh = call.kind === 'read' && !call.mayBeStale;
     const body = { ...call, consistency: isFresh ? 'linearizable' : 'leader' };
-    return this.perform(session, call, { path: 'set', body }, (it) => answers.parse(it));
+    return this.perform(session, call, { path: 'set', body }, (it) => resultSchema.parse(it));
   }
 }

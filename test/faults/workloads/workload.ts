@@ -27,10 +27,10 @@ export type OutcomeCounts = Record<Operation<unknown, unknown>['outcome'], numbe
 export type Clock = () => number;
 
 /** Keeps the history of one kind of operation. */
-export abstract class RecordedWorkload<Call, Answer> implements Workload {
+export abstract class RecordedWorkload<Call, Result> implements Workload {
   abstract readonly name: string;
   readonly counts: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
-  protected readonly history: Operation<Call, Answer>[] = [];
+  protected readonly history: Operation<Call, Result>[] = [];
   private readonly successes = new Map<number, number>();
 
   constructor(private readonly clock: Clock) {}
@@ -58,16 +58,16 @@ export abstract class RecordedWorkload<Call, Answer> implements Workload {
     session: Session,
     call: Call,
     request: { readonly path: string; readonly body: unknown },
-    parse: (value: unknown) => Answer,
-  ): Promise<Operation<Call, Answer>> {
+    parse: (value: unknown) => Result,
+  ): Promise<Operation<Call, Result>> {
     const { client } = session;
     const began = this.clock();
-    const reply = await session.ask(request.path, request.body);
-    const asked = { client, call, began, ended: this.clock() };
-    const operation: Operation<Call, Answer> =
+    const reply = await session.request(request.path, request.body);
+    const invocation = { client, call, began, ended: this.clock() };
+    const operation: Operation<Call, Result> =
       reply.outcome === 'ok'
-        ? { ...asked, outcome: 'ok', answer: parse(reply.value) }
-        : { ...asked, outcome: reply.outcome, reason: reply.reason };
+        ? { ...invocation, outcome: 'ok', result: parse(reply.value) }
+        : { ...invocation, outcome: reply.outcome, reason: reply.reason };
     this.history.push(operation);
     this.counts[operation.outcome] += 1;
     if (operation.outcome === 'ok') this.successes.set(session.member.host, began);

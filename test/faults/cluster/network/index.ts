@@ -14,7 +14,7 @@ export type NetworkChoice = Network['kind'] | 'auto';
 export async function createNetwork(
   choice: NetworkChoice,
   hosts: number,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<Network> {
   if (choice === 'loopback') return LoopbackNetwork.create(hosts);
   try {
@@ -22,7 +22,7 @@ export async function createNetwork(
   } catch (error) {
     if (choice === 'namespaces') throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    say(`no network namespaces (${reason}); using proxies on the loopback interface`);
+    log(`no network namespaces (${reason}); using proxies on the loopback interface`);
     return LoopbackNetwork.create(hosts);
   }
 }

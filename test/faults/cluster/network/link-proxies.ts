@@ -9,7 +9,7 @@ import type { LinkCondition, Placement } from './network.js';
 
 const PROXY = join(import.meta.dirname, 'link-proxy.mjs');
 const PRELOAD = pathToFileURL(join(import.meta.dirname, 'dial-through-links.mjs')).href;
-const ANSWER_LIMIT_MS = 30_000;
+const RESPONSE_TIMEOUT_MS = 30_000;
 
 const ports = z.record(z.string(), z.number());
 
@@ -112,7 +112,7 @@ async function startProxy(prefix: readonly string[], peers: readonly string[]): 
 }
 
 async function nextLine({ process, lines }: Pick<Proxy, 'process' | 'lines'>): Promise<string> {
-  const timer = setTimeout(() => process.kill('SIGKILL'), ANSWER_LIMIT_MS);
+  const timer = setTimeout(() => process.kill('SIGKILL'), RESPONSE_TIMEOUT_MS);
   try {
     const line = await lines.next();
     if (line.done === true) throw new Error('a link proxy exited');

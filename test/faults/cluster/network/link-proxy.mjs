@@ -54,22 +54,22 @@ function deferred() {
 
 /** Forwards one direction of a connection, in order. */
 async function carry(from, to, direction) {
-  let underWay = 0;
+  let inFlight = 0;
   let tail = Promise.resolve();
   const deliver = async (chunk, at) => {
     const wait = at - performance.now();
     if (wait > 0) await new Promise((resume) => setTimeout(resume, wait));
     await direction.open();
     if (!to.write(chunk)) await once(to, 'drain');
-    underWay -= chunk.length;
+    inFlight -= chunk.length;
   };
   try {
     for await (const chunk of from) {
-      underWay += chunk.length;
+      inFlight += chunk.length;
       const at = direction.arrival(chunk.length);
       tail = tail.then(() => deliver(chunk, at));
       tail.catch(() => from.destroy());
-      if (underWay > WINDOW) await tail;
+      if (inFlight > WINDOW) await tail;
     }
     await tail;
     to.end();

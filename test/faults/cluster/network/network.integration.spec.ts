@@ -85,11 +85,11 @@ async function isQuick(on: Network): Promise<void> {
 }
 
 /** The round-trip time from host 0 to host 1, in milliseconds. */
-async function echo(on: Network, limitMs = '15000'): Promise<number> {
+async function echo(on: Network, timeoutMs = '15000'): Promise<number> {
   const { prefix, env } = on.placement(0);
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   const command = [...prefix, 'env', ...variables, ...node(CLIENT)];
-  return Number(await run([...command, on.addresses[1] ?? '', '10', limitMs]));
+  return Number(await run([...command, on.addresses[1] ?? '', '10', timeoutMs]));
 }
 
 function node(script: string): string[] {

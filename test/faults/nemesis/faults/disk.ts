@@ -13,10 +13,10 @@ export const FULL_DISK: Fault = {
   name: 'full-disk',
   concerns: 'members',
   isPossible: (cluster) => cluster.members.some((member) => cluster.hasOwnDisk(member)),
-  async begin(scene) {
-    const { cluster } = scene;
+  async begin(context) {
+    const { cluster } = context;
     const victim = take(
-      scene,
+      context,
       cluster.members.filter((member) => cluster.hasOwnDisk(member)),
     );
     const heal = await fillDisk(victim);
@@ -34,10 +34,10 @@ export async function fillDisk({ daemon }: Member): Promise<Heal> {
 
 /** Writes until the preallocated space is used up or a write fails. */
 async function useUpWhatIsAllocated(others: readonly Member[]): Promise<void> {
-  const [asked] = others;
+  const [via] = others;
   try {
     for (let write = 0; write < BALLAST.writes; write += 1) {
-      await asked?.ask('POST', '/1.0/workload/ballast', { bytes: BALLAST.bytes });
+      await via?.request('POST', '/1.0/workload/ballast', { bytes: BALLAST.bytes });
     }
   } catch {
     return; // the fault is in effect

@@ -1,26 +1,26 @@
 /** Network faults: partitions of several shapes, delay, packet loss and limited bandwidth. */
 import type { Link, LinkCondition } from '../../cluster/network/index.js';
-import { always, takeLeader, type Fault, type Scene } from '../fault.js';
+import { always, takeLeader, type Fault, type FaultContext } from '../fault.js';
 
 const both = (one: number, other: number): Link[] => [
   { from: one, to: other },
   { from: other, to: one },
 ];
 
-const hostsOf = ({ cluster }: Scene): number[] => cluster.members.map(({ host }) => host);
+const hostsOf = ({ cluster }: FaultContext): number[] => cluster.members.map(({ host }) => host);
 
 const allLinks = (hosts: readonly number[]): Link[] =>
   hosts.flatMap((from) => hosts.filter((to) => to !== from).map((to) => ({ from, to })));
 
 function onLinks(
   name: string,
-  choose: (scene: Scene) => readonly LinkCondition[] | Promise<readonly LinkCondition[]>,
+  choose: (context: FaultContext) => readonly LinkCondition[] | Promise<readonly LinkCondition[]>,
 ): Fault {
   return {
     name,
     concerns: 'network',
     isPossible: always,
-    begin: async (scene) => scene.cluster.breakLinks(await choose(scene)),
+    begin: async (context) => context.cluster.breakLinks(await choose(context)),
   };
 }
 
@@ -30,25 +30,25 @@ const cut = (links: readonly Link[]): LinkCondition[] =>
 const between = (some: readonly number[], others: readonly number[]): Link[] =>
   some.flatMap((one) => others.flatMap((other) => both(one, other)));
 
-async function leaderAlone(scene: Scene): Promise<LinkCondition[]> {
-  const { host } = await takeLeader(scene);
+async function leaderAlone(context: FaultContext): Promise<LinkCondition[]> {
+  const { host } = await takeLeader(context);
   return cut(
     between(
       [host],
-      hostsOf(scene).filter((it) => it !== host),
+      hostsOf(context).filter((it) => it !== host),
     ),
   );
 }
 
-function halves(scene: Scene): LinkCondition[] {
-  const hosts = scene.random.shuffled(hostsOf(scene));
+function halves(context: FaultContext): LinkCondition[] {
+  const hosts = context.random.shuffled(hostsOf(context));
   const middle = Math.ceil(hosts.length / 2);
   return cut(between(hosts.slice(0, middle), hosts.slice(middle)));
 }
 
 /** Each host reaches only its neighbors, so every host sees a quorum and no two see the same one. */
-function ring(scene: Scene): LinkCondition[] {
-  const hosts = scene.random.shuffled(hostsOf(scene));
+function ring(context: FaultContext): LinkCondition[] {
+  const hosts = context.random.shuffled(hostsOf(context));
   const links = hosts.flatMap((one, at) =>
     hosts
       .slice(at + 1)
@@ -64,29 +64,29 @@ function ring(scene: Scene): LinkCondition[] {
 }
 
 /** One host receives nothing, but its own packets arrive. */
-function oneWay(scene: Scene): LinkCondition[] {
-  const [deaf = 0, ...others] = scene.random.shuffled(hostsOf(scene));
+function oneWay(context: FaultContext): LinkCondition[] {
+  const [deaf = 0, ...others] = context.random.shuffled(hostsOf(context));
   return cut(others.map((from) => ({ from, to: deaf })));
 }
 
-function slow(scene: Scene): LinkCondition[] {
-  const delayMs = scene.random.integer(50, 400);
-  return allLinks(hostsOf(scene)).map((link) => ({ ...link, delayMs }));
+function slow(context: FaultContext): LinkCondition[] {
+  const delayMs = context.random.integer(50, 400);
+  return allLinks(hostsOf(context)).map((link) => ({ ...link, delayMs }));
 }
 
 /** Members on two sides of a continent: a round trip takes 100 ms. */
-function distant(scene: Scene): LinkCondition[] {
-  return allLinks(hostsOf(scene)).map((link) => ({ ...link, delayMs: 50 }));
+function distant(context: FaultContext): LinkCondition[] {
+  return allLinks(hostsOf(context)).map((link) => ({ ...link, delayMs: 50 }));
 }
 
-function narrow(scene: Scene): LinkCondition[] {
-  const bytesPerSecond = scene.random.integer(20_000, 200_000);
-  return allLinks(hostsOf(scene)).map((link) => ({ ...link, bytesPerSecond }));
+function narrow(context: FaultContext): LinkCondition[] {
+  const bytesPerSecond = context.random.integer(20_000, 200_000);
+  return allLinks(hostsOf(context)).map((link) => ({ ...link, bytesPerSecond }));
 }
 
-function lossy(scene: Scene): LinkCondition[] {
-  const lossPercent = scene.random.integer(5, 25);
-  return allLinks(hostsOf(scene)).map((link) => ({ ...link, lossPercent }));
+function lossy(context: FaultContext): LinkCondition[] {
+  const lossPercent = context.random.integer(5, 25);
+  return allLinks(hostsOf(context)).map((link) => ({ ...link, lossPercent }));
 }
 
 export const LINK_FAULTS: readonly Fault[] = [

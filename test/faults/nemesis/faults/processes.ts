@@ -8,7 +8,7 @@ import {
   takeLeader,
   type Fault,
   type Heal,
-  type Scene,
+  type FaultContext,
 } from '../fault.js';
 
 /** Longer than the database process waits for its daemon (10 s at most), so that it must transfer leadership. */
@@ -16,14 +16,14 @@ const STALL_MS = 12_000;
 
 function onMember(
   name: string,
-  choose: (scene: Scene) => Member | Promise<Member>,
+  choose: (context: FaultContext) => Member | Promise<Member>,
   strike: (member: Member) => Promise<Heal>,
 ): Fault {
   return {
     name,
     concerns: 'members',
     isPossible: always,
-    begin: async (scene) => strike(await choose(scene)),
+    begin: async (context) => strike(await choose(context)),
   };
 }
 
@@ -60,7 +60,7 @@ const applicationFrozen = async ({ daemon }: Member): Promise<Heal> => {
 /** A request handler blocks the event loop. Its response is ignored. */
 const stalled = async (member: Member): Promise<Heal> => {
   const stall = member
-    .ask('POST', '/1.0/workload/stall', { milliseconds: STALL_MS })
+    .request('POST', '/1.0/workload/stall', { milliseconds: STALL_MS })
     .catch(() => undefined);
   return async () => {
     await stall;
@@ -72,7 +72,7 @@ const databaseKilled = async (member: Member): Promise<Heal> => {
   return nothingToHeal; // the daemon restarts it
 };
 
-const anyone = (scene: Scene): Member => take(scene);
+const anyone = (context: FaultContext): Member => take(context);
 
 export const PROCESS_FAULTS: readonly Fault[] = [
   onMember('kill', anyone, killed),

@@ -2,9 +2,9 @@
 import { eventually } from '../../../support/eventually.js';
 import type { FaultCluster } from '../../cluster/fault-cluster.js';
 import type { Member } from '../../cluster/member.js';
-import { always, nothingToHeal, type Fault, type Scene } from '../fault.js';
+import { always, nothingToHeal, type Fault, type FaultContext } from '../fault.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 /** The response of an upgraded member while other members still run the old release. */
 const WAITING = 'Database is waiting for an upgrade';
 
@@ -16,7 +16,7 @@ function rolling(
     name,
     concerns: 'members',
     isPossible: always,
-    async begin({ cluster, taken, random }: Scene) {
+    async begin({ cluster, taken, random }: FaultContext) {
       // With another member down, a restarting member would wait for a quorum that cannot form.
       if (taken.size > 0) throw new Error('another fault already affects a member');
       const members = random.shuffled(cluster.members);
@@ -53,10 +53,10 @@ export function rollingUpgrade(program: string): Fault {
 
 /** A member with a newer schema is not ready until all other members are upgraded. */
 async function servesOrWaits({ name, daemon }: Member): Promise<void> {
-  await eventually(`${name} to serve, or to wait for the others`, LIMIT_MS, async () => {
-    const answer = await daemon.request('GET', '/1.0/workload/nodes');
-    if (answer.status !== 200 && !answer.error.startsWith(WAITING)) {
-      throw new Error(`${answer.error}\n${await daemon.log(5)}`);
+  await eventually(`${name} to serve, or to wait for the others`, TIMEOUT_MS, async () => {
+    const response = await daemon.request('GET', '/1.0/workload/nodes');
+    if (response.status !== 200 && !response.error.startsWith(WAITING)) {
+      throw new Error(`${response.error}\n${await daemon.log(5)}`);
     }
   });
 }

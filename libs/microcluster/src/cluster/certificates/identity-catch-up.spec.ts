@@ -1,4 +1,4 @@
-/** Tests how long a member keeps its previous key pair. `test/failpoints/renewal-missed.e2e-spec.ts` tests its use. */
+/** Tests how long a member keeps its previous key pair. `test/failpoints/rotation-missed.e2e-spec.ts` tests its use. */
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

@@ -8,11 +8,11 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { Load } from '../support/load.js';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const items = z.array(z.object({ name: z.string() }));
 
 /** Defines the tests for three online members with a drain timeout. They leave all members online. */
-export function describeLife(given: () => TestCluster): void {
+export function describeRestarts(given: () => TestCluster): void {
   describe('a cluster of three', () => {
     let cluster: TestCluster;
 
@@ -31,7 +31,7 @@ export function describeLife(given: () => TestCluster): void {
     });
 
     it('keeps the same trust store on every member', async () => {
-      await eventually('equal trust stores', LIMIT_MS, async () => {
+      await eventually('equal trust stores', TIMEOUT_MS, async () => {
         for (const name of ['c1', 'c2', 'c3']) {
           const files = await Promise.all(
             cluster.members.map((member) => member.file(`truststore/${name}.yaml`)),
@@ -43,22 +43,22 @@ export function describeLife(given: () => TestCluster): void {
 
     it('fans a request out to all other members, from the local or a remote member', async () => {
       const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
-      const answer = (member: Daemon, from: Daemon) =>
+      const response = (member: Daemon, from: Daemon) =>
         `cluster member at address "${member.address}" received message "Testing 1 2 3..." from cluster member at address "${from.address}"`;
       const lines = async (...address: string[]) =>
         (await first.control('extended', ...address)).trimEnd().split('\n').toSorted();
-      expect(await lines()).toEqual([answer(second, first), answer(third, first)].toSorted());
+      expect(await lines()).toEqual([response(second, first), response(third, first)].toSorted());
       expect(await lines(second.address)).toEqual(
-        [answer(first, second), answer(third, second)].toSorted(),
+        [response(first, second), response(third, second)].toSorted(),
       );
     });
 
     it.each(['simple', 'websocket'])(
       'fans out from the targeted member, over the %s endpoint',
-      async (way) => {
+      async (mode) => {
         const [first, second, third] = [cluster.member(1), cluster.member(2), cluster.member(3)];
-        const askers = async (...args: string[]) => {
-          const out = await first.control('extended', way, ...args);
+        const senders = async (...args: string[]) => {
+          const out = await first.control('extended', mode, ...args);
           return out
             .trimEnd()
             .split('\n')
@@ -67,10 +67,10 @@ export function describeLife(given: () => TestCluster): void {
         };
         const twice = (member: Daemon) =>
           Array.from({ length: 2 }, () => `address "${member.address}"`);
-        expect(await askers()).toEqual(twice(first));
-        expect(await askers('--target', 'c2')).toEqual(twice(second));
-        expect(await askers(second.address, '--target', 'c3')).toEqual(twice(third));
-        const { code, err } = await first.tryControl('extended', way, '--target', 'c9');
+        expect(await senders()).toEqual(twice(first));
+        expect(await senders('--target', 'c2')).toEqual(twice(second));
+        expect(await senders(second.address, '--target', 'c3')).toEqual(twice(third));
+        const { code, err } = await first.tryControl('extended', mode, '--target', 'c9');
         expect({ code, err }).toEqual({
           code: 1,
           err: expect.stringContaining('CoreClusterMember not found'),
@@ -110,8 +110,8 @@ export function describeLife(given: () => TestCluster): void {
     it('transfers leadership when the leader gets a shutdown request', async () => {
       const leader = await cluster.leader();
       const others = cluster.members.filter((member) => member !== leader);
-      const answer = await leader.request('POST', '/core/control/shutdown');
-      expect(answer.text).toBe(
+      const response = await leader.request('POST', '/core/control/shutdown');
+      expect(response.text).toBe(
         '{"type":"sync","status":"Success","status_code":200,"operation":"","error_code":0,"error":"","metadata":{}}\n',
       );
       const [other] = others;
@@ -130,7 +130,7 @@ export function describeLife(given: () => TestCluster): void {
       const [other] = cluster.members.filter((member) => member !== leader);
       if (!other) throw new Error('no other member is left');
       const load = await Load.on(leader, other, 8);
-      await eventually('the load to be on', LIMIT_MS, () => {
+      await eventually('the load to be on', TIMEOUT_MS, () => {
         if (load.successes < 20) throw new Error(`${load.successes} requests succeeded`);
       });
       await leader.control('shutdown');
@@ -150,14 +150,14 @@ export function describeLife(given: () => TestCluster): void {
 }
 
 async function create(member: Daemon, name: string): Promise<void> {
-  const answer = await member.request('POST', '/1.0/items', { name });
-  if (answer.status !== 200) throw new Error(`${answer.status} ${answer.error}`);
+  const response = await member.request('POST', '/1.0/items', { name });
+  if (response.status !== 200) throw new Error(`${response.status} ${response.error}`);
 }
 
 async function listed(member: Daemon): Promise<string[]> {
-  const answer = await member.request('GET', '/1.0/items');
-  if (answer.status !== 200) throw new Error(`${answer.status} ${answer.error}`);
-  return items.parse(answer.metadata).map(({ name }) => name);
+  const response = await member.request('GET', '/1.0/items');
+  if (response.status !== 200) throw new Error(`${response.status} ${response.error}`);
+  return items.parse(response.metadata).map(({ name }) => name);
 }
 
 function identities(metadata: unknown): string[] {

@@ -8,7 +8,7 @@ import { readTrustFiles } from '../../libs/microcluster/src/state/trust/trust-fi
 import { eventually } from '../support/eventually.js';
 import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 beforeAll(() => {
   Logger.overrideLogger(false);
@@ -26,7 +26,7 @@ it('the member is still trusted after the interrupted rotation', async () => {
   await halted;
   await cluster.kill(2);
   await renewal;
-  await eventually('the others to trust the new certificate alone', LIMIT_MS, async () => {
+  await eventually('the others to trust the new certificate alone', TIMEOUT_MS, async () => {
     for (const number of [1, 3]) {
       const { entries } = await readTrustFiles(join(cluster.member(number).stateDir, 'truststore'));
       const known = entries.get('n2.yaml')?.fingerprint;
@@ -36,7 +36,7 @@ it('the member is still trusted after the interrupted rotation', async () => {
   await Promise.all([cluster.kill(1), cluster.kill(3)]);
 
   const starting = cluster.start(2);
-  await eventually('it to contact the others', LIMIT_MS, async () => {
+  await eventually('it to contact the others', TIMEOUT_MS, async () => {
     expect(three.stops(2).reached).toContain('restart:identified');
   });
   await Promise.all([starting, cluster.start(1), cluster.start(3)]);

@@ -10,7 +10,7 @@ import { fingerprintOf } from '../../libs/microcluster/src/state/certificates/in
 import { eventually } from '../support/eventually.js';
 import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 let three: StoppableCluster;
 
@@ -66,7 +66,7 @@ it('reaches a member that crashed during its own rotation, after that member res
 
   const starting = cluster.start(1);
   starting.catch(() => undefined);
-  await eventually('the first to present the new certificate', LIMIT_MS, async () => {
+  await eventually('the first to present the new certificate', TIMEOUT_MS, async () => {
     const shown = await fileOf(1, 'cluster.crt');
     if (shown !== certificate) throw new Error('it presents another certificate');
   });

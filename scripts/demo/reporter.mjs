@@ -1,7 +1,7 @@
 /** Prints the demo's progress: numbered steps, their checks and their duration. */
 
-const colours = process.stdout.isTTY && !process.env['NO_COLOR'];
-const paint = (code) => (text) => (colours ? `\u001b[${code}m${text}\u001b[0m` : text);
+const hasColors = process.stdout.isTTY && !process.env['NO_COLOR'];
+const paint = (code) => (text) => (hasColors ? `\u001b[${code}m${text}\u001b[0m` : text);
 
 const bold = paint('1');
 const dim = paint('2');
@@ -9,7 +9,7 @@ const green = paint('32');
 const red = paint('31');
 
 /** Prints steps, and counts the checks for the summary line. */
-export class Narrator {
+export class Reporter {
   #step = 0;
   #started = performance.now();
   #verified = 0;

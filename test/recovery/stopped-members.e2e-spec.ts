@@ -13,7 +13,7 @@ import {
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
 
-const LIMIT_MS = 240_000;
+const TIMEOUT_MS = 240_000;
 const ITEMS = [
   { id: 1, name: 'kept' },
   { id: 2, name: 'kept too' },
@@ -114,7 +114,7 @@ describe('a cluster whose certificate has expired', () => {
       await Promise.all([first.start(), second.start()]);
       expect(await itemsAt(second)).toEqual(ITEMS);
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 });
 
@@ -133,7 +133,7 @@ describe('a member', () => {
       expect(list.match(/^c\d/gm)).toEqual(['c1', 'c2']);
       expect(await itemsAt(first)).toEqual(ITEMS);
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 
   it(
@@ -160,7 +160,7 @@ describe('a member', () => {
       await first.start();
       expect(await itemsAt(first)).toEqual(ITEMS);
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 
   it(
@@ -182,7 +182,7 @@ describe('a member', () => {
       await second.start();
       expect(await itemsAt(second)).toEqual(ITEMS);
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 
   it(
@@ -205,7 +205,7 @@ describe('a member', () => {
         await writeFile(join(database, name), whole[at] ?? '');
       }
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 
   it.runIf(process.getuid?.() === 0)(
@@ -226,6 +226,6 @@ describe('a member', () => {
       await first.start();
       expect(await itemsAt(first)).toEqual(ITEMS);
     },
-    LIMIT_MS,
+    TIMEOUT_MS,
   );
 });

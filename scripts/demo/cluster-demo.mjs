@@ -1,106 +1,113 @@
 /** The three-member demo: bootstrap, joins, replication, failover, restart and shutdown. */
 import { findLeader } from './leader.mjs';
-import { seconds } from './narrator.mjs';
+import { seconds } from './reporter.mjs';
 import { waitFor } from './wait.mjs';
 
-const ELECTION_LIMIT_MS = 60_000;
-const ROLES_LIMIT_MS = 60_000;
+const ELECTION_TIMEOUT_MS = 60_000;
+const ROLES_TIMEOUT_MS = 60_000;
 
 /**
- * @param {import('./narrator.mjs').Narrator} tell
+ * @param {import('./reporter.mjs').Narrator} tell
  * @param {import('./member.mjs').Member[]} members three members that are not started yet
  * @param {{keep: boolean}} options `keep` skips the steps that shut members down
  */
-export async function clusterStory(tell, members, { keep }) {
+export async function clusterDemo(reporter, members, { keep }) {
   const [first, ...joiners] = members;
 
-  await tell.step('Start three daemons, each with its own state directory', async () => {
+  await reporter.step('Start three daemons, each with its own state directory', async () => {
     await Promise.all(members.map((member) => member.start()));
     for (const { name, stateDir } of members) {
-      tell.command(`microd --state-dir ${stateDir}    # becomes ${name}`);
+      reporter.command(`microd --state-dir ${stateDir}    # becomes ${name}`);
     }
     const servers = await Promise.all(members.map((m) => m.overSocket('GET', '/core/1.0')));
-    tell.verify(
+    reporter.verify(
       'each responds on its control socket, and none is initialized',
       servers.every((server) => server.ready === false),
     );
   });
 
-  await tell.step(`Bootstrap a cluster on ${first.name}`, async () => {
-    tell.command(`microctl init ${first.name} ${first.address} --bootstrap`);
+  await reporter.step(`Bootstrap a cluster on ${first.name}`, async () => {
+    reporter.command(`microctl init ${first.name} ${first.address} --bootstrap`);
     await first.control('init', first.name, first.address, '--bootstrap');
     const server = await first.overSocket('GET', '/core/1.0');
-    tell.verify('its database is open', server.ready === true && server.name === first.name);
+    reporter.verify('its database is open', server.ready === true && server.name === first.name);
   });
 
-  await tell.step('Join the other two with single-use tokens', async () => {
+  await reporter.step('Join the other two with single-use tokens', async () => {
     for (const joiner of joiners) {
-      tell.command(`microctl tokens add ${joiner.name}    # on ${first.name}`);
+      reporter.command(`microctl tokens add ${joiner.name}    # on ${first.name}`);
       const token = (await first.control('tokens', 'add', joiner.name)).trim();
-      tell.command(`microctl init ${joiner.name} ${joiner.address}    # prompts for the token`);
+      reporter.command(`microctl init ${joiner.name} ${joiner.address}    # prompts for the token`);
       await joiner.join(token);
       const left = await first.overSocket('GET', '/core/control/tokens');
-      tell.verify(`${joiner.name} has joined, and its token is spent`, (left ?? []).length === 0);
+      reporter.verify(
+        `${joiner.name} has joined, and its token is spent`,
+        (left ?? []).length === 0,
+      );
     }
   });
 
   const names = [];
-  await tell.step('Create items on one member, and read them on the others', async () => {
+  await reporter.step('Create items on one member, and read them on the others', async () => {
     for (const name of ['anvil', 'bellows', 'crucible']) {
       await create(first, name, names);
     }
-    tell.note(`created on ${first.name}: ${names.join(', ')}`);
+    reporter.note(`created on ${first.name}: ${names.join(', ')}`);
     for (const member of members) {
       const overSocket = await itemsOf(member.overSocket('GET', '/1.0/items'));
-      tell.verify(`${member.name} lists them over its socket`, same(overSocket, names), overSocket);
+      reporter.verify(
+        `${member.name} lists them over its socket`,
+        same(overSocket, names),
+        overSocket,
+      );
       const overTls = await itemsOf(member.overTls(first, 'GET', '/1.0/items'));
-      tell.verify(`${member.name} lists them over mutual TLS`, same(overTls, names), overTls);
+      reporter.verify(`${member.name} lists them over mutual TLS`, same(overTls, names), overTls);
     }
   });
 
-  await tell.step('List the members', async () => {
+  await reporter.step('List the members', async () => {
     await waitForTable(first, members, (m) => m.status === 'ONLINE' && m.role === 'voter');
-    tell.command('microctl cluster list');
-    tell.output(await first.control('cluster', 'list'));
-    tell.verify('all three are online voters', true);
+    reporter.command('microctl cluster list');
+    reporter.output(await first.control('cluster', 'list'));
+    reporter.verify('all three are online voters', true);
   });
 
-  const leader = await findLeader(members, ELECTION_LIMIT_MS);
+  const leader = await findLeader(members, ELECTION_TIMEOUT_MS);
   const survivors = members.filter((member) => member !== leader);
-  await tell.step(`Kill the leader, ${leader.name}, with SIGKILL`, async () => {
-    tell.command(`kill -KILL ${leader.pid}`);
+  await reporter.step(`Kill the leader, ${leader.name}, with SIGKILL`, async () => {
+    reporter.command(`kill -KILL ${leader.pid}`);
     const died = performance.now();
     await leader.killHard();
-    tell.verify('its daemon and its database process have exited', true);
-    await waitFor('the survivors accept a write', ELECTION_LIMIT_MS, () =>
+    reporter.verify('its daemon and its database process have exited', true);
+    await waitFor('the survivors accept a write', ELECTION_TIMEOUT_MS, () =>
       create(survivors[0], 'dies', names),
     );
-    const next = await findLeader(survivors, ELECTION_LIMIT_MS);
-    tell.verify(
+    const next = await findLeader(survivors, ELECTION_TIMEOUT_MS);
+    reporter.verify(
       `the survivors elected ${next.name} and accepted a write after ${seconds(performance.now() - died)}`,
       next !== leader,
     );
     await create(survivors[1], 'embers', names);
     for (const member of survivors) {
       const items = await itemsOf(member.overSocket('GET', '/1.0/items'));
-      tell.verify(`${member.name} has every acknowledged item`, holdsAll(items, names), items);
+      reporter.verify(`${member.name} has every acknowledged item`, holdsAll(items, names), items);
     }
   });
 
-  await tell.step('List the members again', async () => {
+  await reporter.step('List the members again', async () => {
     await waitForTable(survivors[0], [leader], (m) => m.status === 'UNREACHABLE');
-    tell.command('microctl cluster list --format compact');
-    tell.output(
+    reporter.command('microctl cluster list --format compact');
+    reporter.output(
       withoutFingerprints(await survivors[0].control('cluster', 'list', '-f', 'compact')),
     );
-    tell.verify(`${leader.name} is shown as unreachable`, true);
+    reporter.verify(`${leader.name} is shown as unreachable`, true);
   });
 
-  await tell.step(`Restart ${leader.name}`, async () => {
+  await reporter.step(`Restart ${leader.name}`, async () => {
     await leader.start();
     await waitForTable(survivors[0], members, (m) => m.status === 'ONLINE' && m.role === 'voter');
     const items = await itemsOf(leader.overSocket('GET', '/1.0/items'));
-    tell.verify(
+    reporter.verify(
       'it lists the items that were written while it was offline',
       holdsAll(items, names),
       items,
@@ -109,34 +116,37 @@ export async function clusterStory(tell, members, { keep }) {
 
   if (keep) return;
 
-  await tell.step(`Stop another member, so that the quorum depends on ${leader.name}`, async () => {
-    const [leaving, staying] = survivors;
-    await stop(tell, leaving);
-    await waitFor(`${leader.name} and ${staying.name} accept a write`, ELECTION_LIMIT_MS, () =>
-      create(leader, 'forge', names),
-    );
-    const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
-    tell.verify(
-      `a write and a read succeed, so ${leader.name} has caught up with the log`,
-      holdsAll(items, names),
-      items,
-    );
-    await leaving.start();
-    await waitForTable(leader, members, (m) => m.status === 'ONLINE');
-    tell.verify(`${leaving.name} is online again`, true);
-  });
+  await reporter.step(
+    `Stop another member, so that the quorum depends on ${leader.name}`,
+    async () => {
+      const [leaving, staying] = survivors;
+      await stop(reporter, leaving);
+      await waitFor(`${leader.name} and ${staying.name} accept a write`, ELECTION_TIMEOUT_MS, () =>
+        create(leader, 'forge', names),
+      );
+      const items = await itemsOf(staying.overSocket('GET', '/1.0/items'));
+      reporter.verify(
+        `a write and a read succeed, so ${leader.name} has caught up with the log`,
+        holdsAll(items, names),
+        items,
+      );
+      await leaving.start();
+      await waitForTable(leader, members, (m) => m.status === 'ONLINE');
+      reporter.verify(`${leaving.name} is online again`, true);
+    },
+  );
 
-  await tell.step('Shut down all members gracefully', async () => {
-    for (const member of members) await stop(tell, member);
+  await reporter.step('Shut down all members gracefully', async () => {
+    for (const member of members) await stop(reporter, member);
   });
 }
 
 /** Shuts a member down with `microctl`, and checks that all its processes exit. */
-export async function stop(tell, member) {
-  tell.command(`microctl shutdown    # on ${member.name}`);
+export async function stop(reporter, member) {
+  reporter.command(`microctl shutdown    # on ${member.name}`);
   await member.control('shutdown');
   const { code, signal } = await member.exited();
-  tell.verify(`${member.name} exited with code 0`, code === 0, signal ?? code);
+  reporter.verify(`${member.name} exited with code 0`, code === 0, signal ?? code);
   await member.waitUntilGone();
 }
 
@@ -148,8 +158,8 @@ export async function create(member, name, acknowledged) {
 }
 
 /** The item names in a response, in order. */
-export async function itemsOf(answer) {
-  return (await answer).map((item) => item.name);
+export async function itemsOf(response) {
+  return (await response).map((item) => item.name);
 }
 
 /** Whether two lists of names are equal. */
@@ -166,13 +176,13 @@ function holdsAll(items, names) {
 }
 
 /** Waits until the row of each of `members` in the member table satisfies the predicate. */
-async function waitForTable(asked, members, holds) {
+async function waitForTable(via, members, holds) {
   const names = members.map((member) => member.name).join(', ');
   await waitFor(
-    `the member table of ${asked.name} shows the expected state of ${names}`,
-    ROLES_LIMIT_MS,
+    `the member table of ${via.name} shows the expected state of ${names}`,
+    ROLES_TIMEOUT_MS,
     async () => {
-      const table = await asked.overSocket('GET', '/core/1.0/cluster');
+      const table = await via.overSocket('GET', '/core/1.0/cluster');
       const shown = members.map((member) => table.find((row) => row.name === member.name));
       if (shown.every((row) => row && holds(row))) return true;
       throw new Error(`it shows ${table.map((r) => `${r.name} ${r.role} ${r.status}`).join(', ')}`);

@@ -74,7 +74,7 @@ const row = (
 ): Row => ({ method, path, listeners, beforeInit, untrusted, sent: path, ...rest });
 
 /* oxfmt-ignore */
-export const catalogue: readonly Row[] = [
+export const catalog: readonly Row[] = [
   //   Method    Path                                     L         PI     Untr.
   row('POST',   '/core/control',                          local,    true,  false, {
     body: '{}',

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect as connectPlain, type NetConnectOpts, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-const LIMIT_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const DRIP_MS = 100;
 
 /** Splits an address into host and port. */
@@ -13,7 +13,7 @@ export function placeOf(address: string): { readonly host: string; readonly port
 }
 
 /** The open connections of one flood. */
-export class Strangers implements Disposable {
+export class FloodClients implements Disposable {
   private readonly sockets: Socket[] = [];
   private readonly drips: NodeJS.Timeout[] = [];
 
@@ -25,7 +25,7 @@ export class Strangers implements Disposable {
   /** Connects without TLS, and sends `bytes`. */
   async plain(where: NetConnectOpts, bytes: string | Buffer = ''): Promise<Socket> {
     const socket = this.keep(connectPlain(where));
-    await once(socket, 'connect', { signal: AbortSignal.timeout(LIMIT_MS) });
+    await once(socket, 'connect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
     socket.write(bytes);
     return socket;
   }
@@ -34,7 +34,7 @@ export class Strangers implements Disposable {
   async secure(address: string, bytes: string | Buffer = ''): Promise<Socket> {
     const socket = connectTls({ ...placeOf(address), rejectUnauthorized: false });
     this.keep(socket);
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(LIMIT_MS) });
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(TIMEOUT_MS) });
     socket.write(bytes);
     return socket;
   }

@@ -23,8 +23,8 @@ it.each(pointsOf(FAILPOINTS_BY_OPERATION.reset, 'reset:closed', 'reset:wiped', '
     await writeFile(fileOf('cluster.crt'), certificate);
     await writeFile(fileOf('cluster.key'), privateKey, { mode: 0o600 });
     one.stops(1).failAt('bootstrap:row-written');
-    await one.killAt(1, point, () => one.initialise(1));
-    await one.initialise(1);
+    await one.killAt(1, point, () => one.initialize(1));
+    await one.initialize(1);
     expect(await readFile(fileOf('cluster.crt'), 'utf8')).toBe(certificate);
   },
 );
