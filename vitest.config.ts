@@ -16,7 +16,7 @@ const CLUSTER_WORKERS = { maxWorkers: availableParallelism() + 1, sequence: { gr
 const FUZZ_RUNS = Number(process.env['FUZZ_RUNS'] ?? 1);
 /** The packages ignore fake timers (libs/dqlite/src/timers.ts). Our unit tests use them to drive the code under test. */
 const FAKEABLE_CLOCK = [
-  { find: '@microcluster/dqlite/timers', replacement: dqliteSource('timers.ts') },
+  { find: '@microcluster/dqlite/internal/timers', replacement: dqliteSource('timers.ts') },
   { find: './system-clock.js', replacement: dqliteSource('system-clock.fixture.ts') },
 ];
 

@@ -2,7 +2,7 @@
  * Keeps zero-delay scheduling real while a member runs. Fastify, its `inject()` and undici cannot start or finish a
  * request without these functions, and look them up on every call. Timers with a delay stay under the test's control.
  */
-import { withoutFake } from '@microcluster/dqlite/timers';
+import { withoutFake } from '@microcluster/dqlite/internal/timers';
 
 const SCHEDULERS: readonly (readonly [owner: object, name: string])[] = [
   [globalThis, 'setImmediate'],

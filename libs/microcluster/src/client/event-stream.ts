@@ -1,7 +1,7 @@
 /** Streams cluster events from one daemon (`GET /core/1.0/events`). */
 import { StringDecoder } from 'node:string_decoder';
 import type { Readable } from 'node:stream';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../errors/causes.js';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import type { StreamedEvent } from '../protocol/cluster-events.js';

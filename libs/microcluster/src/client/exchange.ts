@@ -1,7 +1,7 @@
 /** Sends one HTTP request with a timeout, on a dedicated or a keep-alive connection. */
 import { Readable } from 'node:stream';
 import { timerMs } from '@microcluster/dqlite/time-limit';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { Dispatcher } from 'undici';
 import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import { stringifyJson } from '../protocol/json.js';

@@ -1,6 +1,6 @@
 /** An HTTP connection to a daemon that carries one request at a time. undici is loaded on first use. */
 import type { Socket } from 'node:net';
-import { inRootContext } from '@microcluster/dqlite/root-context';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import type { Client, Dispatcher } from 'undici';
 import { toError } from '../errors/causes.js';
 import type { Endpoint } from './endpoint.js';

@@ -1,5 +1,5 @@
 /** Extracts the payload or the error from a response (protocol.md, "Envelope"). */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { parseJson } from '../protocol/json.js';
 

@@ -1,5 +1,5 @@
 /** Polls a daemon until it is ready (`waitready`). */
-import { performance, sleep } from '@microcluster/dqlite/timers';
+import { performance, sleep } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 

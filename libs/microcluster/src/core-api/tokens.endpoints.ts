@@ -1,7 +1,7 @@
 /**
  * Issues and lists join tokens on the control socket. Any trusted client can revoke one (protocol.md, "Join token").
  */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';

@@ -1,6 +1,6 @@
 /** Reads and writes `daemon.yaml`, the member's persistent configuration (protocol.md, "State directory"). */
 import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
-import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { stringify } from 'yaml';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { yamlFault } from '../protocol/operator-input/yaml-fault.js';

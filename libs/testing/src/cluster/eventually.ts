@@ -1,5 +1,5 @@
 /** Polls for a condition, with a timeout that reports the last failure. */
-import { performance, sleep as delay } from '@microcluster/dqlite/timers';
+import { performance, sleep as delay } from '@microcluster/dqlite/internal/timers';
 
 /** The interval between attempts, in milliseconds. */
 const POLL_INTERVAL_MS = 25;

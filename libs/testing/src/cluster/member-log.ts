@@ -1,7 +1,7 @@
 /** A member's log file in the cluster's directory. Errors include its last lines. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { MemberPlan } from './cluster-member.js';
 

@@ -1,6 +1,6 @@
 /** The current condition of the link between two members. */
 import { EventEmitter, once } from 'node:events';
-import { performance, sleep as wait } from '@microcluster/dqlite/timers';
+import { performance, sleep as wait } from '@microcluster/dqlite/internal/timers';
 
 /** The latency of a link. */
 export interface Slowness {

@@ -1,5 +1,5 @@
 /** Validates, announces, stores and activates this member's certificates. */
-import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';

@@ -2,7 +2,7 @@
  * Periodic certificate tasks: loading renewed files, warning before expiry, and updating members that missed a
  * rotation.
  */
-import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/timers';
+import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,

@@ -1,6 +1,6 @@
 /** Sends heartbeats while this member is the leader, and otherwise handles the leader's (protocol.md, "Heartbeats"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { TokensTable } from '../../database/tables/tokens-table.js';

@@ -1,5 +1,5 @@
 /** Tracks one call of `onModuleInit` or `onApplicationBootstrap`. */
-import { setImmediate } from '@microcluster/dqlite/timers';
+import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';
 
 /**

@@ -7,7 +7,7 @@ import {
   performance,
   setInterval,
   setTimeout,
-} from '@microcluster/dqlite/timers';
+} from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import type { HookOwner } from '../../compat/nest/lifecycle-hooks.js';

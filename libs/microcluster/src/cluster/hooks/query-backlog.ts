@@ -1,5 +1,5 @@
 /** Holds the queries of background work until the application may use the database. */
-import { setImmediate } from '@microcluster/dqlite/timers';
+import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 
 /**

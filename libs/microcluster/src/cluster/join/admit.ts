@@ -3,7 +3,7 @@
  * and members (protocol.md, "Admission").
  */
 import { X509Certificate } from 'node:crypto';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { ReplicationMembers } from '../../database/engine/engine-runtime.js';
 import { checkRelease } from '../../database/schema/check-versions.js';

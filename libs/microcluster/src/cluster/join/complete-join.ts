@@ -1,5 +1,5 @@
 /** The last step of a join. After it, the leader no longer reaps the member. */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { specificError } from '../../errors/specific-error.js';

@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { sleep as pause } from '@microcluster/dqlite/timers';
+import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
 import { toError } from '../../errors/causes.js';

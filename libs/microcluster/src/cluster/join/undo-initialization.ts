@@ -2,7 +2,7 @@
  * Cleans up the state directory after a bootstrap or join: rolls it back, or settles the backups of the operator's
  * keys.
  */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import {
   backUpOperatorFiles,

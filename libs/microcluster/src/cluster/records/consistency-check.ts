@@ -1,6 +1,6 @@
 /** Rejects membership changes while the three membership records disagree (protocol.md, "Membership consistency"). */
 import { performance } from 'node:perf_hooks';
-import { sleep as pause } from '@microcluster/dqlite/timers';
+import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import { trustedOf } from '../../database/tables/members-table.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { MemberIdentity } from '../../state/member-identity.js';

@@ -1,5 +1,5 @@
 /** Caches the member list, so that it can be served while the database has no leader. */
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { MembersTable, type MemberRow } from '../../database/tables/members-table.js';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 

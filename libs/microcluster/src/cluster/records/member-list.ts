@@ -1,5 +1,5 @@
 /** Lists the members with their status, probing all of them concurrently (protocol.md, "Data types"). */
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

@@ -1,6 +1,6 @@
 /** Resets this daemon after the cluster has removed it (protocol.md, "Reset"). */
 import path from 'node:path';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { Daemon } from '../member/daemon.js';
 import { forgetMember, type ForgetDeps } from '../member/forget-member.js';

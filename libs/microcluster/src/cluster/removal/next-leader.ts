@@ -1,6 +1,6 @@
 /** Finds the next leader, and retries a request that the former leader could not complete. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { sleep as pause } from '@microcluster/dqlite/timers';
+import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { specificError } from '../../errors/specific-error.js';
 import { canonicalAddress } from '../../protocol/address.js';

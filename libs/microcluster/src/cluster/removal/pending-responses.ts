@@ -1,5 +1,5 @@
 /** Delays a reset until the requests that removed this member have been responded to (protocol.md, "Reset"). */
-import { sleep as pause } from '@microcluster/dqlite/timers';
+import { sleep as pause } from '@microcluster/dqlite/internal/timers';
 
 /** The longest delay, in milliseconds. */
 const WAIT_TIMEOUT_MS = 30_000;

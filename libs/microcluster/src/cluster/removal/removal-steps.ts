@@ -1,5 +1,5 @@
 /** The steps of a removal on the leader. Each is idempotent (protocol.md, "Removal"). */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
 import { failedWith } from '../../errors/failed-with.js';

@@ -1,6 +1,6 @@
 /** Diagnoses the certificates that members authenticate each other with, for a member that cannot reach its cluster. */
 import path from 'node:path';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { isClientError } from '../../errors/client-error.js';
 import { errorMessage } from '../../errors/causes.js';
 import type { MemberIdentity } from '../../state/member-identity.js';

@@ -1,5 +1,5 @@
 /** While this member reconnects to its cluster, detects whether the peers reject it because it was removed. */
-import { currentDate, sleep as pause } from '@microcluster/dqlite/timers';
+import { currentDate, sleep as pause } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { isClientError } from '../../errors/client-error.js';
 import { canonicalAddress } from '../../protocol/address.js';

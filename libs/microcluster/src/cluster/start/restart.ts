@@ -1,7 +1,7 @@
 /** Restarts an initialized member from its state directory (protocol.md, "Restart"). */
 import path from 'node:path';
 import { isDqliteError } from '@microcluster/dqlite';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { causesOf, errorMessage } from '../../errors/causes.js';

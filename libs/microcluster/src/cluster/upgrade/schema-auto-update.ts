@@ -1,7 +1,7 @@
 /** Runs the operator's update program when the cluster has moved to a newer schema (protocol.md, "Heartbeats"). */
 import { spawn } from 'node:child_process';
-import { inRootContext } from '@microcluster/dqlite/root-context';
-import { sleep as delay } from '@microcluster/dqlite/timers';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { sleep as delay } from '@microcluster/dqlite/internal/timers';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 
 /** The longest delay before an update, in milliseconds. */

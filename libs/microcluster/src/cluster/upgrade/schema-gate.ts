@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EntityManager } from 'typeorm';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import {

@@ -1,5 +1,5 @@
 /** Wakes a member that waits for others to be upgraded (protocol.md, "Schema versions"). */
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 
 /**
  * Notices come from `PATCH /core/internal/database`, and from this member when it removes one that blocked the upgrade.

@@ -15,7 +15,7 @@ import {
   type SqlRunOptions,
 } from '@microcluster/dqlite';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { notStarted } from '../../errors/not-started.js';
 

@@ -1,7 +1,7 @@
 /** Rejects new rows before the database outgrows this member's memory, which would get the database process killed. */
 import type { LoggerService } from '@nestjs/common';
 import type { SqlExecutor } from '@microcluster/dqlite';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { lacksMemory, MEMORY_FACTOR, type MemoryUse } from './decide-memory.js';
 import { processMemory, type ProcessMemory } from './process-memory.js';

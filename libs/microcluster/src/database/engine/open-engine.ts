@@ -1,5 +1,5 @@
 /** Chooses a member's engine. The choice is explicit, is recorded at bootstrap, and never changes silently. */
-import { inRootContext } from '@microcluster/dqlite/root-context';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { EngineName } from '../../settings/daemon-settings.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';

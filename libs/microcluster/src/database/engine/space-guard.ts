@@ -1,6 +1,6 @@
 /** Watches the free space of the database's file system, and rejects writes before it runs out. */
 import { statfs } from 'node:fs/promises';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { decideSpace, reserveOf, type DiskSpace, type SpaceState } from './decide-space.js';

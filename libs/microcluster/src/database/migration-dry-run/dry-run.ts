@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { withScratchDirectory } from '../../state/wipe.js';

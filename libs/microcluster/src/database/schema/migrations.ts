@@ -3,7 +3,7 @@
  * "Schema versions").
  */
 import { createMetadataTable } from '@microcluster/dqlite/internal';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MigrationInterface } from 'typeorm';
 import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';

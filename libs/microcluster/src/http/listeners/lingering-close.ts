@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { interceptClose } from '../../compat/node/http-server.js';
 
 /** How long a client may continue to send after the response, in milliseconds. */

@@ -2,8 +2,8 @@
 import type { Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { inRootContext } from '@microcluster/dqlite/root-context';
-import { nextTurn } from '@microcluster/dqlite/timers';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
 import {

@@ -1,6 +1,6 @@
 /** Reports completed requests to an observer, identified by their route pattern. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { performance } from '@microcluster/dqlite/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { ListenerRequest } from './listener-identity.js';
 
 /** A request that also records the route that it matched. */

@@ -9,7 +9,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite/internal';
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { onTlsError } from '../../compat/node/tls-errors.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

@@ -1,6 +1,6 @@
 /** Derives the context of a request from its connection and headers. */
 import type { IncomingMessage } from 'node:http';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Address } from '../../protocol/address.js';
 import type { DaemonView, TrustedPeer } from '../access/daemon-view.js';
 import { decideTrust, type TrustInput } from '../access/decide-trust.js';

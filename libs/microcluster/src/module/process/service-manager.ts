@@ -1,7 +1,7 @@
 /** Notifies the service manager of the state of this process, using the sd_notify(3) protocol. */
 import type { LoggerService } from '@nestjs/common';
 import { sendUnixDatagram } from '@microcluster/dqlite/internal';
-import { setInterval, sleep as wait } from '@microcluster/dqlite/timers';
+import { setInterval, sleep as wait } from '@microcluster/dqlite/internal/timers';
 import { eventLogger } from '../../logging/event-logger.js';
 
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'];

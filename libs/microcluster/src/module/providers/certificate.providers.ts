@@ -1,6 +1,6 @@
 /** Providers that rotate certificates and keep them in sync across the cluster. */
 import type { Provider } from '@nestjs/common';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { CertificateCatchUp } from '../../cluster/certificates/catch-up.js';
 import { CertificateRotation } from '../../cluster/certificates/certificate-rotation.js';
 import { PendingCertificateUpdates } from '../../cluster/certificates/pending-certificate-updates.js';

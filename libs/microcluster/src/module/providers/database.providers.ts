@@ -2,7 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { DqliteDataSource } from '@microcluster/dqlite';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { DataSource, EntityManager } from 'typeorm';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { DaemonState } from '../../cluster/member/daemon-state.js';

@@ -1,6 +1,6 @@
 /** Providers that detect cluster events and deliver them to subscribers. */
 import type { Provider } from '@nestjs/common';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';

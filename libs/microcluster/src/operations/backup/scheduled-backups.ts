@@ -4,7 +4,7 @@ import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
 import { createDirectory, removeTemporaryFiles } from '@microcluster/dqlite/internal/atomic-file';
-import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type {
   BeforeApplicationShutdown,
   LoggerService,

@@ -4,7 +4,7 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
-import { currentDate, performance } from '@microcluster/dqlite/timers';
+import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';

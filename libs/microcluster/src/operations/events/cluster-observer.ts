@@ -1,8 +1,8 @@
 /** Polls the cluster's state from this member, and reports what has changed since the previous poll. */
 import { performance } from 'node:perf_hooks';
-import { inRootContext } from '@microcluster/dqlite/root-context';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { clearInterval, setInterval } from '@microcluster/dqlite/timers';
+import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { decideEvents, type ClusterView, type ObservedRow } from './decide-events.js';
 import type { EventLog } from './event-log.js';

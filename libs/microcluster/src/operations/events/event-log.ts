@@ -1,6 +1,6 @@
 /** A numbered buffer of this process's recent events. Each subscriber reads it at its own pace. */
 import { randomBytes } from 'node:crypto';
-import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ClusterEvent, StreamedEvent } from '../../protocol/cluster-events.js';
 

@@ -1,5 +1,5 @@
 /** Serves event streams to clients, with a connection limit, keep-alives and backpressure. */
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { streamedEventSchema, type StreamedEvent } from '../../protocol/cluster-events.js';
 import { encodeBody } from '../../protocol/parse-body.js';

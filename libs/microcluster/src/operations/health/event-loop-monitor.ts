@@ -1,5 +1,5 @@
 /** Detects a blocked event loop. While it is blocked, the process cannot respond to any request. */
-import { clearInterval, performance, setInterval } from '@microcluster/dqlite/timers';
+import { clearInterval, performance, setInterval } from '@microcluster/dqlite/internal/timers';
 import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 
 /** A longer delay fails the liveness check. Probes, heartbeats and clients time out well before it. */

@@ -1,6 +1,6 @@
 /** Checks the daemon's health for `livez`, `readyz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { currentDate, performance } from '@microcluster/dqlite/timers';
+import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { errorMessage } from '../../errors/causes.js';

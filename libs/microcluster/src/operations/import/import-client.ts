@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import { sleep } from '@microcluster/dqlite/timers';
+import { sleep } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import {

@@ -1,5 +1,5 @@
 /** The first step of the daemon's startup: completes an interrupted recovery, and loads a pending recovery archive. */
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { loadSteps, prepareLoad } from './load.js';
 import {

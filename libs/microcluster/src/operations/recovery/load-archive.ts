@@ -1,6 +1,6 @@
 /** Loads a stopped member's recovery archive on demand, instead of at the daemon's next start. */
 import path from 'node:path';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { rejectMisnamedFiles } from '../../state/misnamed-files.js';
 import { completeInterrupted } from './at-start.js';

@@ -1,6 +1,6 @@
 /** The member list of a recovery, and the YAML format that the operator edits and `recovery.yaml` uses. */
 import type { NodeInfo } from '@microcluster/dqlite';
-import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

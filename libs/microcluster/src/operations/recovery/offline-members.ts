@@ -1,7 +1,7 @@
 /** Reads the member list from a state directory, by joining the Raft configuration with the trust store. */
 import { readFile, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';

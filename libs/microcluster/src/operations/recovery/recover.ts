@@ -1,6 +1,6 @@
 /** Recovers from quorum loss, on the member whose data the cluster keeps (protocol.md, "Recovery"). */
 import path from 'node:path';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { recordedEngine } from '../../database/engine/recorded-engine.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateLostMemberCertificate } from '../../state/trust/lost-member.js';

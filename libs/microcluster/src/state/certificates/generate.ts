@@ -6,7 +6,7 @@ import { generateKeyPair as generateKeys, randomBytes, sign, type KeyObject } fr
 import { isIP, isIPv4 } from 'node:net';
 import { hostname, userInfo } from 'node:os';
 import { promisify } from 'node:util';
-import { currentDate } from '@microcluster/dqlite/timers';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import forge from 'node-forge';
 import { subjectOf } from './inspect.js';
 

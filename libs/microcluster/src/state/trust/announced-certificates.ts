@@ -1,5 +1,5 @@
 /** Certificates that are trusted temporarily during a rotation, in addition to those in the trust store. */
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 
 interface Announced {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** Validates, parses and formats a trust store entry (protocol.md, "Trust store"). */
-import { parseYaml } from '@microcluster/dqlite/parse-yaml';
+import { parseYaml } from '@microcluster/dqlite/internal/parse-yaml';
 import { stringify } from 'yaml';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { canonicalAddress } from '../../protocol/address.js';

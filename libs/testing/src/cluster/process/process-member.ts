@@ -1,5 +1,5 @@
 /** A member in a separate process, which can really be killed and paused. */
-import { clearTimeout, setTimeout } from '@microcluster/dqlite/timers';
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import type { MicroclusterClient } from '@microcluster/nest/client';
 import type { ClusterMember, MemberState } from '../cluster-member.js';
 import { clientOf } from '../member-client.js';
