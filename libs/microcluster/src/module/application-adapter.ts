@@ -1,7 +1,7 @@
 /** Gives the daemon access to the application's HTTP adapter. */
 import type { HttpAdapterHost } from '@nestjs/core';
 import { ConfigurationError } from '../errors/expected-failure.js';
-import type { ListenerAdapter } from '../http/listeners/cluster-http-server.js';
+import type { ListenerAdapter } from '../http/listeners/listener-adapter.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 
 /**

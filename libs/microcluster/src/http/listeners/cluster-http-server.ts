@@ -9,21 +9,9 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { errorEnvelope } from '../../protocol/envelope.js';
 import { respondWithError } from '../../protocol/raw-response.js';
 import { endLingering, lingerOnClose } from './lingering-close.js';
+import type { RequestSink } from './listener-adapter.js';
 import type { ListenerLimits } from './listener-limits.js';
-import type { ApplicationServer } from './public-http-server.js';
 import { UpgradableRequest } from './upgradable-request.js';
-
-/** Receives the requests of a listener. */
-export interface RequestSink {
-  dispatch(request: IncomingMessage, response: ServerResponse): void;
-  dispatchUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
-}
-
-/** The part of the adapter that listeners use. */
-export interface ListenerAdapter extends RequestSink {
-  /** The server whose settings public listeners copy. */
-  readonly application: ApplicationServer;
-}
 
 /** Creates an HTTP server that never listens. Pass connections to it with `emit('connection')`. */
 export function createClusterHttpServer(sink: RequestSink, limits: ListenerLimits): Server {

@@ -5,7 +5,7 @@ import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
-import type { ListenerAdapter } from './cluster-http-server.js';
+import type { ListenerAdapter } from './listener-adapter.js';
 import {
   isAccepting,
   listenFailed,

@@ -8,9 +8,8 @@ import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
 import {
   createClusterHttpServer,
-  type RequestSink,
-  type ListenerAdapter,
 } from './cluster-http-server.js';
+import type { ListenerAdapter, RequestSink } from './listener-adapter.js';
 import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';
 import { createPublicHttpServer } from './public-http-server.js';

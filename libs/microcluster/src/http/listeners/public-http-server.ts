@@ -3,32 +3,13 @@ import {
   createServer,
   type IncomingMessage,
   type Server,
-  type ServerOptions,
   type ServerResponse,
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
 import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';
-import type { RequestSink } from './cluster-http-server.js';
+import type { ApplicationServer, RequestSink } from './listener-adapter.js';
 import { RoutedRequest } from './request-observer.js';
-
-/**
- * The HTTP server that Fastify and Nest regard as the application's. It does not listen. It emits the events of all
- * public listeners, so that its subscribers (gateways, Socket.IO, plugins) work as in any Nest application.
- */
-export interface ApplicationServer {
-  readonly http: Server;
-  /** The options that it was created with. */
-  readonly options: ServerOptions;
-  /** @deprecated Use `MicroclusterAdapter.dispatch()`. */
-  dispatch(request: IncomingMessage, response: ServerResponse): void;
-  /**
-   * The HTTP status with which a public server would reject an upgrade, if any.
-   *
-   * @deprecated `MicroclusterAdapter.dispatchUpgrade()` makes this check.
-   */
-  refusalOfUpgrade(request: IncomingMessage): number | undefined;
-}
 
 /** Creates an HTTP server that never listens, has the settings of `application`, and passes its requests to `sink`. */
 export function createPublicHttpServer(application: ApplicationServer, sink: RequestSink): Server {

@@ -22,7 +22,7 @@ import { coreRoutesOf, type CoreRouteDefinition } from '../core-routes/core-rout
 import { CoreRouter, type ProxyRequest } from '../core-routes/core-router.js';
 import type { OnCoreUpgrade } from '../core-routes/core-upgrades.js';
 import { listenerOf } from '../listeners/listener-identity.js';
-import type { ApplicationServer } from '../listeners/public-http-server.js';
+import type { ApplicationServer } from '../listeners/listener-adapter.js';
 import type { RequestObserver } from '../listeners/request-observer.js';
 import type { OnTunnel } from '../listeners/tunnel.js';
 import { ApplicationRouter } from './application-router.js';
