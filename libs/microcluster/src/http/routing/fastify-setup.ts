@@ -118,9 +118,11 @@ function routeForPlugin(
 
 function sendFrameworkError(error: FastifyError, reply: FastifyReply): void {
   reply.hijack();
-  const isMalformedUrl = error.statusCode === 400;
-  respondWithError(
-    reply.raw,
-    isMalformedUrl ? new MicroclusterError('MALFORMED_URL', {}, { cause: error }) : error,
-  );
+  if (error.statusCode !== 400) {
+    respondWithError(reply.raw, error);
+    return;
+  }
+  // The target of a CONNECT is `host:port`. Some versions of the router report it as a malformed URL.
+  const code = reply.request.method === 'CONNECT' ? 'NOT_FOUND' : 'MALFORMED_URL';
+  respondWithError(reply.raw, new MicroclusterError(code, {}, { cause: error }));
 }
