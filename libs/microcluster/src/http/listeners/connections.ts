@@ -2,7 +2,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { clearTimeout, performance, setImmediate, setTimeout } from '@microcluster/dqlite/internal/timers';
+import {
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from '@microcluster/dqlite/internal/timers';
 import {
   isApplicationEventStream,
   isApplicationWebSocket,

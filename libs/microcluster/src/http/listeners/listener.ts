@@ -6,9 +6,7 @@ import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
 import { peerCertificateOf } from '../access/peer-certificate.js';
 import { Connections } from './connections.js';
-import {
-  createClusterHttpServer,
-} from './cluster-http-server.js';
+import { createClusterHttpServer } from './cluster-http-server.js';
 import type { ListenerAdapter, RequestSink } from './listener-adapter.js';
 import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';

@@ -1,10 +1,5 @@
 /** The HTTP server of a public listener. Its connections behave as they would on the application's own server. */
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { FastifyServerOptions } from 'fastify';
 import { enforceTimeouts, overrideUpgrade } from '../../compat/node/http-server.js';

@@ -1,6 +1,11 @@
 /** Reports changes in a directory, debounced. */
 import { statSync, watch, type FSWatcher } from 'node:fs';
-import { clearInterval, clearTimeout, setInterval, setTimeout } from '@microcluster/dqlite/internal/timers';
+import {
+  clearInterval,
+  clearTimeout,
+  setInterval,
+  setTimeout,
+} from '@microcluster/dqlite/internal/timers';
 
 /** Saving a file in an editor causes several events. Events within this period are reported once. */
 const DEBOUNCE_MS = 50;
