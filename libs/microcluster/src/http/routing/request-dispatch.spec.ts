@@ -24,7 +24,7 @@ class SiteController {
   @Get() get() {}
 }
 
-const UPGRADE = { Connection: 'Upgrade', Upgrade: 'websocket' };
+const UPGRADE = { Connection: 'Upgrade, close', Upgrade: 'websocket' };
 
 let daemon: TestDaemon;
 /** The listener of each completed request. */
