@@ -1,4 +1,4 @@
-/** Opens a raw tunnel to a member's database, as a Go member does or as our members do. */
+/** Opens a raw tunnel to a member's database, as a Go member does or as Nest members do. */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
@@ -28,7 +28,7 @@ export async function dialAsGo(caller: Daemon, to: Daemon): Promise<Duplex> {
   return socket;
 }
 
-/** Dials as our members do: an ALPN name selects the database. */
+/** Dials as Nest members do: an ALPN name selects the database. */
 export async function dialAsOurs(caller: Daemon, to: Daemon): Promise<Duplex> {
   return dialTunnel({
     address: to.address,

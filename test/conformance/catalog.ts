@@ -98,7 +98,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/1.0/events',                       internal, true,  false),
   row('DELETE', '/core/1.0/cluster/{name}',               all,      false, false, {
     sent: '/core/1.0/cluster/nobody',
-    // The message of Microcluster 3.0, which can identify a node by its address.
+    // The message of Go Microcluster 3.0, which can identify a node by its address.
     reached: { open: { status: 404, error: 'Cluster member "nobody" not found in truststore; please provide a node address' } },
   }),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {

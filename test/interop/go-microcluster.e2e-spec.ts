@@ -1,5 +1,5 @@
 /**
- * Mixed clusters of our members and Go members. Each kind bootstraps, joins, leads, removes and recovers the other,
+ * Mixed clusters of Nest members and Go members. Each kind bootstraps, joins, leads, removes and recovers the other,
  * serves the other's `microctl`, and takes over its state directories (docs/how-to/take-over-from-go.md).
  */
 import { copyFile } from 'node:fs/promises';

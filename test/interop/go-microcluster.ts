@@ -1,4 +1,4 @@
-/** Runs the example programs of Go Microcluster on our members' state directories. */
+/** Runs the example programs of Go Microcluster on Nest members' state directories. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';

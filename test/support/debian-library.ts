@@ -1,4 +1,4 @@
-/** A library other than the pinned engine, for `MICROCLUSTER_LIBDQLITE`. */
+/** A libdqlite build other than the pinned engine, for `MICROCLUSTER_LIBDQLITE`. */
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';

@@ -29,7 +29,7 @@ export type NodeTransport =
  * The keys and trusted certificates of a node in `tunnel` mode. {@link NodeHost.updateTrust} replaces them all at once.
  */
 export interface TunnelTrust {
-  /** This member's server certificate, which it presents when it dials a peer. */
+  /** The member certificate, which this member presents when it dials a peer. */
   readonly identity: TlsIdentity;
   /** Presented to peers that dial us: the cluster certificate. */
   readonly serving: TlsIdentity;
@@ -80,8 +80,8 @@ export interface NodeHost {
   /** Opens a stream to the local node's engine, regardless of the transport. */
   dialLocal(signal: AbortSignal): Promise<Duplex>;
   /**
-   * Takes over an inbound TCP socket whose ClientHello offered our ALPN name. `head` holds the bytes that were already
-   * read.
+   * Takes over an inbound TCP socket whose ClientHello offered the dqlite ALPN name. `head` holds the bytes that were
+   * already read.
    */
   acceptRaw(socket: Socket, head: Buffer): void;
   /**

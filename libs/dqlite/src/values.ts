@@ -1,4 +1,4 @@
-/** The basic types that the whole library shares: SQL values, nodes, roles and byte streams. */
+/** The basic types that the whole package shares: SQL values, nodes, roles and byte streams. */
 import type { Duplex } from 'node:stream';
 
 /**

@@ -1,4 +1,4 @@
-/** `microctl events`: streams cluster events until it is interrupted or its timeout expires. */
+/** `microctl events`: streams cluster events. */
 import type { StreamedEvent } from '@microcluster/nest/client';
 import { withDaemon } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
@@ -9,7 +9,7 @@ export interface EventsOptions {
   readonly after?: string;
 }
 
-/** Prints one line per event until the daemon stops. */
+/** Prints one line per event until the user interrupts the command, its timeout expires, or the daemon stops. */
 export async function showEvents(settings: Settings, options: EventsOptions): Promise<void> {
   const print = printerOf(options.format);
   const { after } = options;

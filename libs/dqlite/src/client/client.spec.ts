@@ -43,7 +43,7 @@ describe('values', () => {
     expect(rows).toEqual([
       [time, true],
       [new Date('2024-02-29T12:34:56Z'), false],
-      [null, false], // NULL is lost on the wire (rule 11).
+      [null, false], // NULL is lost on the wire (dqlite-protocol.md, rule 11).
     ]);
   });
 });

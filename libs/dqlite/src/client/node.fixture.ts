@@ -27,7 +27,7 @@ export interface TestCluster extends AsyncDisposable {
   stopFollowers(): Promise<void>;
 }
 
-/** Whether the loaded library supports RETURNING. */
+/** Whether the loaded libdqlite supports RETURNING. */
 export function supportsReturning(): boolean {
   const { name, version } = findLibrary().profile;
   const isBefore = (other: string): boolean =>
@@ -35,7 +35,7 @@ export function supportsReturning(): boolean {
   return name === 'libdqlite' && (isBefore('1.15') || !isBefore('1.18.2'));
 }
 
-/** The expected outcome of a write with RETURNING on this library: `ok`, or an error code. */
+/** The expected outcome of a write with RETURNING on the loaded libdqlite: `ok`, or an error code. */
 export function returningOutcome(): string {
   return supportsReturning() ? 'ok' : 'STATEMENT_REFUSED';
 }

@@ -1,5 +1,5 @@
 /**
- * The error codes of the library, each with its message, whether a retry is safe, and whether the request took effect.
+ * The error codes of this package, each with its message, whether a retry is safe, and whether the request took effect.
  */
 
 /**
@@ -238,7 +238,7 @@ export const DQLITE_ERRORS = {
   ),
 } as const satisfies Record<string, CatalogEntry>;
 
-/** Stable, machine-readable name of an error of this library. */
+/** Stable, machine-readable name of an error of this package. */
 export type DqliteErrorCode = keyof typeof DQLITE_ERRORS;
 
 type Placeholders<T extends string> = T extends `${string}{${infer Name}}${infer Rest}`

@@ -1,4 +1,4 @@
-/** The error class of the library. It is recognized by a brand, so that it works across copies of the package. */
+/** The error class of this package. It is recognized by a brand, so that it works across copies of the package. */
 import {
   DQLITE_ERRORS,
   type DqliteErrorCode,
@@ -21,7 +21,7 @@ export interface DqliteErrorDetails {
 }
 
 /**
- * An error of this library. `code` identifies it, and `retry` and `outcome` say whether a retry is safe.
+ * An error of this package. `code` identifies it, and `retry` and `outcome` say whether a retry is safe.
  *
  * @example
  * throw new DqliteError('NODE_STATE', { action: 'start', state: 'running' });
@@ -57,7 +57,7 @@ export class DqliteError<C extends DqliteErrorCode = DqliteErrorCode> extends Er
   }
 }
 
-/** Whether `error` comes from any copy of this library and, if `codes` are given, has one of them. */
+/** Whether `error` comes from any copy of this package and, if `codes` are given, has one of them. */
 export function isDqliteError<C extends DqliteErrorCode>(
   error: unknown,
   ...codes: readonly C[]

@@ -1,4 +1,4 @@
-/** The errors of the library. */
+/** The errors of this package. */
 export {
   DQLITE_ERRORS,
   type DqliteErrorCode,

@@ -1,4 +1,4 @@
-/** Creates the file descriptors that libdqlite expects from its connect callback (rule 15). */
+/** Creates the file descriptors that libdqlite expects from its connect callback (dqlite-protocol.md, rule 15). */
 import { DqliteError } from '../errors/index.js';
 import { LINUX, libc } from './libc.js';
 import { abstractSocketAddress, ipv4SocketAddress, parseHostAndPort } from './socket-address.js';

@@ -1,4 +1,4 @@
-/** The node's state machine against the real library. Misuse must cause an error, never a crash or a deadlock. */
+/** The node's state machine against the real libdqlite. Misuse must cause an error, never a crash or a deadlock. */
 import { execFileSync } from 'node:child_process';
 import { connect, createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * A state machine around one native dqlite node. It never calls libdqlite in a state in which the library would abort
+ * A state machine around one native dqlite node. It never calls libdqlite in a state in which libdqlite would abort
  * the process.
  */
 import { DqliteError, toError } from '../errors/index.js';
@@ -128,8 +128,9 @@ export class DqliteNode {
   }
 
   /**
-   * Stops the node and releases its resources. Disconnect its clients first (rule 13), because libdqlite aborts if a
-   * result is still being sent. Safe to call repeatedly or during the start: every call waits for the same stop.
+   * Stops the node and releases its resources. Disconnect its clients first (dqlite-protocol.md, rule 13), because
+   * libdqlite aborts if a result is still being sent. Safe to call repeatedly or during the start: every call waits for
+   * the same stop.
    */
   async stop(): Promise<void> {
     if (this.#state === 'starting') await this.#settled;

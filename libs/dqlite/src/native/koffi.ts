@@ -28,7 +28,7 @@ export function loadFirst(
   let cause: unknown;
   for (const file of files) {
     try {
-      // Without `deep`, a library binds to the libuv or the SQLite inside Node (rule 2).
+      // Without `deep`, a library binds to the libuv or the SQLite inside Node (dqlite-protocol.md, rule 2).
       return { handle: koffi().load(file, { deep: true }), file };
     } catch (error) {
       cause ??= error;

@@ -1,13 +1,13 @@
-/** Derives the features and workarounds of a library from its name and version. */
+/** Derives the features and workarounds of a libdqlite build from its name and version. */
 
-/** What is known about the library that runs a node. docs/reference/engine.md has the same facts as a table. */
+/** What is known about the libdqlite build that runs a node. docs/reference/engine.md has the same facts as a table. */
 export interface LibraryProfile {
   readonly name: 'libdqlite' | 'libcowsql';
   /** Such as `1.18.7`. */
   readonly version: string;
   /** The name or path that it was loaded from. */
   readonly file: string;
-  /** Whether it is our build, with our patches. */
+  /** Whether it is the pinned engine: this project's patched build. */
   readonly isPinned: boolean;
   /**
    * Whether we know its Raft messages and log files. The workarounds that synthesize a message or repair a file are
@@ -18,7 +18,7 @@ export interface LibraryProfile {
   readonly dataLossRisks: readonly string[];
 }
 
-/** What a loaded library reports about itself. */
+/** What the loaded libdqlite reports about itself. */
 export interface LibraryIdentity extends Pick<LibraryProfile, 'name' | 'file' | 'isPinned'> {
   /** Major * 10,000 + minor * 100 + patch. */
   readonly versionNumber: number;
@@ -30,7 +30,7 @@ const VERSION_1_11 = 1_10_00;
 const VERSION_1_15 = 1_15_00;
 /** The last release that we know to disable SQLite's automatic checkpoints. 1.18.7 does not. */
 const VERSION_1_18_1 = 1_18_01;
-/** The first series of each library whose formats we have not compared with ours. */
+/** For libdqlite and libcowsql, the first release series whose formats have not been verified. */
 const FIRST_UNKNOWN = { libdqlite: 1_19_00, libcowsql: 1_16_00 } as const;
 
 const SECOND_VOTE =

@@ -1,4 +1,4 @@
-/** Finds libdqlite (or its fork libcowsql) and binds the functions that a node needs (rule 2). */
+/** Finds libdqlite (or its fork libcowsql) and binds the functions that a node needs (dqlite-protocol.md, rule 2). */
 import type { LibraryHandle, TypeObject } from 'koffi';
 import { DqliteError } from '../errors/index.js';
 import { koffi, loadFirst } from './koffi.js';
@@ -45,14 +45,15 @@ export interface LoadedLibrary {
 }
 
 const SYSTEM_LIBRARIES = ['libdqlite.so.0', 'libcowsql.so.0'];
-/** Exported only by our build. */
+/** Exported only by the pinned engine. */
 const PINNED_SYMBOL = 'microcluster_engine_revision';
 
 const found = new Map<string, LoadedLibrary>();
 
 /**
- * Loads the library named by `MICROCLUSTER_LIBDQLITE`. If that is not set, it tries the pinned engine, the system's
- * `libdqlite.so.0` and the system's `libcowsql.so.0`, in that order. The result is cached for the life of the process.
+ * Loads the libdqlite build named by `MICROCLUSTER_LIBDQLITE`. If that is not set, it tries the pinned engine, the
+ * system's `libdqlite.so.0` and the system's `libcowsql.so.0`, in that order. The result is cached for the life of the
+ * process.
  *
  * @param environment supplies `MICROCLUSTER_LIBDQLITE`, which is a path or a name that the dynamic loader can resolve
  * @throws DqliteError `LIBRARY_MISSING` if no library can be loaded; `LIBRARY_SYMBOL_MISSING` if the library lacks a

@@ -8,7 +8,7 @@ export const BOOTSTRAP_ID = 0x2dc171858c3155ben;
  * Generates an identifier for a joining node. It is random, positive even as a signed 64-bit integer, and never one of
  * the values that make libdqlite bootstrap a cluster.
  *
- * @param address the node's address, which is mixed in as the C library does
+ * @param address the node's address, which is mixed in as libdqlite does
  */
 export function generateNodeId(address: string): bigint {
   for (;;) {

@@ -1,6 +1,6 @@
 /**
  * Finds the sockets that libdqlite has opened in this process. Its listener needs socket options that libdqlite does
- * not set, and its accepted connections must be closed before it stops (rule 13).
+ * not set, and its accepted connections must be closed before it stops (dqlite-protocol.md, rule 13).
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { koffi } from './koffi.js';

@@ -1,4 +1,4 @@
-/** Locates the files of the pinned engine: our build of libdqlite, and the libraries that it links to. */
+/** Locates the files of the pinned engine: this project's build of libdqlite, and the libraries that it links to. */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

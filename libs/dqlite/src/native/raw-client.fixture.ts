@@ -102,7 +102,7 @@ export class RawClient {
     await this.request(3, text(database), u64(0), text(''));
   }
 
-  /** Opens and runs the warm-up of rule 3. */
+  /** Opens and runs the warm-up statements (dqlite-protocol.md, rule 3). */
   async openWarm(database: string): Promise<void> {
     await this.open(database);
     await this.query('SELECT zeroblob(65536)');

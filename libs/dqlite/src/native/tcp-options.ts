@@ -1,4 +1,4 @@
-/** The socket options for TCP connections that carry Raft or client traffic (rule 14). */
+/** The socket options for TCP connections that carry Raft or client traffic (dqlite-protocol.md, rule 14). */
 import { LINUX, libc } from './libc.js';
 
 const OPTIONS: readonly (readonly [level: number, option: number, value: number])[] = [

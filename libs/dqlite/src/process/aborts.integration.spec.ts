@@ -136,7 +136,7 @@ describe('a node that aborts', () => {
     await client.openWarm('test');
     await client.exec('CREATE TABLE kept (a)');
     await client.exec('INSERT INTO kept VALUES (42)');
-    // Either the connection closes with the node, or the library is new enough to reject the request.
+    // Either the connection closes with the node, or libdqlite is new enough to reject the request.
     await Promise.race([trigger(client), client.ended]).catch(() => undefined);
     client.close();
     await eventually('the node running', () => host.status === 'running');

@@ -117,12 +117,15 @@ export class DatabaseChild {
     return this.#process.pid;
   }
 
-  /** The library that runs the node; `undefined` until the node has started. */
+  /** The libdqlite build that runs the node; `undefined` until the node has started. */
   get library(): LibraryProfile | undefined {
     return this.#library;
   }
 
-  /** Tells the dead man's switch whether the application is inside a transaction. */
+  /**
+   * Tells the child whether the application is inside a transaction. If so, the child waits longer before it considers
+   * this process hung.
+   */
   reportTransaction(isOpen: boolean): void {
     this.#send({ type: 'transaction', isOpen });
   }

@@ -27,9 +27,10 @@ import { Trust } from './peers/trust.js';
 
 export interface DqliteProcessOptions {
   /**
-   * The dead man's switch: how often the child pings this process, and how long it waits for a response before it gives
-   * up leadership. Default: a ping every 250 ms, and a timeout of 3,500 ms, or 10,000 ms inside a transaction. A
-   * shorter timeout turns event loop pauses into elections. A longer one lets a frozen member block writers for longer.
+   * How the child detects that this process hangs: how often the child pings this process, and how long it waits for a
+   * response before it gives up leadership. Default: a ping every 250 ms, and a timeout of 3,500 ms, or 10,000 ms
+   * inside a transaction. A shorter timeout turns event loop pauses into elections. A longer one lets a frozen member
+   * block writers for longer.
    */
   readonly watch?: ParentWatch;
   /**
@@ -113,7 +114,7 @@ export class DqliteProcess implements NodeHost {
     return this.#run?.child?.pid;
   }
 
-  /** The library that the child loaded last; `undefined` before the first start. */
+  /** The libdqlite build that the child loaded last; `undefined` before the first start. */
   get library(): LibraryProfile | undefined {
     return this.#library;
   }

@@ -11,7 +11,7 @@ import { AcceptedStreams } from './peers/accepted-streams.js';
 import { NodeRunner } from './node-runner.js';
 import { StatusReport } from './status-report.js';
 
-/** {@link NodeHost} without supervision and without the dead man's switch. */
+/** {@link NodeHost} without a child process. It neither restarts a crashed node nor detects a hung application. */
 export class InProcessNode implements NodeHost {
   readonly #runner = new NodeRunner();
   readonly #streams = new AcceptedStreams((signal) => this.#runner.dialLocal(signal));

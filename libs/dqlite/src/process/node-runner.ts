@@ -153,7 +153,7 @@ export class NodeRunner {
 
   /**
    * Transfers leadership if this node is the leader and there is another voter. Disconnects clients first, because a
-   * result in flight would make libdqlite abort (rule 13).
+   * result in flight would make libdqlite abort (dqlite-protocol.md, rule 13).
    *
    * @returns whether leadership was transferred
    */

@@ -8,7 +8,7 @@ export interface SerializedError {
   readonly message: string;
 }
 
-/** Converts an error to plain values. An error from outside this library gets the code `NODE_START_FAILED`. */
+/** Converts an error to plain values. An error from outside this package gets the code `NODE_START_FAILED`. */
 export function serializeError(error: unknown): SerializedError {
   const message = error instanceof Error ? error.message : String(error);
   return { code: isDqliteError(error) ? error.code : 'NODE_START_FAILED', message };

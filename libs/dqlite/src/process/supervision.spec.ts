@@ -1,4 +1,4 @@
-/** Tests the back-off and the dead man's switch. */
+/** Tests the restart back-off, and the child's detection of a hung parent (the dead man's switch). */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Backoff } from './backoff.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';

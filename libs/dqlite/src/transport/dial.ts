@@ -81,8 +81,8 @@ async function connectSigned(
 
 /**
  * Dials a member's dqlite engine through its Core API port (protocol.md, "Database tunnel"). It uses TLS 1.3 and pins
- * the peer to the cluster certificate. Our members select the ALPN name and speak dqlite immediately. Other members get
- * an HTTP upgrade request.
+ * the peer to the cluster certificate. Nest members select the ALPN name and speak dqlite immediately. Other members
+ * get an HTTP upgrade request.
  *
  * @throws DqliteError `CONNECTION_LOST` with the reason, or `ABORTED`
  */
@@ -113,7 +113,7 @@ export async function dialPinned(options: TlsDialOptions): Promise<PinnedConnect
 }
 
 /**
- * Like {@link dialTunnel}, but negotiates another protocol with the database process of one of our members.
+ * Like {@link dialTunnel}, but negotiates another protocol with the database process of a Nest member.
  *
  * @param protocol - an ALPN name
  * @throws DqliteError `CONNECTION_LOST`, also if the member does not support the protocol; `ABORTED`

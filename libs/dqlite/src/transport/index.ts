@@ -1,4 +1,4 @@
-/** Byte streams between members: dialing, recognizing our members by their ClientHello, and splicing two streams. */
+/** Byte streams between members: dialing, recognizing Nest members by their ClientHello, and splicing two streams. */
 export { ClientHelloReader, MAX_CLIENT_HELLO_BYTES, type ClientHello } from './client-hello.js';
 export { dialTcp, dialTls, dialTunnel, type TlsDialOptions } from './dial.js';
 export { readClientHello, type ReadClientHelloOptions } from './read-client-hello.js';

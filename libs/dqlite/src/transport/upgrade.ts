@@ -3,7 +3,7 @@
  * tunnel").
  */
 
-/** Offered in the ClientHello by our own members; a server that selects it speaks dqlite at once. */
+/** Offered in the ClientHello by Nest members; a server that selects it speaks dqlite at once. */
 export const DQLITE_ALPN = 'x-microcluster-dqlite';
 
 /** Path of the upgrade request. */

@@ -8,8 +8,9 @@ import { DqliteError } from '../errors/index.js';
 
 /**
  * dqlite's wire protocol converts the values of columns that are declared exactly BOOLEAN, DATE, DATETIME or TIMESTAMP.
- * NULL comes back as false or '', and a value of another storage class crashes the server (rule 11). These declarations
- * are equivalent for SQLite, but the protocol ignores them. TypeORM's own driver reads a signed number as no precision.
+ * NULL comes back as false or '', and reading a value of another storage class crashes the server (dqlite-protocol.md,
+ * rule 11). These declarations are equivalent for SQLite, but the protocol ignores them. TypeORM's own driver reads a
+ * signed number as no precision.
  */
 const SAFE_DECLARATIONS: Readonly<Record<string, string>> = {
   boolean: 'bool',

@@ -1,4 +1,4 @@
-/** Parsing a failure that is preceded by garbage (rule 9). */
+/** Parsing a failure that is preceded by garbage (dqlite-protocol.md, rule 9). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedMessage, parseFailure } from './index.js';

@@ -1,4 +1,4 @@
-/** Backup and restore, on the control socket only. Go's Microcluster has no such endpoints. */
+/** Backup and restore, on the control socket only. Go Microcluster has no such endpoints. */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';

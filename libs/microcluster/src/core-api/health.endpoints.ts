@@ -1,5 +1,5 @@
 /**
- * `GET /core/1.0/livez` and `/core/1.0/readyz`, for probes and load balancers. Go's Microcluster has no such endpoints.
+ * `GET /core/1.0/livez` and `/core/1.0/readyz`, for probes and load balancers. Go Microcluster has no such endpoints.
  */
 import { Injectable } from '@nestjs/common';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';

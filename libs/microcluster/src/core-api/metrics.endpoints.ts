@@ -1,5 +1,5 @@
 /**
- * `GET /core/1.0/metrics`, in the Prometheus text format without an envelope. Go's Microcluster has no such endpoint.
+ * `GET /core/1.0/metrics`, in the Prometheus text format without an envelope. Go Microcluster has no such endpoint.
  */
 import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
 import {

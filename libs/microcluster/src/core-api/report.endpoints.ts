@@ -1,4 +1,4 @@
-/** `GET /core/internal/report`, for `microctl doctor`. Go's Microcluster has no such endpoint. */
+/** `GET /core/internal/report`, for `microctl doctor`. Go Microcluster has no such endpoint. */
 import { Inject, Injectable } from '@nestjs/common';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';

@@ -41,7 +41,10 @@ export function extensionsEqual(source: readonly string[], target: readonly stri
   return source.length === target.length && source.every((name, index) => name === target[index]);
 }
 
-/** Describes how a joining member's extensions (`target`) differ from ours. Returns `undefined` if they are equal. */
+/**
+ * Describes how a joining member's extensions (`target`) differ from this member's. Returns `undefined` if they are
+ * equal.
+ */
 export function describeExtensionsMismatch(
   source: readonly string[],
   target: readonly string[],
@@ -53,10 +56,10 @@ export function describeExtensionsMismatch(
   return 'The source and target registries have different extensions';
 }
 
-/** Outcome of comparing a member's stored extensions with ours at start (protocol.md, "Schema versions"). */
+/** Outcome of comparing a member's stored extensions with the local ones at start (protocol.md, "Schema versions"). */
 export type ExtensionsComparison = 'equal' | 'member-behind' | 'own-behind';
 
-/** Compares another member's stored list with ours. `undefined` means that the member stored no list. */
+/** Compares another member's stored list with this member's. `undefined` means that the member stored no list. */
 export function compareExtensions(
   own: readonly string[],
   member: readonly string[] | undefined,

@@ -20,7 +20,7 @@ import { zeroTime } from './time.js';
 const memberLocalShape = {
   name: textSchema,
   address: addressSchema,
-  /** PEM of the member's server certificate. */
+  /** PEM of the member certificate. */
   certificate: certificateSchema,
 };
 

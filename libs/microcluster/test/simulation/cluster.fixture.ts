@@ -32,7 +32,7 @@ export type Event =
   /** Time passes, and every member's background loop runs once. */
   | { readonly kind: 'tick' };
 
-/** In milliseconds. A few ticks exceed the reaper's grace periods. */
+/** In milliseconds. A few ticks exceed the grace periods after which the leader removes a failed join. */
 const TICK = 20_000;
 const TICKS_UNTIL_QUIET = 10;
 /** In milliseconds of real time. */

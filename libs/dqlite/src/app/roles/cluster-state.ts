@@ -32,7 +32,7 @@ export interface RoleStep {
 }
 
 /**
- * The weight that a node declares when it is about to stop. Go members promote such a node last, and our members never
+ * The weight that a node declares when it is about to stop. Go members promote such a node last, and Nest members never
  * promote it.
  */
 export const LEAVING_WEIGHT = 2n ** 64n - 1n;

@@ -146,12 +146,12 @@ export class DqliteConnection {
     return this.#isAbandoned;
   }
 
-  /** @internal Whether the server is our build of libdqlite; false before {@link identifyEngine}. */
+  /** @internal Whether the server is the pinned build of libdqlite; false before {@link identifyEngine}. */
   get hasPinnedEngine(): boolean {
     return this.#hasPinnedEngine;
   }
 
-  /** @internal Sends a pragma that only our build knows. The other libraries return no row for it. */
+  /** @internal Sends a pragma that only the pinned engine knows. Other builds of libdqlite return no row for it. */
   async identifyEngine(options: WaitOptions): Promise<void> {
     const { rows } = await this.query('PRAGMA microcluster_wal_pages', [], options);
     this.#hasPinnedEngine = rows.length > 0;

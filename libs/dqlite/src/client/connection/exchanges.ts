@@ -143,7 +143,7 @@ export function requestParts(
   return exchange;
 }
 
-/** If the column names fill a page, the server sends empty parts forever (rule 12). */
+/** If the column names fill a page, the server sends empty parts forever (dqlite-protocol.md, rule 12). */
 export function checkPart(part: RowsPart): void {
   if (!part.done && part.rows.length === 0) throw new DqliteError('COLUMN_HEADER_TOO_LARGE', {});
 }

@@ -10,7 +10,7 @@ import type { Effect } from './server-failure.js';
 
 /**
  * How many typical rows are buffered for a slow consumer, at most 32 MiB. More costs memory; fewer makes the server
- * wait, which rule 13 warns against.
+ * wait, which is unsafe (dqlite-protocol.md, rule 13).
  */
 const BUFFERED_ROWS = 16_384;
 

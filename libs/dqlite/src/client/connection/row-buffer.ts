@@ -13,8 +13,8 @@ export interface StreamedRow {
 const TYPICAL_ROW_BYTES = 2048;
 
 /**
- * The server must not be kept waiting in the middle of a result (rule 13). The buffer therefore accepts rows eagerly,
- * and applies backpressure only at a high-water mark.
+ * The server must not be kept waiting in the middle of a result (dqlite-protocol.md, rule 13). The buffer therefore
+ * accepts rows eagerly, and applies backpressure only at a high-water mark.
  */
 export class RowBuffer {
   #inbox: RowsPart[] = [];

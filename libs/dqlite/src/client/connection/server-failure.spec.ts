@@ -1,4 +1,4 @@
-/** How server failures map to retry decisions (rules 8 and 10). */
+/** How server failures map to retry decisions (dqlite-protocol.md, rules 8 and 10). */
 import { describe, expect, it } from 'vitest';
 import { DqliteError } from '../../errors/index.js';
 import { endedError, failureError, lostError } from './server-failure.js';

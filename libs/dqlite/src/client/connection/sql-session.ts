@@ -100,7 +100,7 @@ export class SqlSession {
     return outstanding?.effect === 'none' ? outstanding : undefined;
   }
 
-  /** Makes a fresh connection safe to use (rule 3). */
+  /** Makes a fresh connection safe to use (dqlite-protocol.md, rule 3). */
   async warmUp(deadline: Deadline): Promise<void> {
     // Grows the server's write buffer once, so that wide rows cannot overflow it later.
     await this.query(classify('SELECT zeroblob(65536)'), [], deadline);
@@ -146,7 +146,10 @@ export class SqlSession {
     });
   }
 
-  /** Runs the steps with no other statement between them, in a brief transaction unless one is open. */
+  /**
+   * Runs the steps with no other statement between them, in a brief transaction (`brief-transaction.ts`) unless a
+   * transaction is already open.
+   */
   sequence(steps: Sequence, deadline: Deadline): Promise<SequenceResult> {
     return this.#lock.run(deadline, async () => {
       for (const { statement, parameters } of steps)

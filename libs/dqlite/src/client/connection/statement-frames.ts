@@ -25,7 +25,10 @@ export class StatementFrames {
     this.#cache.clear();
   }
 
-  /** Rejects a wrong or unsupported number of parameters, for which the server would silently bind NULL (rule 6). */
+  /**
+   * Rejects a wrong or unsupported number of parameters, for which the server would silently bind NULL
+   * (dqlite-protocol.md, rule 6).
+   */
   async check(
     { parameterCount }: Statement,
     { length }: readonly SqlParameter[],

@@ -31,7 +31,10 @@ export class TransactionState {
     return this.#isBrief || (this.#status === 'open' && this.#wrote);
   }
 
-  /** The status that the caller sees. To the caller, a brief transaction is a single statement. */
+  /**
+   * The status that the caller sees. A brief transaction, which the client opens implicitly (`brief-transaction.ts`),
+   * looks like a single statement to the caller.
+   */
   get callerStatus(): TransactionStatus {
     return this.#isBrief ? 'none' : this.#status;
   }

@@ -30,7 +30,7 @@ export function isRetryable(error: unknown, idempotent = false): error is Dqlite
 
 /**
  * The error to report for an idempotent call that has failed permanently. A later attempt that had no effect says
- * nothing about an earlier one whose outcome is unknown. The application's own errors are passed on.
+ * nothing about an earlier attempt whose outcome is unknown. The application's own errors are passed on.
  */
 export function finalError(last: unknown, earlierUnknown: unknown): unknown {
   return isDqliteError(last) ? (earlierUnknown ?? last) : last;

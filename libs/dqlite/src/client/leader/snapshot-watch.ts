@@ -16,8 +16,8 @@ const CHECK_INTERVAL_MS = 500;
  */
 export const DEFAULT_RETAINED_BYTES = 256 * MIB;
 /**
- * Libraries other than the pinned engine do not report how much they retain. On those, a snapshot may be idle for this
- * long.
+ * Builds of libdqlite other than the pinned engine do not report how much they retain. On those, a snapshot may be idle
+ * for this long.
  */
 export const IDLE_SNAPSHOT_MS = 60_000;
 

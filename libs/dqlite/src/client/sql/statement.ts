@@ -26,7 +26,10 @@ export interface Statement {
   readonly useQuery: boolean;
   /** Whether it takes the database's write lock (or, as COMMIT, makes writes durable). */
   readonly writes: boolean;
-  /** Whether it both writes and returns rows, which is safe in dqlite only inside a transaction (rule 4). */
+  /**
+   * Whether it both writes and returns rows, which is safe in dqlite only inside a transaction (dqlite-protocol.md,
+   * rule 4).
+   */
   readonly needsTransaction: boolean;
   /** Whether it leaves state on its connection, such as a setting or a temporary table. */
   readonly taints: boolean;

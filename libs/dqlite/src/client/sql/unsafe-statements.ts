@@ -1,4 +1,7 @@
-/** Statements that corrupt or crash a dqlite server, or only appear to work. The client never sends them (rule 5). */
+/**
+ * Statements that corrupt or crash a dqlite server, or only appear to work. The client never sends them
+ * (dqlite-protocol.md, rule 5).
+ */
 import { pragmaOf } from './pragma.js';
 import { isWord, type Token } from './sql-tokens.js';
 

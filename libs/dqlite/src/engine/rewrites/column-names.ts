@@ -5,7 +5,7 @@
 import { isPunctuation, isWord, tokens, type Token } from '../../client/sql/sql-tokens.js';
 import { BoundStatement } from './bound-statement.js';
 
-/** If the header of a part is this large or larger, the server never sends any rows (rule 12). */
+/** If the header of a part is this large or larger, the server never sends any rows (dqlite-protocol.md, rule 12). */
 const HEADER_LIMIT = 4096;
 const HEADER_START = 16;
 const WORD = 8;

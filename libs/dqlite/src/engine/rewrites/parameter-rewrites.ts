@@ -21,8 +21,9 @@ function hasNul(value: SqlParameter): boolean {
 }
 
 /**
- * Inlines the parameters beyond 255, which is the limit of servers before 1.12 (rule 6). This happens for every server:
- * the statement still takes one round trip, and it behaves the same throughout a mixed cluster.
+ * Inlines the parameters beyond 255, which is the limit of servers before 1.12 (dqlite-protocol.md, rule 6). This
+ * happens for every server: the statement still takes one round trip, and it behaves the same throughout a mixed
+ * cluster.
  */
 export function limitParameterCount(statement: BoundStatement): BoundStatement {
   const count = statement.parameters.length;

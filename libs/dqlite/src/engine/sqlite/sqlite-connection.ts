@@ -44,7 +44,7 @@ const ROLLBACK = new BoundStatement('ROLLBACK');
 const NO_RESULT: SqlResult = { columns: [], rows: [], rowsAffected: 0, lastInsertId: 0 };
 /**
  * A rollback waits for the statements queued before it, which each have a timeout. This exceeds the longest timeout
- * that the library sets itself, 10 minutes for a migration.
+ * that this package sets itself, 10 minutes for a migration.
  */
 const ROLLBACK_WAIT_MS = 900_000;
 

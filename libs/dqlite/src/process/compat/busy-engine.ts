@@ -5,8 +5,8 @@
  * connection. If that takes longer than an election timeout, the leader is replaced and the transaction is lost.
  * Restoring a 400 MB backup is enough to cause this.
  *
- * This is for the pinned engine only. Other libraries also run statements on that thread, and a node that runs an
- * endless statement must lose its leadership.
+ * This is for the pinned engine only. Other builds of libdqlite also run statements on that thread, and a node that
+ * runs an endless statement must lose its leadership.
  */
 import { timeLimit } from '../../time-limit.js';
 import { clearInterval, performance, setInterval } from '../../timers.js';
@@ -35,7 +35,7 @@ export interface ContactFacts {
   readonly isPeerInContact: boolean;
 }
 
-/** A leader that its followers cannot reach must be replaced, and so must one that makes no progress. */
+/** A leader must be replaced if its followers cannot reach it, or if it makes no progress. */
 export function needsSyntheticHeartbeat(facts: ContactFacts): boolean {
   const { latencyMs, silentMs, transferIdleMs = Infinity } = facts;
   if (silentMs < SILENCE_LATENCIES * latencyMs || !facts.isPeerInContact) return false;

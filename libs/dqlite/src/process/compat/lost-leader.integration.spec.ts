@@ -1,4 +1,4 @@
-/** Tests early elections on three members whose Raft election timeout is at least 15 s. */
+/** Tests that voters replace a lost leader before Raft's election timeout, which is at least 15 s here. */
 import { createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { eventually } from '../../native/node.fixture.js';

@@ -58,7 +58,10 @@ export class PromotionDeadlockResolver {
     if (knowsNoOtherVoter(await readView(stream, timeout), address)) await this.#elect(pair);
   }
 
-  /** A node that has voted for itself is a candidate or a former leader. Newer libraries need a pre-vote first. */
+  /**
+   * A node that has voted for itself is a candidate or a former leader. Newer versions of libdqlite need a pre-vote
+   * first.
+   */
   async #elect({ self, other }: Pair): Promise<void> {
     const timeout = AbortSignal.any([this.#closing.signal, timeLimit(ELECTION_MS)]);
     while (!timeout.aborted) {

@@ -1,6 +1,6 @@
 /**
- * Enables each workaround that synthesizes a Raft message, depending on the library. docs/reference/engine.md lists the
- * messages.
+ * Enables each workaround that synthesizes a Raft message, depending on the libdqlite build. docs/reference/engine.md
+ * lists the messages.
  */
 import type { LibraryProfile } from '../../native/library-profile.js';
 import { timeLimit } from '../../time-limit.js';

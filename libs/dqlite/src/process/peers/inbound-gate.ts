@@ -1,4 +1,7 @@
-/** Handles raw TCP sockets that offered our ALPN name: terminates TLS, checks trust, and pipes them to the engine. */
+/**
+ * Handles raw TCP sockets that offered the dqlite ALPN name: terminates TLS, checks trust, and pipes them to the
+ * engine.
+ */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { clearTimeout, setTimeout } from '../../timers.js';

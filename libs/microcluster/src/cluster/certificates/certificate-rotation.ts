@@ -150,8 +150,8 @@ export class CertificateRotation {
         error: reply.error,
       });
     }
-    // A member that missed a cluster certificate is detected by the old one that it presents. Other misses must be
-    // recorded.
+    // A member that missed a new cluster certificate is detected because it presents the old certificate. A member that
+    // missed an additional server's certificate must be recorded.
     if (name !== 'cluster') await pendingUpdates.set(name, Object.keys(late));
     return late;
   }

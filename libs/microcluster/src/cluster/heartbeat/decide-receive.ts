@@ -33,7 +33,7 @@ export type ReceiveDecision =
   | {
       readonly kind: 'accept';
       readonly trust: readonly TrustedMember[];
-      /** Present when another member runs a newer schema than the one that our row names. */
+      /** Present when another member runs a newer schema than this member's row records. */
       readonly newer?: SchemaVersions;
     };
 

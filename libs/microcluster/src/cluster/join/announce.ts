@@ -13,7 +13,7 @@ export const ANNOUNCE_TIMEOUT_MS = 10_000;
 /**
  * Asks all peers to trust this member. One success is enough, because heartbeats update the others.
  *
- * Our members already trust a joiner after its admission. If the leader is a Go member, only the leader does, so it is
+ * Nest members already trust a joiner after its admission. If the leader is a Go member, only the leader does, so it is
  * asked to notify the others. Only one peer is asked to do that, or concurrent joins would overload a large cluster.
  *
  * @returns the reachable peers

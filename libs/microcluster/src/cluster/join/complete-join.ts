@@ -1,4 +1,4 @@
-/** The last step of a join. After it, the leader no longer reaps the member. */
+/** The last step of a join. After it, the leader no longer removes the member as a failed join. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { checkRelease, type Release } from '../../database/schema/check-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
@@ -7,11 +7,12 @@ import { isSameCertificate } from '../../state/certificates/inspect.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 
 /**
- * Marks the token as used and writes the member's first heartbeat. Until then, the leader may reap it as a failed join.
+ * Marks the token as used and writes the member's first heartbeat. Until then, the leader may remove it as a failed
+ * join.
  *
- * @param certificate the joiner's server certificate, in PEM format
+ * @param certificate the joiner's member certificate, in PEM format
  * @param release the joiner's release. Upgrades do not wait for a joiner, so the cluster may have moved on.
- * @throws MicroclusterError if the leader has reaped the joiner, or if the joiner's release is now outdated
+ * @throws MicroclusterError if the leader has removed the joiner, or if the joiner's release is now outdated
  */
 export function completeJoin(
   records: Pick<ClusterRecords, 'writeEarly'>,

@@ -150,7 +150,7 @@ async function runPreRemove({ daemon, hooks, args }: InitializationDeps): Promis
   );
 }
 
-/** Regenerates the server certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */
+/** Regenerates the member certificate unless it contains the member's name (protocol.md, "Bootstrap and join"). */
 async function ensureServerCertificate(
   { state, identity }: InitializationDeps,
   name: string,

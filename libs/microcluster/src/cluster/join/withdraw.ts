@@ -35,7 +35,7 @@ export function clientOf(
 
 /**
  * Asks each addressee in turn to remove the member `name`, until one succeeds. Failures are logged. If all fail, the
- * leader eventually reaps the silent joiner.
+ * leader eventually removes the silent joiner.
  *
  * @returns whether the member was removed
  */

@@ -118,7 +118,7 @@ export class Daemon implements DaemonView {
   }
 
   preInitTrustsEverybody(): boolean {
-    // Even after a bootstrap or join has begun, the pre-init listener presents the server certificate for a while.
+    // Even after a bootstrap or join has begun, the pre-init listener presents the member certificate for a while.
     return !this.isMember || !this.deps.identity.hasCluster;
   }
 

@@ -1,6 +1,7 @@
 /**
- * Decides which half-joined members and orphaned nodes the leader removes, from the records and from how long they have
- * been suspect.
+ * Reaping is the leader's removal of members that never finished joining, and of Raft nodes that have no row in the
+ * member table. This file decides which of these suspects to remove, from the records and from how long each has been a
+ * suspect.
  */
 import type { NodeInfo } from '@microcluster/dqlite';
 import type { MemberRow } from '../../database/tables/members-table.js';
@@ -38,7 +39,7 @@ export interface Suspect {
 export interface ReapingDecision {
   /** Pass this to the next call. */
   readonly since: ReadonlyMap<string, number>;
-  /** Suspects whose grace period has expired. One that has a row is spared if it is alive. */
+  /** Suspects whose grace period has expired. A suspect with a row in the member table is kept if it is alive. */
   readonly due: readonly Suspect[];
   /** Suspects within their grace period, which restarts if they are alive. */
   readonly early: readonly Suspect[];

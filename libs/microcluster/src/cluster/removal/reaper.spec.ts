@@ -1,4 +1,4 @@
-/** Tests the reaper on the real tables, with suspects that change while it checks them. */
+/** Tests the removal of failed joins (reaping) on the real tables, with suspects that change during a check. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { MicroclusterClientError } from '../../errors/client-error.js';
 import { addPending, at, openTables, type FixtureTables } from '../records/tables.fixture.js';

@@ -29,7 +29,8 @@ export interface RemovalRequest {
   /** Whether the member is withdrawing its own join. Default `false`. */
   readonly isWithdrawal?: boolean;
   /**
-   * Aborts when the request is canceled. A queued removal is then dropped, but one that has started runs to completion.
+   * Aborts when the request is canceled. A queued removal is then dropped, but a removal that has started runs to
+   * completion.
    */
   readonly signal: AbortSignal;
   /** Registers an action to run once the response has been sent. */

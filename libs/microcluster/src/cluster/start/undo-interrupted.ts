@@ -34,7 +34,7 @@ export async function undoInterrupted(deps: UndoDeps): Promise<void> {
   await undoInitialization(deps);
 }
 
-/** Withdraws a join that the cluster may have admitted. If that fails, the leader eventually reaps the joiner. */
+/** Withdraws a join that the cluster may have admitted. If that fails, the leader eventually removes the joiner. */
 async function withdrawInterrupted(
   deps: UndoDeps,
   { name, asked }: InitializationRecord,

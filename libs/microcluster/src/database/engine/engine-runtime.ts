@@ -56,7 +56,7 @@ export interface OpenEngine {
   readonly processId: number | undefined;
   /** The status of the database process. Always `running` for the embedded engine. */
   readonly nodeStatus: NodeStatus;
-  /** The library that the database process has loaded. Absent for the embedded engine. */
+  /** The libdqlite build that the database process has loaded. Absent for the embedded engine. */
   readonly library?: LibraryProfile | undefined;
   /** Whether the database process is responsive. Absent for the embedded engine. */
   readonly stalls?: StallReport | undefined;
@@ -84,7 +84,7 @@ export interface OpenEngine {
   refreshRoles(): void;
   /** Calls `listener` when this member has been removed from the Raft configuration. The engine is then unusable. */
   onRemoved(listener: () => void): void;
-  /** Accepts an inbound TCP connection from a member that offers our ALPN protocol. */
+  /** Accepts an inbound TCP connection from a member that offers the dqlite ALPN name. */
   acceptRaw(socket: Socket, head: Buffer): void;
   /** Accepts an inbound, authenticated stream from a member. */
   acceptStream(stream: Duplex, peerCertificate: string): void;

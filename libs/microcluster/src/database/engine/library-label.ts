@@ -1,4 +1,4 @@
-/** Describes the library in the database process, for the log and the doctor. */
+/** Describes the libdqlite build in the database process, for the log and the doctor. */
 import type { LibraryProfile } from '@microcluster/dqlite';
 
 /** For example `libdqlite 1.18.7 (pinned)`. */

@@ -1,4 +1,4 @@
-/** Logs which library a database process has loaded, and why a database process has exited. */
+/** Logs which libdqlite build a database process has loaded, and why a database process has exited. */
 import type { DqliteProcess } from '@microcluster/dqlite';
 import { repairFor } from '../../errors/hints.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -13,7 +13,7 @@ export function logDatabaseProcess(host: DqliteProcess, logger: ParsedDaemonArgs
     }
     const { library } = host;
     if (status !== 'running' || library === undefined) return;
-    // Each new process loads the library again, and may find a different one.
+    // Each new process loads libdqlite again, and may find a different build.
     const engine = libraryLabel(library);
     if (engine === logged) return;
     logged = engine;

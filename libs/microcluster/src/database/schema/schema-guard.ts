@@ -14,7 +14,7 @@ const GUARD_MESSAGE =
  * withdraws its announcement, because another member may have seen the announcement and be about to migrate. The
  * trigger can stay, because it never blocks a migration that all members have announced.
  *
- * The `role` column would identify half-joined members more precisely, but later versions of Microcluster drop it.
+ * The `role` column would identify half-joined members more precisely, but later versions of Go Microcluster drop it.
  */
 export async function guardSchema(executor: SqlExecutor): Promise<void> {
   await executor.execute(

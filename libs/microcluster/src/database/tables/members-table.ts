@@ -17,7 +17,7 @@ export interface NewMember {
   readonly name: string;
   /** `ip:port`. */
   readonly address: string;
-  /** The member's server certificate as PEM. */
+  /** The member certificate as PEM. */
   readonly certificate: string;
   readonly schemaInternal: number;
   readonly schemaExternal: number;
@@ -96,7 +96,7 @@ export class MembersTable {
     return (await this.list()).find((member) => canonicalAddress(member.address) === wanted);
   }
 
-  /** The member whose server certificate is `certificate` (PEM, compared as stored). */
+  /** Finds a member by its member certificate, `certificate` (PEM, compared as stored). */
   async byCertificate(certificate: string): Promise<MemberRow | undefined> {
     return (await this.select('WHERE certificate = ?', [certificate]))[0];
   }

@@ -10,7 +10,7 @@ export interface Reservation {
   readonly secret: string;
   /** `undefined` if the token never expires. */
   readonly expiresAt: Date | undefined;
-  /** The joining member's server certificate as PEM. */
+  /** The joiner's member certificate as PEM. */
   readonly certificate: string;
   readonly reservedAt: Date;
 }

@@ -117,7 +117,7 @@ export class TokensTable {
    * Reserves the token with `secret` for the joining member with `certificate`. Insert that member's `PENDING` row in
    * the same transaction, because the reservation lasts only as long as the row.
    *
-   * @param certificate the member's server certificate as PEM, exactly as its row stores it
+   * @param certificate the member certificate as PEM, exactly as the member's row stores it
    * @throws MicroclusterError 404 if the token is unknown or spent, 403 if it has expired, and 409 if another joining
    * member is using it
    */

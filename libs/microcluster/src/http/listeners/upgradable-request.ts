@@ -6,8 +6,9 @@ import { isTunnelRequest } from './tunnel.js';
 
 /**
  * Node treats a request as an upgrade only if it has `Connection: Upgrade`, which Go members do not send
- * (protocol.md, "Database tunnel"). Here the database tunnel is an upgrade with or without that header. So are WebSocket
- * and CONNECT requests. Nothing else is, so a client that offers `h2c` gets an ordinary response.
+ * (protocol.md, "Database tunnel"). Here the database tunnel is an upgrade with or without that header. WebSocket and
+ * CONNECT requests are upgrades too. No other request is an upgrade, so a client that offers `h2c` gets an ordinary
+ * response.
  */
 export class UpgradableRequest extends RoutedRequest {
   parsedAsUpgrade = false;

@@ -92,7 +92,7 @@ function manualRotation(facts: Facts, certificate: string, member: string): stri
   }
 }
 
-/** Each member's server certificate must match the one in the member table, which the other members trust. */
+/** Each member certificate must match the one in the member table, which the other members trust. */
 function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   return reporters.flatMap(({ name, report }): Finding[] => {
     const row = facts.table?.find((member) => member.name === report.name);

@@ -1,4 +1,4 @@
-/** Checks which library each member runs, and whether its database process responds. */
+/** Checks which libdqlite build each member runs, and whether its database process responds. */
 import { repairFor } from '../../errors/hints.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';

@@ -27,7 +27,7 @@ export interface ObservedRow extends Pick<
   MemberRow,
   'id' | 'name' | 'address' | 'role' | 'heartbeat' | 'schemaInternal' | 'schemaExternal'
 > {
-  /** SHA-256 of the member's server certificate. */
+  /** SHA-256 of the member certificate. */
   readonly fingerprint: string;
 }
 

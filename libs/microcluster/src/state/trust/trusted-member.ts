@@ -17,7 +17,7 @@ export interface TrustedMember {
   readonly name: string;
   /** Canonical `ip:port`. */
   readonly address: string;
-  /** The member's server certificate, PEM. */
+  /** The member certificate, PEM. */
   readonly certificate: string;
 }
 

@@ -155,7 +155,7 @@ async function* decompressed(
   else throw notABackupError(source);
 }
 
-/** The error for a SQL dump or a compressed backup. Neither is corrupt, so the advice differs. */
+/** The error for a SQL dump or a compressed backup. Such a file is not corrupt, so it needs different advice. */
 function notABackupError(source: string): MicroclusterError {
   const reason = `${source} is not a backup, or is a compressed one; decompress it, or use another file`;
   return new MicroclusterError('BAD_REQUEST', { reason });
