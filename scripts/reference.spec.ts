@@ -125,6 +125,6 @@ it('the catalog of log events lists exactly the warnings and errors that the dae
 });
 
 it('no file refers to a folder that is not in the repository', () => {
-  const strangers = [...texts].filter(([, text]) => /(?<![\w.-])spec\/\w/.test(text));
-  expect(strangers.map(([file]) => file)).toEqual([]);
+  const offenders = [...texts].filter(([, text]) => /(?<![\w.-])spec\/\w/.test(text));
+  expect(offenders.map(([file]) => file)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** The WebSocket transport of `microctl extended`. */
 import { once } from 'node:events';
-import { assertAddress, parseAnswer, type CommandCall } from '@microcluster/cli';
+import { assertAddress, parseResponse, type CommandCall } from '@microcluster/cli';
 
 /**
  * Prints each response as soon as it arrives.
@@ -27,7 +27,7 @@ export async function broadcastOverWebSocket(
     await new Promise<void>((done, fail) => {
       const receive = (data: unknown) => {
         const message: unknown = JSON.parse(String(data));
-        const { event, data: text } = parseAnswer(messageSchema, 'the extended request', message);
+        const { event, data: text } = parseResponse(messageSchema, 'the extended request', message);
         if (event === 'answer') terminal.out(`${text}\n`);
         else if (event === 'done') done();
         else fail(new Error(text));

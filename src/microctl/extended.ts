@@ -1,7 +1,7 @@
 /** `microctl extended`: makes a member broadcast a message through the example application's endpoints. */
 import {
   assertAddress,
-  parseAnswer,
+  parseResponse,
   type ApplicationCommand,
   type CommandCall,
 } from '@microcluster/cli';
@@ -35,7 +35,7 @@ export const extended: ApplicationCommand = {
         ? await call.request('POST', PATH, { query })
         : await requestAt(call, address, query);
     const { z } = await import('zod');
-    call.terminal.out(`${parseAnswer(z.string(), 'the extended request', response)}\n`);
+    call.terminal.out(`${parseResponse(z.string(), 'the extended request', response)}\n`);
   },
 };
 

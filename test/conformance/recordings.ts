@@ -75,7 +75,7 @@ export const recordings: readonly Recording[] = [
     title: `${probe} has no body for untrusted clients`,
     state: 'ready',
     listener: 'N',
-    caller: 'stranger',
+    caller: 'unknown',
     request: go('GET', `/core/1.0/${probe}`),
     statusLine: 'HTTP/1.1 200 OK',
     headers: ['Connection: close'],
@@ -560,7 +560,7 @@ export const recordings: readonly Recording[] = [
 /** A join request with a secret that was never issued. */
 function joinRequest(extensionsJson: string): Recording['request'] {
   return (host, { callers }) => {
-    const body = `{"name":"c2","address":"127.0.0.1:8","certificate":${JSON.stringify(callers.stranger.certificate)},"role":"","schema_internal_version":6,"schema_external_version":0,"last_heartbeat":"0001-01-01T00:00:00Z","status":"","extensions":${extensionsJson},"secret":"${'0'.repeat(64)}"}`;
+    const body = `{"name":"c2","address":"127.0.0.1:8","certificate":${JSON.stringify(callers.unknown.certificate)},"role":"","schema_internal_version":6,"schema_external_version":0,"last_heartbeat":"0001-01-01T00:00:00Z","status":"","extensions":${extensionsJson},"secret":"${'0'.repeat(64)}"}`;
     return goRequest('POST', '/core/internal/cluster', host, { body });
   };
 }

@@ -78,6 +78,6 @@ function additional(): Situation[] {
 }
 
 function network(listener: 'N' | 'P'): Situation[] {
-  const callers: Caller[] = ['member', 'stranger', 'anonymous', 'expired', 'wrong host'];
+  const callers: Caller[] = ['member', 'unknown', 'anonymous', 'expired', 'wrong host'];
   return callers.map((caller) => ({ listener, caller }));
 }

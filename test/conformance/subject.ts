@@ -22,7 +22,7 @@ const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
 
 /** The sender of a request. */
-export type Caller = 'socket' | 'member' | 'stranger' | 'anonymous' | 'expired' | 'wrong host';
+export type Caller = 'socket' | 'member' | 'unknown' | 'anonymous' | 'expired' | 'wrong host';
 /** The lifecycle state of the daemon. */
 export type State = 'not initialised' | 'starting' | 'ready' | 'shutting down';
 /** Applies global settings to the application. */
@@ -31,7 +31,7 @@ export type Configure = (app: INestApplication) => void;
 /** Certificates of the callers; `member` and `expired` are in the trust store once the daemon is ready. */
 export interface Callers {
   readonly member: Identity;
-  readonly stranger: Identity;
+  readonly unknown: Identity;
   readonly expired: Identity;
 }
 
@@ -68,12 +68,12 @@ export class Subject {
   ): Promise<Subject> {
     const directory = await mkdtemp(join(tmpdir(), 'conformance-'));
     const [preInitAddress = '', address = '', extraAddress = ''] = await freeAddresses(3);
-    const [member, stranger, expired] = await Promise.all([
+    const [member, unknown, expired] = await Promise.all([
       generateKeyPair({ commonName: 'c2' }),
       generateKeyPair({ commonName: 'c2' }),
       generateKeyPair({ commonName: 'c3', now: new Date('2010-01-01T00:00:00Z') }),
     ]);
-    const callers = { member, stranger, expired };
+    const callers = { member, unknown, expired };
     const subject = new Subject(directory, preInitAddress, address, extraAddress, callers);
     await subject.start(options);
     return subject;
@@ -148,8 +148,8 @@ export class Subject {
       case 'member':
       case 'wrong host':
         return this.callers.member;
-      case 'stranger':
-        return this.callers.stranger;
+      case 'unknown':
+        return this.callers.unknown;
       case 'expired':
         return this.callers.expired;
       case 'socket':

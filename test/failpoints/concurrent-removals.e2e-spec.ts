@@ -2,7 +2,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { Logger } from '@nestjs/common';
 import { eventually } from '../support/eventually.js';
-import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
+import { expectAgreement, FailpointCluster } from './failpoint-cluster.js';
 
 /** How long one removal waits for the other to reach the same step. */
 const MEETING_MS = 5_000;
@@ -13,14 +13,14 @@ beforeAll(() => {
 });
 
 it('concurrent removals of both members leave exactly one consistent member', async () => {
-  await using two = await StoppableCluster.prepare(2, 2);
+  await using two = await FailpointCluster.prepare(2, 2);
   const leader = (await two.cluster.leader()).number;
   const other = leader === 1 ? 2 : 1;
   // If the removals can run concurrently, hold both at the same step.
   const meet = (one: number, another: number) =>
-    two.stops(one).waitAt('removal:row', () =>
+    two.failpoints(one).waitAt('removal:row', () =>
       eventually('the other removal', MEETING_MS, async () => {
-        if (!two.stops(another).reached.has('removal:row'))
+        if (!two.failpoints(another).reached.has('removal:row'))
           throw new Error('it has not reached the step');
       }).catch(() => undefined),
     );

@@ -12,7 +12,7 @@ import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/
 import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { pointsOf } from './points.js';
-import { expectAgreement, type StoppableCluster } from './stoppable-cluster.js';
+import { expectAgreement, type FailpointCluster } from './failpoint-cluster.js';
 
 const TIMEOUT_MS = 120_000;
 const { configuration, identity, reset, rotation } = FAILPOINTS_BY_OPERATION;
@@ -32,7 +32,7 @@ const changes = CHANGES.flatMap(([method, change]) =>
 );
 
 /** Defines the tests for a cluster of members 1 to 3 and an uninitialized daemon 4. They restore that state. */
-export function describeInterruptedChanges(given: () => StoppableCluster): void {
+export function describeInterruptedChanges(given: () => FailpointCluster): void {
   describe('a rotation of the cluster certificate', () => {
     it.each(pointsOf(rotation, 'rotation:previous-stored'))(
       'completes on retry after a crash at %s',
@@ -124,7 +124,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
       async (point) => {
         const cluster = given();
         const token = await cluster.token(1, 'n4');
-        cluster.stops(4).failAt('join:hook-run');
+        cluster.failpoints(4).failAt('join:hook-run');
         await cluster.killAt(4, point, () => cluster.initialize(4, token));
         expect(await cluster.isMember(4)).toBe(false);
         await expectAgreement(cluster, 1, 2, 3);
@@ -135,7 +135,7 @@ export function describeInterruptedChanges(given: () => StoppableCluster): void 
 }
 
 /** Checks that no leftover state prevents member 4 from joining again. */
-async function expectToJoin(cluster: StoppableCluster, token: string): Promise<void> {
+async function expectToJoin(cluster: FailpointCluster, token: string): Promise<void> {
   await cluster.initialize(4, token);
   await expectAgreement(cluster, 1, 2, 3, 4);
   await cluster.leave(4);

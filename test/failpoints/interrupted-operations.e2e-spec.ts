@@ -14,7 +14,7 @@ import { freeAddresses } from '../support/addresses.js';
 import { eventually } from '../support/eventually.js';
 import { describeInterruptedChanges } from './interrupted-changes.js';
 import { pointsOf } from './points.js';
-import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
+import { expectAgreement, FailpointCluster } from './failpoint-cluster.js';
 
 const TIMEOUT_MS = 120_000;
 const HOUR_MS = 3_600_000;
@@ -29,45 +29,45 @@ describe('a bootstrap', () => {
   it.each(pointsOf(bootstrap, 'bootstrap:row-written'))(
     'that fails at %s is rolled back, and succeeds on retry',
     async (point) => {
-      await using one = await StoppableCluster.prepare(1, 0);
-      one.stops(1).failAt(point);
-      await expect(one.initialize(1)).rejects.toThrow(`stopped at ${point}`);
-      expect(await one.isMember(1)).toBe(false);
-      await one.initialize(1);
-      await expectAgreement(one, 1);
+      await using single = await FailpointCluster.prepare(1, 0);
+      single.failpoints(1).failAt(point);
+      await expect(single.initialize(1)).rejects.toThrow(`stopped at ${point}`);
+      expect(await single.isMember(1)).toBe(false);
+      await single.initialize(1);
+      await expectAgreement(single, 1);
     },
   );
 
   it.each(pointsOf(bootstrap, 'bootstrap:database-opened', 'bootstrap:note-removed'))(
     'that crashes at %s succeeds on retry',
     async (point) => {
-      await using one = await StoppableCluster.prepare(1, 0);
-      await one.killAt(1, point, () => one.initialize(1));
-      if (!(await one.isMember(1))) await one.initialize(1);
-      expect(await one.isMember(1)).toBe(true);
-      await expectAgreement(one, 1);
+      await using single = await FailpointCluster.prepare(1, 0);
+      await single.killAt(1, point, () => single.initialize(1));
+      if (!(await single.isMember(1))) await single.initialize(1);
+      expect(await single.isMember(1)).toBe(true);
+      await expectAgreement(single, 1);
     },
   );
 });
 
 it('a join completes without a heartbeat when the leader shuts down after the admission', async () => {
-  await using three = await StoppableCluster.prepare(3, 2, { heartbeatIntervalMs: HOUR_MS });
+  await using three = await FailpointCluster.prepare(3, 2, { heartbeatIntervalMs: HOUR_MS });
   const leader = await leaderOf(three);
   const other = leader === 1 ? 2 : 1;
   const token = await three.token(leader, 'n3');
-  three.stops(3).waitAt('join:admitted', () => three.cluster.stop(leader));
+  three.failpoints(3).waitAt('join:admitted', () => three.cluster.stop(leader));
   await three.initialize(3, token);
   expect(await leaderOf(three)).toBe(other);
   expect(await three.isMember(3)).toBe(true);
 });
 
 describe('with three members', () => {
-  let four: StoppableCluster;
+  let four: FailpointCluster;
 
   beforeAll(async () => {
-    four = await StoppableCluster.prepare(4, 3);
+    four = await FailpointCluster.prepare(4, 3);
   });
-  afterEach(() => four.clearStops());
+  afterEach(() => four.clearFailpoints());
   afterAll(() => four[Symbol.asyncDispose]());
 
   describe('a join', () => {
@@ -79,7 +79,7 @@ describe('with three members', () => {
       async (point) => {
         const token = await four.token(1, 'n4');
         const before = failedWithdrawals(four);
-        four.stops(4).failAt(point);
+        four.failpoints(4).failAt(point);
         await expect(four.initialize(4, token)).rejects.toThrow(`stopped at ${point}`);
         expect(await four.isMember(4)).toBe(false);
         // A member that forwarded the request to a new leader may not know the joiner yet, but at least one of the
@@ -162,7 +162,7 @@ describe('with three members', () => {
       const leader = await four.cluster.leader();
       const trusted = path.join(leader.stateDir, 'truststore');
       expect(await readdir(trusted)).toContain('n4.yaml');
-      four.stops(leader.number).waitAt('removal:dqlite', () =>
+      four.failpoints(leader.number).waitAt('removal:dqlite', () =>
         eventually('a round of heartbeats', TIMEOUT_MS, async () => {
           expect(await readdir(trusted)).not.toContain('n4.yaml');
         }),
@@ -193,16 +193,16 @@ describe('with three members', () => {
     const other = leader === 1 ? 2 : 1;
     await four.cluster.stop(other);
     await four.cluster.start(other);
-    const reached = new Set([1, 2, 3, 4].flatMap((number) => [...four.stops(number).reached]));
+    const reached = new Set([1, 2, 3, 4].flatMap((number) => [...four.failpoints(number).reached]));
     expect(FAILPOINTS.filter((point) => !reached.has(point))).toEqual([]);
   });
 });
 
-async function leaderOf({ cluster }: StoppableCluster): Promise<number> {
+async function leaderOf({ cluster }: FailpointCluster): Promise<number> {
   return (await cluster.leader()).number;
 }
 
 /** The number of the joiner's withdrawal requests that have failed. */
-function failedWithdrawals({ cluster }: StoppableCluster): number {
+function failedWithdrawals({ cluster }: FailpointCluster): number {
   return cluster.member(4).logs().split('withdrawal-failed').length - 1;
 }

@@ -41,9 +41,9 @@ Module({
 })(FailpointsModule);
 Global()(FailpointsModule);
 
-class StoppableModule {}
+class FailpointApplicationModule {}
 Module({ imports: [FailpointsModule, appModule({ ...options, version: 'test' })] })(
-  StoppableModule,
+  FailpointApplicationModule,
 );
 
-await runDaemon(StoppableModule, { logs: { level, format }, configure });
+await runDaemon(FailpointApplicationModule, { logs: { level, format }, configure });

@@ -6,7 +6,7 @@ import { Logger } from '@nestjs/common';
 import { FAILPOINTS_BY_OPERATION } from '@microcluster/nest/testing-seam';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
 import { pointsOf } from './points.js';
-import { StoppableCluster } from './stoppable-cluster.js';
+import { FailpointCluster } from './failpoint-cluster.js';
 
 beforeAll(() => {
   Logger.overrideLogger(false);
@@ -15,16 +15,16 @@ beforeAll(() => {
 it.each(pointsOf(FAILPOINTS_BY_OPERATION.reset, 'reset:closed', 'reset:wiped', 'reset:completed'))(
   "the retried bootstrap uses the operator's key pair after a crash at %s",
   async (point) => {
-    await using one = await StoppableCluster.prepare(1, 0);
+    await using single = await FailpointCluster.prepare(1, 0);
     const { certificate, privateKey } = await generateKeyPair({
       subject: { organization: 'Example', commonName: 'cluster' },
     });
-    const fileOf = (name: string) => join(one.cluster.member(1).stateDir, name);
+    const fileOf = (name: string) => join(single.cluster.member(1).stateDir, name);
     await writeFile(fileOf('cluster.crt'), certificate);
     await writeFile(fileOf('cluster.key'), privateKey, { mode: 0o600 });
-    one.stops(1).failAt('bootstrap:row-written');
-    await one.killAt(1, point, () => one.initialize(1));
-    await one.initialize(1);
+    single.failpoints(1).failAt('bootstrap:row-written');
+    await single.killAt(1, point, () => single.initialize(1));
+    await single.initialize(1);
     expect(await readFile(fileOf('cluster.crt'), 'utf8')).toBe(certificate);
   },
 );

@@ -8,15 +8,15 @@ import { Logger } from '@nestjs/common';
 import { generateKeyPair } from '../../libs/microcluster/src/state/certificates/generate.js';
 import { fingerprintOf } from '../../libs/microcluster/src/state/certificates/inspect.js';
 import { eventually } from '../support/eventually.js';
-import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
+import { expectAgreement, FailpointCluster } from './failpoint-cluster.js';
 
 const TIMEOUT_MS = 60_000;
 
-let three: StoppableCluster;
+let three: FailpointCluster;
 
 beforeAll(async () => {
   Logger.overrideLogger(false);
-  three = await StoppableCluster.prepare(3, 3);
+  three = await FailpointCluster.prepare(3, 3);
 });
 afterAll(() => three[Symbol.asyncDispose]());
 
@@ -42,7 +42,7 @@ it('is not reverted by a delayed update that replaces an earlier certificate', a
 
 it('stays announced on a member that rejects a second rotation', async () => {
   let announced = '';
-  three.stops(1).waitAt('rotation:announced', async () => {
+  three.failpoints(1).waitAt('rotation:announced', async () => {
     await expect(rotate(2)).rejects.toMatchObject({ status: 409 });
     announced = await fileOf(2, 'cluster.announced');
   });
@@ -54,7 +54,7 @@ it('stays announced on a member that rejects a second rotation', async () => {
 
 it('reaches a member that crashed during its own rotation, after that member restarts', async () => {
   const { cluster } = three;
-  const halted = three.stops(1).haltAt('rotation:pair-stored');
+  const halted = three.failpoints(1).haltAt('rotation:pair-stored');
   const interrupted = rotate(1).catch(() => undefined);
   await halted;
   await cluster.kill(1);

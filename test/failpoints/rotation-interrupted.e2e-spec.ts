@@ -6,7 +6,7 @@ import { Logger } from '@nestjs/common';
 import { fingerprintOf } from '../../libs/microcluster/src/state/certificates/inspect.js';
 import { readTrustFiles } from '../../libs/microcluster/src/state/trust/trust-files.js';
 import { eventually } from '../support/eventually.js';
-import { expectAgreement, StoppableCluster } from './stoppable-cluster.js';
+import { expectAgreement, FailpointCluster } from './failpoint-cluster.js';
 
 const TIMEOUT_MS = 60_000;
 
@@ -15,11 +15,11 @@ beforeAll(() => {
 });
 
 it('the member is still trusted after the interrupted rotation', async () => {
-  await using three = await StoppableCluster.prepare(3, 3);
+  await using three = await FailpointCluster.prepare(3, 3);
   const { cluster } = three;
   const certificate = () => readFile(join(cluster.member(2).stateDir, 'server.crt'), 'utf8');
   const before = fingerprintOf(await certificate());
-  const halted = three.stops(2).haltAt('identity:row-written');
+  const halted = three.failpoints(2).haltAt('identity:row-written');
   const renewal = three
     .call(cluster.member(2), (client) => client.replaceOwnCertificate())
     .catch(() => undefined);
@@ -37,7 +37,7 @@ it('the member is still trusted after the interrupted rotation', async () => {
 
   const starting = cluster.start(2);
   await eventually('it to contact the others', TIMEOUT_MS, async () => {
-    expect(three.stops(2).reached).toContain('restart:identified');
+    expect(three.failpoints(2).reached).toContain('restart:identified');
   });
   await Promise.all([starting, cluster.start(1), cluster.start(3)]);
   expect(await three.isMember(2)).toBe(true);

@@ -1,14 +1,14 @@
 /** A member is offline while another rotates its certificate, and later has only that member to form a quorum with. */
 import { beforeAll, expect, it } from 'vitest';
 import { Logger } from '@nestjs/common';
-import { StoppableCluster } from './stoppable-cluster.js';
+import { FailpointCluster } from './failpoint-cluster.js';
 
 beforeAll(() => {
   Logger.overrideLogger(false);
 });
 
 it('forms a quorum with the member that rotated its certificate', async () => {
-  await using three = await StoppableCluster.prepare(3, 3);
+  await using three = await FailpointCluster.prepare(3, 3);
   const { cluster } = three;
   await three.cluster.leader();
   await cluster.kill(3);

@@ -133,7 +133,7 @@ describe.each(ENGINES)('a new cluster on %s', (engine) => {
   );
 });
 
-it('the generator refuses to overwrite a folder', async () => {
+it('the generator does not overwrite a folder', async () => {
   const script = join(REPOSITORY, 'scripts/golden.mjs');
   await expect(runFile(process.execPath, [script, '--name', '0.1.0'])).rejects.toThrow(
     'exists, and golden files never change',

@@ -152,7 +152,7 @@ describe('a leader under a flood of unauthenticated clients', () => {
       ['POST', '/core/internal/cluster', joiner],
       ['POST', '/core/internal/cluster', { ...joiner, certificate: 'x' }],
       ['POST', '/core/internal/heartbeat', { begin_round: true, leader_address: leader.address }],
-      ['POST', '/1.0/items', { name: 'of a stranger' }],
+      ['POST', '/1.0/items', { name: 'untrusted' }],
     ];
     const logged = (await stat(leader.logFile)).size;
     const over = new AbortController();
@@ -182,8 +182,8 @@ describe('a leader under a flood of unauthenticated clients', () => {
   it('acknowledged every write without an election, and released its memory', async () => {
     const outcomes = await load.end();
 
-    expect(outcomes.filter(({ kind }) => kind !== 'answered')).toEqual([]);
-    expect(new Set(outcomes.map((one) => one.kind === 'answered' && one.status))).toEqual(
+    expect(outcomes.filter(({ kind }) => kind !== 'responded')).toEqual([]);
+    expect(new Set(outcomes.map((outcome) => outcome.kind === 'responded' && outcome.status))).toEqual(
       new Set([200]),
     );
     expect(raftTerm(leader.stateDir)).toBe(term);

@@ -164,7 +164,7 @@ describe("in the tutorial's project", () => {
       try {
         const { MicroclusterClient } = await import('@microcluster/nest/client');
         const client = new MicroclusterClient({ socketPath: '/nonexistent/control.socket' });
-        console.log(await client.serverInfo().then(() => 'answered', (error) => error.message));
+        console.log(await client.serverInfo().then(() => 'responded', (error) => error.message));
         await client.close();
         console.log(await import('@microcluster/nest').then(() => 'loaded', (error) => error.code));
       } finally {

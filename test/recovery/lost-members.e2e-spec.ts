@@ -31,7 +31,7 @@ it(
     expect(await itemsAt(first)).toEqual(kept);
     // While the recovered member's database is down, the only node that claims to lead belongs to the old cluster.
     process.kill(databaseProcess(first.pid), 'SIGKILL');
-    const items = await eventually('an answer', 60_000, async () => {
+    const items = await eventually('a response', 60_000, async () => {
       const { status, error, metadata } = await first.request('GET', '/1.0/items');
       if (status !== 200) throw new Error(error);
       return metadata;

@@ -84,7 +84,7 @@ async function rejectionOf(member: Daemon): Promise<string> {
 async function filesOf({ stateDir }: Daemon): Promise<Record<string, string>> {
   const entries = await readdir(stateDir, { recursive: true, withFileTypes: true });
   const files: Record<string, string> = {};
-  for (const entry of entries.filter((one) => one.isFile() && one.name !== 'node.lock')) {
+  for (const entry of entries.filter((dirent) => dirent.isFile() && dirent.name !== 'node.lock')) {
     const path = join(entry.parentPath, entry.name);
     files[path] = (await readFile(path)).toString('base64');
   }

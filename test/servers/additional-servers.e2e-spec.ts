@@ -242,7 +242,7 @@ describe('draining', () => {
     expect((await put(first, { 'metrics-api': address })).status).toBe(200);
     const slow = await begun(first, () =>
       requestServer(first, address, 'cluster.crt', '/reports/slow').then(
-        () => 'answered',
+        () => 'responded',
         (error: unknown) => (error instanceof Error && 'code' in error ? error.code : 'failed'),
       ),
     );

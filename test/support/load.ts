@@ -9,7 +9,7 @@ const TIMEOUT_MS = 120_000;
 
 /** The outcome of one request. */
 export type Outcome =
-  | { readonly kind: 'answered'; readonly status: number }
+  | { readonly kind: 'responded'; readonly status: number }
   /** The connection failed, so nothing was sent. */
   | { readonly kind: 'refused' }
   /** The connection closed after the request was sent and before the response arrived. */
@@ -45,7 +45,7 @@ export class Load {
 
   /** The number of successful requests so far. */
   get successes(): number {
-    return this.outcomes.filter((one) => one.kind === 'answered' && one.status === 200).length;
+    return this.outcomes.filter((outcome) => outcome.kind === 'responded' && outcome.status === 200).length;
   }
 
   /** Waits for the requests in progress, and returns all outcomes. */
@@ -86,7 +86,7 @@ export class Load {
       if (!(response instanceof IncomingMessage)) throw new Error('no response');
       response.resume();
       await once(response, 'end');
-      return { kind: 'answered', status: response.statusCode ?? 0 };
+      return { kind: 'responded', status: response.statusCode ?? 0 };
     } catch (error) {
       return { kind: 'cut', reason: error instanceof Error ? error.message : String(error) };
     } finally {

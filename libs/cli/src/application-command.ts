@@ -48,7 +48,7 @@ export interface CommandCall extends Settings {
   /**
    * Sends a request to the daemon over its control socket, subject to the command's timeout.
    *
-   * @returns the unvalidated `metadata` of the response. Use {@link parseAnswer} to validate it.
+   * @returns the unvalidated `metadata` of the response. Use {@link parseResponse} to validate it.
    * @throws Error with the daemon's message if it rejects the request, or with the reason why it is unreachable
    */
   request(method: Method, path: string, options?: RequestOptions): Promise<unknown>;

@@ -108,7 +108,7 @@ function withHint(error: MicroclusterClientError): Error {
  *
  * @param what names the request in the error message
  */
-export function parseAnswer<T>(schema: ZodType<T>, what: string, response: unknown): T {
+export function parseResponse<T>(schema: ZodType<T>, what: string, response: unknown): T {
   const result = schema.safeParse(response);
   if (result.success) return result.data;
   const issue = result.error.issues[0];

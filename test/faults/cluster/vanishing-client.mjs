@@ -56,7 +56,7 @@ if (what === 'waits') {
   const slow =
     'WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 3000000) SELECT count(*) FROM c';
   connection.query(slow, [], { deadlineMs: 600_000 }).then(
-    () => console.log('answered'),
+    () => console.log('responded'),
     () => undefined, // expected after the partition
   );
 }

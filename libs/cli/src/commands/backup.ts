@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import type { BackupHeader } from '@microcluster/nest/client';
 import { confirm } from '../confirm.js';
 import { z } from 'zod';
-import { appOf, parseAnswer, withDaemon } from '../connection.js';
+import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -46,7 +46,7 @@ export async function restore(
   if (terminal.isInteractive && !isConfirmed) {
     // Name the cluster in the prompt, in case the user is in the wrong terminal window.
     const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
-    const { name, address } = parseAnswer(selfSchema, 'GET /core/1.0', response);
+    const { name, address } = parseResponse(selfSchema, 'GET /core/1.0', response);
     const question = `Replace all data of the cluster of ${name} at ${address} with this backup?`;
     await confirm(settings, question, isConfirmed);
   }

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { decodeKeyFile } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseAnswer, withDaemon } from '../connection.js';
+import { parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -32,7 +32,7 @@ export async function setCertificate(
       daemon.request('PUT', `/core/1.0/cluster/certificates/${encodeURIComponent(name)}`, request),
     ),
   );
-  const { members = {} } = parseAnswer(responseSchema, 'the new certificate', response);
+  const { members = {} } = parseResponse(responseSchema, 'the new certificate', response);
   for (const [member, reason] of Object.entries(members)) {
     settings.terminal.err(`${member}: ${reason}\n`);
   }

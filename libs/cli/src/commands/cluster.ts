@@ -1,7 +1,7 @@
 /** `microctl cluster list`: lists the members. */
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
-import { appOf, parseAnswer, withDaemon, type Connection } from '../connection.js';
+import { appOf, parseResponse, withDaemon, type Connection } from '../connection.js';
 import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import type { Settings } from '../settings.js';
@@ -38,7 +38,7 @@ export async function printMembers(
         `Warning: the database has no leader; the names and roles are ${seconds} s old\n`,
       ),
   });
-  const members = parseAnswer(z.array(member).nullable(), 'the list of members', response) ?? [];
+  const members = parseResponse(z.array(member).nullable(), 'the list of members', response) ?? [];
   terminal.out(
     await render(format, {
       header: ['NAME', 'ADDRESS', 'ROLE', 'FINGERPRINT', 'STATUS'],

@@ -1,6 +1,6 @@
 /** `microctl describe`: shows a member's identity and configuration. */
 import { z } from 'zod';
-import { parseAnswer, withDaemon, type Connection } from '../connection.js';
+import { parseResponse, withDaemon, type Connection } from '../connection.js';
 import { render } from '../output/render.js';
 import type { Settings } from '../settings.js';
 
@@ -20,7 +20,7 @@ const CONFIGURATION = '/core/1.0/daemon/config';
 export async function describeMember(settings: Settings, format: string): Promise<void> {
   if (format !== 'yaml' && format !== 'json') throw new Error(`Invalid format "${format}"`);
   const description = await withDaemon(settings, async (daemon) => {
-    const info = parseAnswer(server, 'GET /core/1.0', await daemon.request('GET', '/core/1.0'));
+    const info = parseResponse(server, 'GET /core/1.0', await daemon.request('GET', '/core/1.0'));
     if (!info.ready) return info;
     return { ...info, ...(await configurationOf(daemon)) };
   });
@@ -32,7 +32,7 @@ async function configurationOf(daemon: Connection): Promise<object> {
   try {
     // Go members ignore the parameter and return the stored configuration.
     const response = await daemon.request('GET', `${CONFIGURATION}?in-force=true`);
-    return parseAnswer(configuration, `GET ${CONFIGURATION}`, response);
+    return parseResponse(configuration, `GET ${CONFIGURATION}`, response);
   } catch (error) {
     // Go members before 3.1 have no such endpoint.
     if (isClientError(error, 'REPLIED') && error.status === 404) return {};

@@ -41,7 +41,7 @@ export async function doctor(
   );
   if (options.fix === true && fixable.length > 0) {
     for (const { problem } of fixable) terminal.err(`To be repaired: ${problem}\n`);
-    await confirm(settings, `Repair ${counted(fixable.length, 'finding')}?`, options.yes === true);
+    await confirm(settings, `Repair ${pluralize(fixable.length, 'finding')}?`, options.yes === true);
     for (const { fix, problem } of fixable) await repair(settings, fix, problem);
     diagnosis = await diagnose(settings);
   }
@@ -88,19 +88,19 @@ async function print(
   { findings, members }: Diagnosis,
 ): Promise<void> {
   if (findings.length === 0 && (format === 'table' || format === 'compact')) {
-    terminal.out(`Nothing is wrong with ${counted(members, 'member')}.\n`);
+    terminal.out(`Nothing is wrong with ${pluralize(members, 'member')}.\n`);
     return;
   }
   const isTable = format === 'table';
   terminal.out(
     await render(format, {
       header: ['SEVERITY', 'CHECK', 'MEMBER', 'FINDING', 'REPAIR'],
-      rows: findings.map((one) => [
-        one.severity,
-        one.check,
-        one.member,
-        isTable ? wrap(one.problem, FINDING_WIDTH) : one.problem,
-        one.repair,
+      rows: findings.map((finding) => [
+        finding.severity,
+        finding.check,
+        finding.member,
+        isTable ? wrap(finding.problem, FINDING_WIDTH) : finding.problem,
+        finding.repair,
       ]),
       objects: findings.map(withoutFix),
       isSorted: true,
@@ -113,6 +113,6 @@ function withoutFix({ fix, ...finding }: Finding): unknown {
   return { ...finding, fixable: fix !== undefined };
 }
 
-function counted(count: number, what: string): string {
+function pluralize(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

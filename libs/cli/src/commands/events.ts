@@ -24,7 +24,7 @@ export async function showEvents(settings: Settings, options: EventsOptions): Pr
 type Printer = (event: StreamedEvent) => string;
 
 const PRINTERS: Readonly<Record<string, Printer>> = {
-  lines: (event) => `${isoSeconds(event.time)}  ${sentenceOf(event)}`,
+  lines: (event) => `${isoSeconds(event.time)}  ${formatEvent(event)}`,
   json: (event) => JSON.stringify(event),
 };
 
@@ -34,7 +34,7 @@ function printerOf(format: string): Printer {
   return printer;
 }
 
-function sentenceOf(event: StreamedEvent): string {
+function formatEvent(event: StreamedEvent): string {
   switch (event.type) {
     case 'member-joined':
       return `${event.member} joined at ${event.address}${event.role && ` as ${event.role}`}`;

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { assertAddress } from '../address.js';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
-import { appOf, parseAnswer, withDaemon } from '../connection.js';
+import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -58,7 +58,7 @@ export async function removeMember(
       daemon.request('DELETE', `/core/1.0/cluster/${encodeURIComponent(name)}`, { query }),
     ),
   );
-  const { skipped = [] } = parseAnswer(responseSchema, 'the removal', response);
+  const { skipped = [] } = parseResponse(responseSchema, 'the removal', response);
   for (const { step, reason } of skipped) {
     terminal.err(`Warning: the step "${step}" was skipped: ${reason}\n`);
   }

@@ -1,7 +1,7 @@
 /** `microctl sql`: runs statements on the cluster's database, or prints it as SQL. */
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseAnswer, withDaemon } from '../connection.js';
+import { parseResponse, withDaemon } from '../connection.js';
 import { sqlTable } from '../output/table.js';
 import type { Settings } from '../settings.js';
 import { readSqlInput } from './sql-input.js';
@@ -60,7 +60,7 @@ async function runInOneRequest(
     if (statements === '.dump' || statements === '.schema') {
       const schema = statements === '.schema' ? '1' : '0';
       const response = await daemon.request('GET', PATH, { query: { schema } });
-      const dumped = parseAnswer(dump, 'the request for a dump', response).text;
+      const dumped = parseResponse(dump, 'the request for a dump', response).text;
       out(dumped);
       if (DUMPED_TOKEN.test(dumped)) err(HAS_TOKENS);
       return;
@@ -69,7 +69,7 @@ async function runInOneRequest(
       body: { query: statements },
       query: transaction ? { transaction: '1' } : {},
     });
-    const results = parseAnswer(batch, 'the query', response).Results ?? [];
+    const results = parseResponse(batch, 'the query', response).Results ?? [];
     results.forEach((one, index) => {
       const text = describeResult(one);
       out(results.length > 1 ? `=> Query ${index}:\n\n${text}\n` : text);

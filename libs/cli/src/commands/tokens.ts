@@ -2,7 +2,7 @@
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseDuration } from '../duration.js';
-import { parseAnswer, withDaemon } from '../connection.js';
+import { parseResponse, withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
 import { goTime } from '../output/go-time.js';
 import { assertFormat, render } from '../output/render.js';
@@ -30,7 +30,7 @@ export async function addToken(
   const response = await withDaemon(settings, (daemon) =>
     daemon.request('POST', '/core/control/tokens', { body }),
   );
-  settings.terminal.out(`${parseAnswer(z.string(), 'the request for a token', response)}\n`);
+  settings.terminal.out(`${parseResponse(z.string(), 'the request for a token', response)}\n`);
 }
 
 /** Prints the tokens that are still valid. */
@@ -39,7 +39,7 @@ export async function listTokens(settings: Settings, format: string): Promise<vo
   const response = await withDaemon(settings, (daemon) =>
     daemon.request('GET', '/core/control/tokens'),
   );
-  const tokens = parseAnswer(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
+  const tokens = parseResponse(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
   settings.terminal.out(
     await render(format, {
       header: ['NAME', 'TOKENS', 'EXPIRES AT'],

@@ -54,7 +54,7 @@ afterEach(async () => {
 /** The outcome of each statement: `done`, or its error code. */
 async function outcomes(statements: readonly Promise<unknown>[]): Promise<unknown[]> {
   const settled = await Promise.allSettled(statements);
-  return settled.map((one) => (one.status === 'fulfilled' ? 'done' : one.reason.code));
+  return settled.map((result) => (result.status === 'fulfilled' ? 'done' : result.reason.code));
 }
 
 /** Inserts the rows sequentially, and continues after errors. */

@@ -91,9 +91,9 @@ describe('writers', () => {
   it('of two clients wait for each other', async () => {
     const other = cluster.client();
     await Promise.all(
-      [client, other].map(async (one) => {
+      [client, other].map(async (item) => {
         for (let i = 0; i < 30; i++) {
-          await one.transaction((tx) => tx.exec('UPDATE t SET n = n + 1 WHERE id = 1'));
+          await item.transaction((tx) => tx.exec('UPDATE t SET n = n + 1 WHERE id = 1'));
         }
       }),
     );

@@ -39,7 +39,7 @@ export interface DqliteProcessOptions {
    */
   readonly lockWaitMs?: number;
   /** How long the engine may be unresponsive before its process is restarted, in milliseconds. Default 60,000. */
-  readonly stallLimitMs?: number;
+  readonly stallTimeoutMs?: number;
 }
 
 /** What the supervisor knows about stalls of the database process. */
@@ -47,7 +47,7 @@ export interface StallReport {
   /** How long the engine has been unresponsive, in milliseconds; 0 while it responds. */
   readonly unresponsiveMs: number;
   /** The process is restarted when `unresponsiveMs` reaches this value. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   /** The number of restarts that stalls have caused. */
   readonly restarts: number;
   readonly msSinceRestart: number | undefined;
@@ -58,7 +58,7 @@ const DEFAULT_WATCH: ParentWatch = {
   silenceMs: 3_500,
   transactionSilenceMs: 10_000,
 };
-const DEFAULT_STALL_LIMIT_MS = 60_000;
+const DEFAULT_STALL_TIMEOUT_MS = 60_000;
 const DEFAULT_LOCK_WAIT_MS = 15_000;
 const LOCK_POLL_MS = 50;
 const RECOVER_MS = 60_000;
@@ -84,7 +84,7 @@ interface Run {
 export class DqliteProcess implements NodeHost {
   readonly #watch: ParentWatch;
   readonly #lockWaitMs: number;
-  readonly #stallLimitMs: number;
+  readonly #stallTimeoutMs: number;
   readonly #report = new StatusReport();
   readonly #streams = new AcceptedStreams((signal) => this.dialLocal(signal));
   readonly #suspension = new Suspension();
@@ -98,11 +98,11 @@ export class DqliteProcess implements NodeHost {
   constructor({
     watch = DEFAULT_WATCH,
     lockWaitMs = DEFAULT_LOCK_WAIT_MS,
-    stallLimitMs = DEFAULT_STALL_LIMIT_MS,
+    stallTimeoutMs = DEFAULT_STALL_TIMEOUT_MS,
   }: DqliteProcessOptions = {}) {
     this.#watch = watch;
     this.#lockWaitMs = lockWaitMs;
-    this.#stallLimitMs = stallLimitMs;
+    this.#stallTimeoutMs = stallTimeoutMs;
   }
 
   get status(): NodeStatus {
@@ -123,7 +123,7 @@ export class DqliteProcess implements NodeHost {
     const at = this.#lastStallAt;
     return {
       unresponsiveMs: this.#run?.stallWatch?.unresponsiveMs ?? 0,
-      limitMs: this.#stallLimitMs,
+      timeoutMs: this.#stallTimeoutMs,
       restarts: this.#stallRestarts,
       msSinceRestart: at === undefined ? undefined : performance.now() - at,
     };
@@ -305,14 +305,14 @@ export class DqliteProcess implements NodeHost {
   }
 
   #watchForStall(child: DatabaseChild): StallWatch {
-    const limitMs = this.#stallLimitMs;
+    const timeoutMs = this.#stallTimeoutMs;
     return new StallWatch({
       dial: (signal) => this.dialLocal(signal),
-      limitMs,
+      timeoutMs,
       onStalled: () => {
         this.#stallRestarts += 1;
         this.#lastStallAt = performance.now();
-        child.kill(`it was killed because it had not responded for ${limitMs} ms`);
+        child.kill(`it was killed because it had not responded for ${timeoutMs} ms`);
       },
     });
   }

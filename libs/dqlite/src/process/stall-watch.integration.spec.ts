@@ -4,7 +4,7 @@ import { eventually, freeAddress, temporaryDirectory } from '../native/node.fixt
 import { leaderOf } from '../native/raw-client.fixture.js';
 import { DqliteProcess } from './dqlite-process.js';
 
-const host = new DqliteProcess({ stallLimitMs: 4_000 });
+const host = new DqliteProcess({ stallTimeoutMs: 4_000 });
 const directory = temporaryDirectory();
 
 afterEach(async () => {

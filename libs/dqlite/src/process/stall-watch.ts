@@ -9,8 +9,8 @@ const PROBE_INTERVAL_MS = 1_000;
 export interface StallWatchOptions {
   /** Opens a connection to the engine. */
   readonly dial: (signal: AbortSignal) => Promise<Duplex>;
-  readonly limitMs: number;
-  /** Called once, when the engine has not responded for `limitMs`. The watch ends then. */
+  readonly timeoutMs: number;
+  /** Called once, when the engine has not responded for `timeoutMs`. The watch ends then. */
   readonly onStalled: () => void;
 }
 
@@ -39,9 +39,9 @@ export class StallWatch {
   }
 
   async #watch(): Promise<void> {
-    const { limitMs, onStalled } = this.#options;
-    const intervalMs = Math.min(PROBE_INTERVAL_MS, limitMs / 4);
-    while (this.#unresponsiveMs < limitMs) {
+    const { timeoutMs, onStalled } = this.#options;
+    const intervalMs = Math.min(PROBE_INTERVAL_MS, timeoutMs / 4);
+    while (this.#unresponsiveMs < timeoutMs) {
       await pause(intervalMs, undefined, { signal: this.#closing.signal, ref: false });
       if (this.#isProbing) this.#unresponsiveMs += intervalMs;
       else void this.#probe();

@@ -5,7 +5,7 @@ import { REASONS } from './problems.js';
 export type ErrorReason = keyof typeof REASONS;
 
 /** The values of `error.reason`, each with what happened and what to do. Append-only: the names are stable. */
-// oxlint-disable-next-line typescript/no-unsafe-type-assertion -- Object.fromEntries() loses the key type
+// The cast restores the key type, which Object.fromEntries() loses.
 export const ERROR_REASONS = Object.fromEntries(
   Object.entries(REASONS).map(([name, { description, hint }]) => [name, `${description}: ${hint}`]),
 ) as Readonly<Record<ErrorReason, string>>;

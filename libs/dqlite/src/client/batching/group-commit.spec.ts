@@ -33,7 +33,7 @@ const keysOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 /** The outcome of each write: `ok`, or its error code. */
 const outcomesOf = (results: readonly PromiseSettledResult<unknown>[]): string[] =>
-  results.map((one) => (one.status === 'fulfilled' ? 'ok' : (one.reason as DqliteError).code));
+  results.map((result) => (result.status === 'fulfilled' ? 'ok' : (result.reason as DqliteError).code));
 const count = async (where: string): Promise<unknown> =>
   (await client.query(`SELECT count(*) FROM t WHERE ${where}`)).rows[0]?.[0];
 /** The number of batches so far. */
@@ -50,7 +50,7 @@ describe('concurrent writes', () => {
   it('share transactions, and each has its own result', async () => {
     const results = await insertAll(keysOf('a', 200));
 
-    const ids = results.map((one) => one.status === 'fulfilled' && one.value.lastInsertId);
+    const ids = results.map((result) => result.status === 'fulfilled' && result.value.lastInsertId);
     const { rows } = await client.query("SELECT rowid FROM t WHERE k LIKE 'a%' ORDER BY rowid");
     expect(ids).toEqual(rows.map(([id]) => id));
     expect(new Set(ids).size).toBe(200);

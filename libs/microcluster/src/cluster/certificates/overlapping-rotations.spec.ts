@@ -125,7 +125,7 @@ describe('a member that already presents the announced certificate', () => {
 
       expect(other.sent).toEqual([]);
       expect(identity.trustedClusterCertificates).toEqual(
-        [second, third, first].map((one) => one.certificate),
+        [second, third, first].map((item) => item.certificate),
       );
     },
   );

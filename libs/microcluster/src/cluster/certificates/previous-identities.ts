@@ -20,7 +20,7 @@ export async function readPreviousIdentities(directory: string): Promise<readonl
 export async function keepPreviousIdentity(directory: string, pair: KeyPair): Promise<void> {
   const { certificate, privateKey } = pair;
   const kept = await readPreviousIdentities(directory);
-  const others = kept.filter((one) => !isSameCertificate(one.certificate, certificate));
+  const others = kept.filter((entry) => !isSameCertificate(entry.certificate, certificate));
   await file.write(directory, [...others, { certificate, privateKey }]);
 }
 

@@ -51,7 +51,7 @@ export function sharedKeysOf(
  */
 export function sharedKeyFault(certificate: string, others: readonly KeyUse[]): string | undefined {
   const key = publicKeyIdOf(certificate);
-  const other = others.find((one) => publicKeyIdOf(one.certificate) === key);
+  const other = others.find((entry) => publicKeyIdOf(entry.certificate) === key);
   if (other === undefined) return undefined;
   return (
     `it has the same key as ${other.what}; use a different key, because anyone who holds a member's key can ` +

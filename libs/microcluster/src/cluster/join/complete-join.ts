@@ -36,7 +36,7 @@ async function completeIn(
     throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
   // Do not compare the strings: the leader stored only the file's first certificate, as Node formats it.
-  const row = rows.find((one) => isSameCertificate(one.certificate, certificate));
+  const row = rows.find((entry) => isSameCertificate(entry.certificate, certificate));
   if (row === undefined) {
     throw new MicroclusterError('FAILED', {
       reason: 'The cluster removed this member while it was joining; join again with a new token',

@@ -63,7 +63,7 @@ export class DaemonConfiguration {
    * kept.
    */
   change(change: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
-    return this.serialize(async () => this.apply(change, await this.stored(), options));
+    return this.applyAndNotify(async () => this.apply(change, await this.stored(), options));
   }
 
   /**
@@ -71,14 +71,14 @@ export class DaemonConfiguration {
    * domain is reset, and a different name or address is rejected.
    */
   replace(config: DaemonConfigPatch, options: ChangeOptions = {}): Promise<void> {
-    return this.serialize(async () => {
+    return this.applyAndNotify(async () => {
       this.requireSameMember(config);
       const { 'failure-domain': _domain, ...stored } = await this.stored();
       await this.apply({ servers: {}, ...config }, stored, options);
     });
   }
 
-  private async serialize(change: () => Promise<void>): Promise<void> {
+  private async applyAndNotify(change: () => Promise<void>): Promise<void> {
     await this.queue.run(change);
     await this.deps.failpoints.reach('configuration:applied');
     await this.announce();

@@ -112,8 +112,8 @@ describe('decideRemoval', () => {
             name: `c${wanted}`,
             address: given === null ? undefined : at(given),
             self: at(1),
-            rows: rows.map((one) => row(one)),
-            trusted: trusted.map((one) => row(one)),
+            rows: rows.map((entry) => row(entry)),
+            trusted: trusted.map((entry) => row(entry)),
             nodes: nodes.map(node),
             record: undefined,
           });

@@ -31,7 +31,7 @@ describe('whether the cluster removed this member', () => {
   it('is true only if more than half of the other members reject this one', () => {
     fc.assert(
       fc.property(fc.array(verdict, { minLength: 2, maxLength: 12 }), (verdicts) => {
-        const rejections = verdicts.filter((one) => one === 'rejects').length;
+        const rejections = verdicts.filter((verdict) => verdict === 'rejects').length;
         fc.pre(isRemovedBy(verdicts));
         expect(rejections * 2).toBeGreaterThan(verdicts.length);
       }),

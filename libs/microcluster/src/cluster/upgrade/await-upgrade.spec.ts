@@ -214,9 +214,9 @@ describe('any number of members with any releases, started, killed and removed i
         await finish(cluster, kept);
 
         expect(cluster.violations).toEqual([]);
-        const left = cluster.members.filter((one) => cluster.stateOf(one) !== 'down');
-        expect(left.map((one) => [one, cluster.stateOf(one), cluster.releaseOf(one)])).toEqual(
-          left.map((one) => [one, 'ready', 3]),
+        const left = cluster.members.filter((member) => cluster.stateOf(member) !== 'down');
+        expect(left.map((member) => [member, cluster.stateOf(member), cluster.releaseOf(member)])).toEqual(
+          left.map((member) => [member, 'ready', 3]),
         );
         expect(left.length).toBeGreaterThan(0);
         expect(cluster.schema).toBe(3);
@@ -239,7 +239,7 @@ describe('any number of members with any releases, started, killed and removed i
         for (const one of cluster.members) cluster.start(one, cluster.schema);
         await pass(2 * RECHECK_MS + 60_000);
         expect(cluster.violations).toEqual([]);
-        const states = cluster.members.map((one) => cluster.stateOf(one));
+        const states = cluster.members.map((member) => cluster.stateOf(member));
         expect(states).toEqual(states.map(() => 'ready'));
       }),
       { numRuns: 400 },
@@ -250,8 +250,8 @@ describe('any number of members with any releases, started, killed and removed i
 /** The operator's remedy: upgrade the surviving members, and remove the others by force. */
 async function finish(cluster: VirtualCluster, kept: readonly string[]): Promise<void> {
   const [first] = cluster.members;
-  const upgraded = cluster.members.filter((one) => kept.includes(one) || one === first);
-  const lost = cluster.members.filter((one) => !upgraded.includes(one));
+  const upgraded = cluster.members.filter((member) => kept.includes(member) || member === first);
+  const lost = cluster.members.filter((member) => !upgraded.includes(member));
   for (const one of lost) cluster.crash(one);
   for (const one of upgraded) {
     if (cluster.releaseOf(one) !== 3) cluster.crash(one);

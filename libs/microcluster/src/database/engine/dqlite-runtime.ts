@@ -35,7 +35,7 @@ export async function openDqlite(
   onRound: OnRound,
   guard: SpaceGuard,
 ): Promise<OpenEngine> {
-  const host = new DqliteProcess({ stallLimitMs: args.timeouts.stall });
+  const host = new DqliteProcess({ stallTimeoutMs: args.timeouts.stall });
   logDatabaseProcess(host, args.logger);
   const { routes = {} } = args;
   let trust: TunnelTrust = { ...options.trust, routes };

@@ -61,6 +61,6 @@ async function availableInCgroup(directory: string, isV2: boolean): Promise<numb
 }
 
 function fieldOf(text: string, name: string): number {
-  const line = text.split('\n').find((one) => one.startsWith(name));
+  const line = text.split('\n').find((item) => item.startsWith(name));
   return Number(/\d+/.exec(line?.slice(name.length) ?? '')?.[0] ?? 0);
 }

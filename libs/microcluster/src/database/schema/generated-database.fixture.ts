@@ -62,10 +62,10 @@ function tableStatements(name: string, spec: Table): string[] {
   if (generated !== '') definitions.splice(1, 0, `g TEXT AS (typeof(${first})) ${generated}`);
   const options = [key === 'withoutRowid' && 'WITHOUT ROWID', isStrict && 'STRICT'].filter(Boolean);
   const hasImplicitRowid = ['none', 'text', 'int', 'descending'].includes(key);
-  const alias = hasImplicitRowid ? ALIASES.find((one) => !spec.aliases.includes(one)) : undefined;
-  const keys = [alias, key === 'none' ? undefined : 'id'].filter((one) => one !== undefined);
+  const alias = hasImplicitRowid ? ALIASES.find((name) => !spec.aliases.includes(name)) : undefined;
+  const keys = [alias, key === 'none' ? undefined : 'id'].filter((item) => item !== undefined);
   const inserts = rows.map(([id, values], at) => {
-    const ids = keys.map((one) => (one === 'id' && hasImplicitRowid ? -at : id));
+    const ids = keys.map((name) => (name === 'id' && hasImplicitRowid ? -at : id));
     const tuple = [...ids, ...values.slice(0, columns.length)].join();
     return `INSERT INTO ${self} (${[...keys, ...columns].join()}) VALUES (${tuple})`;
   });

@@ -123,7 +123,7 @@ describe('a token for any name', () => {
   it('is marked in the list and when it is used, even after a release', async () => {
     await tokens.issue(token('a', { anyName: true }), NOW);
     await tokens.issue(token('b'), NOW);
-    expect((await tokens.list(NOW)).map((one) => one.anyName)).toEqual([true, undefined]);
+    expect((await tokens.list(NOW)).map((item) => item.anyName)).toEqual([true, undefined]);
     expect(await admit('secret-a', newMember('z'))).toEqual({
       name: 'a',
       again: false,

@@ -51,7 +51,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
         eventLoop,
         isListening: () => listeners.has(CORE_LISTENER),
         certificates: () => presentedExpiries({ identity, state }),
-        limitMs: args.timeouts.probe,
+        timeoutMs: args.timeouts.probe,
       }),
   },
   {

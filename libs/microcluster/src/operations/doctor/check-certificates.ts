@@ -29,7 +29,7 @@ export function checkCertificates(facts: Facts): Finding[] {
 function validity(facts: Facts, { name: member, report, skewMs }: Reporter): Finding[] {
   return report.certificates.flatMap((certificate): Finding[] => {
     const { name, fingerprint, not_before: from, not_after: to } = certificate;
-    const what = `The ${name} certificate of ${member}`;
+    const what = `The ${certificateLabel(name)} certificate of ${member}`;
     const finding = { check: 'certificates', member } as const;
     const repair = rotationCommand(facts, name, member);
     const manualRepair = manualRotation(facts, name, member);
@@ -92,6 +92,11 @@ function manualRotation(facts: Facts, certificate: string, member: string): stri
   }
 }
 
+/** The word for a certificate in a finding. Reports name the member certificate `server`, after its file. */
+export function certificateLabel(name: string): string {
+  return name === 'server' ? 'member' : name;
+}
+
 /** Each member certificate must match the one in the member table, which the other members trust. */
 function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
   return reporters.flatMap(({ name, report }): Finding[] => {
@@ -104,7 +109,7 @@ function identities(facts: Facts, reporters: readonly Reporter[]): Finding[] {
         severity: 'critical',
         check: 'certificates',
         member: name,
-        problem: `The server certificate of ${name} differs from the one in the member table, so the other members reject it`,
+        problem: `The member certificate of ${name} differs from the one in the member table, so the other members reject it`,
         repair:
           `Restore the previous server.crt and server.key on ${name} and restart its daemon, or remove it and ` +
           `join it again: ${microctl(facts, `cluster remove ${name} --force`)}`,

@@ -1,4 +1,5 @@
 /** Checks for compromised keys that are still in use. */
+import { certificateLabel } from './check-certificates.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import type { MemberReport } from './report.js';
@@ -45,7 +46,7 @@ function exposedKeyFindings(
       check: 'certificates',
       member,
       problem:
-        `The private key of the ${name} certificate of ${member} ${where}; anyone with a copy can use it until ` +
+        `The private key of the ${certificateLabel(name)} certificate of ${member} ${where}; anyone with a copy can use it until ` +
         'it is rotated',
       repair: rotationCommand(facts, name, member),
     },

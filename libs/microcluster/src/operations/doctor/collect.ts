@@ -38,7 +38,7 @@ export interface LocalDaemon {
 export interface CollectOptions {
   readonly signal?: AbortSignal;
   /** The timeout of each request, in milliseconds. Default 5,000. All members are queried concurrently. */
-  readonly questionMs?: number;
+  readonly requestTimeoutMs?: number;
   /** Called with a description of each step. */
   readonly onProgress?: (step: string) => void;
 }
@@ -53,7 +53,7 @@ export async function collectFacts(
   daemon: LocalDaemon,
   options: CollectOptions = {},
 ): Promise<Facts> {
-  const call = { timeoutMs: options.questionMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
+  const call = { timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
   options.onProgress?.('Querying the local daemon');
   const [config, lastNodes, trusted, readableKeys, recorded, insecurePaths] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),

@@ -351,7 +351,7 @@ const cases: readonly Case[] = [
       {
         severity: 'critical',
         member: 'c1',
-        problem: 'The server certificate of c1 expired on 2026-05-31 and is no longer trusted',
+        problem: 'The member certificate of c1 expired on 2026-05-31 and is no longer trusted',
         repair:
           'Remove c1, then join it again with a new certificate: microctl --state-dir /var/lib/x cluster remove c1 --force',
       },

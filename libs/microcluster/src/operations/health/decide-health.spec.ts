@@ -91,7 +91,7 @@ describe('readiness', () => {
 });
 
 describe('liveness', () => {
-  const eventLoop = { delayMs: 4_999, limitMs: 5_000 };
+  const eventLoop = { delayMs: 4_999, timeoutMs: 5_000 };
 
   it.each(['running', 'restarting', 'starting', 'stopping', 'stopped', undefined] as const)(
     'is ok while the database process is %s, which its supervisor handles',
@@ -106,7 +106,7 @@ describe('liveness', () => {
   });
 
   it('fails when the event loop was blocked', () => {
-    const stalled = { delayMs: 5_000, limitMs: 5_000 };
+    const stalled = { delayMs: 5_000, timeoutMs: 5_000 };
     const report = healthReport(decideLive({ databaseProcess: 'running', eventLoop: stalled }));
     expect(failuresOf(report)).toBe(
       'event-loop: it was blocked for 5.0 s, longer than 5 s; check for long computations and synchronous calls',

@@ -15,7 +15,7 @@ export interface LiveFacts {
   readonly databaseProcess: NodeStatus | undefined;
   readonly stalls?: StallReport | undefined;
   /** The latest event loop delay, and the maximum allowed. */
-  readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
+  readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
 }
 
 /** The input of the readiness checks. */
@@ -70,8 +70,8 @@ function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthChe
   if (databaseProcess === undefined) return ok(name, 'no database is open');
   if (databaseProcess === 'failed')
     return failed(name, 'the database process could not be started');
-  if (stalls !== undefined && stalls.unresponsiveMs >= stalls.limitMs / 2) {
-    const [unresponsive, limit] = [stalls.unresponsiveMs / 1_000, stalls.limitMs / 1_000];
+  if (stalls !== undefined && stalls.unresponsiveMs >= stalls.timeoutMs / 2) {
+    const [unresponsive, limit] = [stalls.unresponsiveMs / 1_000, stalls.timeoutMs / 1_000];
     return failed(
       name,
       `it has not responded for ${unresponsive} s, and is restarted after ${limit} s`,
@@ -81,12 +81,12 @@ function databaseProcessCheck({ databaseProcess, stalls }: LiveFacts): HealthChe
   return ok(name, `it is ${databaseProcess}${restarts}`);
 }
 
-function eventLoopCheck({ delayMs, limitMs }: LiveFacts['eventLoop']): HealthCheck {
-  return delayMs < limitMs
+function eventLoopCheck({ delayMs, timeoutMs }: LiveFacts['eventLoop']): HealthCheck {
+  return delayMs < timeoutMs
     ? ok('event-loop', `the delay was ${Math.round(delayMs)} ms`)
     : failed(
         'event-loop',
-        `it was blocked for ${(delayMs / 1_000).toFixed(1)} s, longer than ${limitMs / 1_000} s; check for ` +
+        `it was blocked for ${(delayMs / 1_000).toFixed(1)} s, longer than ${timeoutMs / 1_000} s; check for ` +
           'long computations and synchronous calls',
       );
 }

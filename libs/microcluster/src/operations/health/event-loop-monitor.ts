@@ -5,16 +5,16 @@ import type { OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
 /** A longer delay fails the liveness check. Probes, heartbeats and clients time out well before it. */
 export const MAX_EVENT_LOOP_DELAY_MS = 5_000;
 
-/** Samples the event loop delay ten times per `limitMs`. Its timer does not keep the process alive. */
+/** Samples the event loop delay ten times per `timeoutMs`. Its timer does not keep the process alive. */
 export class EventLoopMonitor implements OnModuleInit, OnApplicationShutdown {
   private readonly intervalMs: number;
   private timer: NodeJS.Timeout | undefined;
   private dueAt = Infinity;
   private lastDelayMs = 0;
 
-  /** @param limitMs the maximum allowed delay; see {@link MAX_EVENT_LOOP_DELAY_MS} */
-  constructor(readonly limitMs: number) {
-    this.intervalMs = limitMs / 10;
+  /** @param timeoutMs the maximum allowed delay; see {@link MAX_EVENT_LOOP_DELAY_MS} */
+  constructor(readonly timeoutMs: number) {
+    this.intervalMs = timeoutMs / 10;
   }
 
   onModuleInit(): void {

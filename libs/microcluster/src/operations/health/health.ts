@@ -16,14 +16,14 @@ export interface HealthDeps {
     readonly isOpen: boolean;
     readonly opened: Pick<MemberRuntime['opened'], 'nodeStatus' | 'stalls' | 'leader' | 'sql'>;
   };
-  readonly eventLoop: { readonly delayMs: number; readonly limitMs: number };
+  readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
   readonly isListening: () => boolean;
   /** The certificates that this member presents, with their expiry times. */
   readonly certificates: () => Promise<
     readonly { readonly name: string; readonly expires: Date }[]
   >;
   /** The timeout of each database probe, in milliseconds. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
 }
 
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
@@ -92,12 +92,12 @@ export class Health {
   private async probe<T>(
     call: (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>,
   ): Promise<Outcome<T>> {
-    const { daemon, runtime, limitMs } = this.deps;
+    const { daemon, runtime, timeoutMs } = this.deps;
     if (!runtime.isOpen || !daemon.databaseStatus().open) return { kind: 'skipped' };
-    const deadline = timeLimit(limitMs);
+    const deadline = timeLimit(timeoutMs);
     const outcome = await outcomeOf(call(runtime.opened, deadline));
     return deadline.aborted && outcome.kind === 'failed'
-      ? { kind: 'failed', reason: `no response within ${limitMs} ms` }
+      ? { kind: 'failed', reason: `no response within ${timeoutMs} ms` }
       : outcome;
   }
 }

@@ -7,23 +7,23 @@ import {
 } from '@microcluster/nest/testing-seam';
 
 /** The failpoints of one member. */
-export class Stops {
+export class FailpointActions {
   /** Every failpoint that the member has reached. */
   readonly reached = new Set<Failpoint>();
   /** The action for each failpoint. It runs once. */
-  private readonly stops = new Map<Failpoint, () => Promise<void> | void>();
+  private readonly failpoints = new Map<Failpoint, () => Promise<void> | void>();
 
   private readonly action: FailpointAction = async (point) => {
     this.reached.add(point);
-    const happens = this.stops.get(point);
-    this.stops.delete(point);
+    const happens = this.failpoints.get(point);
+    this.failpoints.delete(point);
     await happens?.();
   };
 
   /** Sets the member's failpoints in the application that imports it. */
   get module(): DynamicModule {
     return {
-      module: StopsModule,
+      module: FailpointActionsModule,
       providers: [{ provide: FAILPOINT_ACTION, useValue: this.action }],
       exports: [FAILPOINT_ACTION],
     };
@@ -31,19 +31,19 @@ export class Stops {
 
   /** Removes all actions. */
   clear(): void {
-    this.stops.clear();
+    this.failpoints.clear();
   }
 
   /** Makes the operation fail the next time that it reaches `point`. */
   failAt(point: Failpoint): void {
-    this.stops.set(point, () => {
+    this.failpoints.set(point, () => {
       throw new Error(`stopped at ${point}`);
     });
   }
 
   /** Makes the operation wait for `event` the next time that it reaches `point`. */
   waitAt(point: Failpoint, event: () => Promise<void>): void {
-    this.stops.set(point, event);
+    this.failpoints.set(point, event);
   }
 
   /**
@@ -53,7 +53,7 @@ export class Stops {
    */
   haltAt(point: Failpoint): Promise<void> {
     return new Promise((resolve) => {
-      this.stops.set(point, () => {
+      this.failpoints.set(point, () => {
         resolve();
         return new Promise<void>(() => undefined);
       });
@@ -63,4 +63,4 @@ export class Stops {
 
 @Global()
 @Module({})
-class StopsModule {}
+class FailpointActionsModule {}

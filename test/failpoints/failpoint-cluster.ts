@@ -8,7 +8,7 @@ import type { Failpoint } from '@microcluster/nest/testing-seam';
 import { expectRecords } from '../membership/records.js';
 import { eventually } from '../support/eventually.js';
 import { overSocket } from '../support/requests.js';
-import { Stops } from './stops.js';
+import { FailpointActions } from './failpoint-actions.js';
 
 /** A halted operation never responds, so calls need a timeout. */
 const CALL_TIMEOUT_MS = 120_000;
@@ -35,13 +35,13 @@ class ReportsController {
 class ApplicationModule {}
 
 @Module({})
-class StoppableModule {}
+class FailpointApplicationModule {}
 
 /** Members `n1`, `n2`, ... of one test. */
-export class StoppableCluster implements AsyncDisposable {
+export class FailpointCluster implements AsyncDisposable {
   private constructor(
     readonly cluster: TestCluster,
-    private readonly stopsOf: ReadonlyMap<number, Stops>,
+    private readonly failpointsByMember: ReadonlyMap<number, FailpointActions>,
   ) {}
 
   /**
@@ -53,19 +53,19 @@ export class StoppableCluster implements AsyncDisposable {
     count: number,
     formed: number,
     settings: Pick<TestClusterOptions, 'heartbeatIntervalMs'> = {},
-  ): Promise<StoppableCluster> {
-    const stopsOf = new Map<number, Stops>();
+  ): Promise<FailpointCluster> {
+    const failpointsByMember = new Map<number, FailpointActions>();
     const moduleFor = ({ number }: { readonly number: number }): DynamicModule => {
-      const stops = stopsOf.get(number) ?? new Stops();
-      stopsOf.set(number, stops);
-      return { module: StoppableModule, imports: [stops.module, ApplicationModule] };
+      const failpoints = failpointsByMember.get(number) ?? new FailpointActions();
+      failpointsByMember.set(number, failpoints);
+      return { module: FailpointApplicationModule, imports: [failpoints.module, ApplicationModule] };
     };
     const cluster = await TestCluster.create(moduleFor, {
       ...settings,
       members: count,
       form: false,
     });
-    const prepared = new StoppableCluster(cluster, stopsOf);
+    const prepared = new FailpointCluster(cluster, failpointsByMember);
     for (let number = 1; number <= formed; number += 1) {
       if (number === 1) await cluster.bootstrap(1);
       else await cluster.join(number);
@@ -73,15 +73,15 @@ export class StoppableCluster implements AsyncDisposable {
     return prepared;
   }
 
-  stops(number: number): Stops {
-    const stops = this.stopsOf.get(number);
-    if (stops === undefined) throw new Error(`There is no member ${number}`);
-    return stops;
+  failpoints(number: number): FailpointActions {
+    const failpoints = this.failpointsByMember.get(number);
+    if (failpoints === undefined) throw new Error(`There is no member ${number}`);
+    return failpoints;
   }
 
   /** Clears all failpoint actions, including those left by a failed test. */
-  clearStops(): void {
-    for (const stops of this.stopsOf.values()) stops.clear();
+  clearFailpoints(): void {
+    for (const failpoints of this.failpointsByMember.values()) failpoints.clear();
   }
 
   /** Runs `work` with a client of the member's control socket, and closes the client afterwards. */
@@ -151,7 +151,7 @@ export class StoppableCluster implements AsyncDisposable {
 
   /** Runs `operation`, kills the member when it reaches `point`, and restarts it. */
   async killAt(number: number, point: Failpoint, operation: () => Promise<unknown>): Promise<void> {
-    const halted = this.stops(number).haltAt(point);
+    const halted = this.failpoints(number).haltAt(point);
     const running = operation().then(
       () => 'the operation ended',
       () => 'the operation failed',
@@ -165,7 +165,7 @@ export class StoppableCluster implements AsyncDisposable {
 
   /** Like {@link killAt}, for a failpoint that the member reaches after it has responded to `operation`. */
   async killAfter(number: number, point: Failpoint, operation: () => Promise<void>): Promise<void> {
-    const halted = this.stops(number).haltAt(point);
+    const halted = this.failpoints(number).haltAt(point);
     await operation();
     await reachedInTime(halted, `member ${number} to stand at ${point}`);
     await this.cluster.kill(number);
@@ -197,7 +197,7 @@ async function reachedInTime(reached: Promise<void>, what: string): Promise<void
  * members.
  */
 export async function expectAgreement(
-  { cluster }: StoppableCluster,
+  { cluster }: FailpointCluster,
   ...numbers: readonly number[]
 ): Promise<void> {
   const members = numbers.map((number) => cluster.member(number));
