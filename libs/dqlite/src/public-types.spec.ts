@@ -8,6 +8,7 @@ import {
   type DqliteClient,
   type DqliteDataSource,
   type DqliteErrorCode,
+  type ErrorParameters,
   type NodeInfo,
   type NodeRole,
   type SqlValue,
@@ -40,5 +41,12 @@ describe('errors', () => {
     expectTypeOf<'OTHER'>().not.toExtend<DqliteErrorCode>();
     const error: unknown = undefined;
     if (isDqliteError(error)) expectTypeOf(error.code).toEqualTypeOf<DqliteErrorCode>();
+  });
+
+  it('require exactly the parameters of their template', () => {
+    expectTypeOf<ErrorParameters<'NODE_STATE'>>().toEqualTypeOf<{
+      readonly action: string | number | bigint;
+      readonly state: string | number | bigint;
+    }>();
   });
 });

@@ -19,7 +19,14 @@ import type { openApiDocument } from './core-api/openapi/describe-listener.js';
 import type { OpenApiDocument } from './core-api/openapi/openapi-document.js';
 import type { ServeOpenApiOptions } from './core-api/openapi/serve-openapi.js';
 import type { MicroclusterErrorCode } from './errors/catalog.js';
-import type { MicroclusterModuleOptions } from './index.js';
+import type {
+  AccessHandler,
+  ClusterEvents,
+  EngineName,
+  MicroclusterModuleOptions,
+  Peer,
+  StaticDaemonArgs,
+} from './index.js';
 import { isMicroclusterError } from './errors/microcluster-error.js';
 import {
   AllowUntrusted,
@@ -37,6 +44,7 @@ import type { DaemonArgs, DynamicDaemonArgs } from './module/daemon-args.js';
 import { MicroclusterModule, type DaemonArgsAsync } from './module/microcluster.module.js';
 import { runDaemon, type RunDaemonOptions } from './module/process/run-daemon.js';
 import type { ClusterMember, TokenRequest } from './protocol/schemas.js';
+import type { TrustedMember } from './state/trust/trusted-member.js';
 
 describe('decorators', () => {
   it('for placement apply to classes, and for access to classes and methods', () => {
@@ -122,5 +130,77 @@ describe('OpenAPI', () => {
     expectTypeOf<typeof openApiDocument>().returns.toEqualTypeOf<OpenApiDocument>();
     expectTypeOf<object>().not.toExtend<ServeOpenApiOptions>();
     expectTypeOf<{ listeners: ['unix'] }>().toExtend<ServeOpenApiOptions>();
+  });
+});
+
+describe('hook decorators', () => {
+  it('accept only methods whose parameters match the hook', () => {
+    type Fits<Decorator, Method> = Decorator extends (
+      target: object,
+      key: string,
+      descriptor: TypedPropertyDescriptor<Method & ((...args: never[]) => unknown)>,
+    ) => void
+      ? true
+      : false;
+    type Heartbeat = ReturnType<typeof OnHeartbeat>;
+    expectTypeOf<
+      Fits<Heartbeat, (context: HookContext, roles: ReadonlyMap<string, RoleChange>) => void>
+    >().toEqualTypeOf<true>();
+    expectTypeOf<Parameters<NonNullable<LifecycleHooks['newMember']>>>().toEqualTypeOf<
+      [context: HookContext, member: TrustedMember]
+    >();
+    class Wrong {
+      // @ts-expect-error the heartbeat hook receives a map of roles, not a number
+      @OnHeartbeat()
+      count(_context: HookContext, roles: number): number {
+        return roles;
+      }
+    }
+    expectTypeOf(Wrong).toBeConstructibleWith();
+  });
+});
+
+describe('route decorators', () => {
+  it('apply to classes, methods or parameters', () => {
+    expectTypeOf<ReturnType<typeof AccessHandler>>().toEqualTypeOf<
+      ClassDecorator & MethodDecorator
+    >();
+    expectTypeOf<ReturnType<typeof CoreApi>>().toEqualTypeOf<ClassDecorator>();
+    expectTypeOf<ReturnType<typeof Peer>>().toEqualTypeOf<ParameterDecorator>();
+  });
+});
+
+describe('cluster events', () => {
+  it('are narrowed by their type', () => {
+    const subscribe = (events: ClusterEvents): void => {
+    events.of('member-left', 'role-changed').subscribe((event) => {
+      expectTypeOf(event.type).toEqualTypeOf<'member-left' | 'role-changed'>();
+    });
+    events.on('certificate-updated', (event) => {
+      expectTypeOf(event.from).toEqualTypeOf<string | null>();
+    });
+    // @ts-expect-error there is no such event type
+    events.on('member-promoted', () => undefined);
+    };
+    expectTypeOf(subscribe).toBeFunction();
+  });
+});
+
+describe('the types of the options', () => {
+  it('combine the static and the dynamic options', () => {
+    expectTypeOf<DaemonArgs>().toExtend<StaticDaemonArgs & DynamicDaemonArgs>();
+    expectTypeOf<DaemonArgs['engine']>().toEqualTypeOf<EngineName | undefined>();
+    expectTypeOf<{ version: string }>().toExtend<DaemonArgs>();
+    expectTypeOf<{ stateDir: string }>().not.toExtend<DaemonArgs>();
+    // A factory can set a server's address and timeout, but not its flags or resources.
+    expectTypeOf<
+      Extract<
+        keyof NonNullable<DynamicDaemonArgs['servers']>[string],
+        'coreApi' | 'preInit' | 'serveUnix' | 'resources'
+      >
+    >().toEqualTypeOf<never>();
+    expectTypeOf<
+      NonNullable<NonNullable<StaticDaemonArgs['servers']>[string]['resources']>
+    >().toEqualTypeOf<readonly Type[]>();
   });
 });

@@ -1,6 +1,6 @@
 /** Tests of the error class and of the invariants of its catalog. */
-import { describe, expect, expectTypeOf, it } from 'vitest';
-import { DQLITE_ERRORS, DqliteError, isDqliteError, type ErrorParameters } from './index.js';
+import { describe, expect, it } from 'vitest';
+import { DQLITE_ERRORS, DqliteError, isDqliteError } from './index.js';
 
 describe('DqliteError', () => {
   it('fills the template and takes retry and outcome from the catalog', () => {
@@ -38,13 +38,6 @@ describe('DqliteError', () => {
     expect(isDqliteError(new Error('x'))).toBe(false);
     expect(isDqliteError(null)).toBe(false);
     expect(isDqliteError('BUSY')).toBe(false);
-  });
-
-  it('requires exactly the parameters of the template', () => {
-    expectTypeOf<ErrorParameters<'NODE_STATE'>>().toEqualTypeOf<{
-      readonly action: string | number | bigint;
-      readonly state: string | number | bigint;
-    }>();
   });
 });
 

@@ -1,8 +1,6 @@
 /** The daemon's options: one message per invalid field, defaults, environment variables and types. */
-import type { Type } from '@nestjs/common';
-import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { DaemonArgs, DynamicDaemonArgs } from '../module/daemon-args.js';
-import type { EngineName, StaticDaemonArgs } from './daemon-settings.js';
+import { describe, expect, it } from 'vitest';
+import type { DaemonArgs } from '../module/daemon-args.js';
 import { parseDaemonArgs } from './parse-daemon-args.js';
 
 const good: DaemonArgs = { stateDir: '/var/lib/itemsd', version: '1.0.0' };
@@ -152,24 +150,5 @@ describe('the options of a daemon', () => {
     expect(() => parseDaemonArgs({ version: '1' }, { STATE_DIR: '/var/lib/itemsd\r' })).toThrow(
       'The path of the state directory, "/var/lib/itemsd\\r", begins or ends with white space',
     );
-  });
-});
-
-describe('the types of the options', () => {
-  it('combine the static and the dynamic options', () => {
-    expectTypeOf<DaemonArgs>().toExtend<StaticDaemonArgs & DynamicDaemonArgs>();
-    expectTypeOf<DaemonArgs['engine']>().toEqualTypeOf<EngineName | undefined>();
-    expectTypeOf<{ version: string }>().toExtend<DaemonArgs>();
-    expectTypeOf<{ stateDir: string }>().not.toExtend<DaemonArgs>();
-    // A factory can set a server's address and timeout, but not its flags or resources.
-    expectTypeOf<
-      Extract<
-        keyof NonNullable<DynamicDaemonArgs['servers']>[string],
-        'coreApi' | 'preInit' | 'serveUnix' | 'resources'
-      >
-    >().toEqualTypeOf<never>();
-    expectTypeOf<
-      NonNullable<NonNullable<StaticDaemonArgs['servers']>[string]['resources']>
-    >().toEqualTypeOf<readonly Type[]>();
   });
 });

@@ -2,13 +2,13 @@
 import { Inject, Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { describe, expect, expectTypeOf, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parseDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import type { TrustedMember } from '../../state/trust/trusted-member.js';
 import { ClusterState } from './cluster-state.js';
-import { OnHeartbeat, OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
+import { OnNewMember, OnPreInit, OnStart } from './hook-decorators.js';
 import { HookRunner } from './hook-runner.js';
-import type { HookContext, InitConfig, LifecycleHooks, RoleChange } from './lifecycle-hooks.js';
+import type { HookContext, InitConfig, LifecycleHooks } from './lifecycle-hooks.js';
 import { LifecycleHookGate } from './lifecycle-hook-gate.js';
 
 const context = { signal: new AbortController().signal };
@@ -115,29 +115,4 @@ describe('hooks', () => {
   });
 });
 
-describe('the decorators', () => {
-  it('accept only methods whose parameters match the hook', () => {
-    type Fits<Decorator, Method> = Decorator extends (
-      target: object,
-      key: string,
-      descriptor: TypedPropertyDescriptor<Method & ((...args: never[]) => unknown)>,
-    ) => void
-      ? true
-      : false;
-    type Heartbeat = ReturnType<typeof OnHeartbeat>;
-    expectTypeOf<
-      Fits<Heartbeat, (context: HookContext, roles: ReadonlyMap<string, RoleChange>) => void>
-    >().toEqualTypeOf<true>();
-    expectTypeOf<Parameters<NonNullable<LifecycleHooks['newMember']>>>().toEqualTypeOf<
-      [context: HookContext, member: TrustedMember]
-    >();
-    class Wrong {
-      // @ts-expect-error the heartbeat hook receives a map of roles, not a number
-      @OnHeartbeat()
-      count(_context: HookContext, roles: number): number {
-        return roles;
-      }
-    }
-    expect(new Wrong().count({ ...context, state }, 1)).toBe(1);
-  });
-});
+describe('the decorators', () => {});

@@ -10,7 +10,7 @@ import {
   type ExecutionContext,
 } from '@nestjs/common';
 import type { InjectOptions } from 'fastify';
-import { afterEach, describe, expect, expectTypeOf, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { APP_FILTER } from '@nestjs/core';
 import { injectAs, type AssumedOrigin } from '../../test-support/inject-as.js';
 import { AccessHandler } from '../access/access-handler.js';
@@ -324,13 +324,7 @@ describe('parameter decorators', () => {
     ]);
   });
 
-  it('have the right decorator types', async () => {
-    daemon = await TestDaemon.create({ controllers: [Who] });
-    expectTypeOf<ReturnType<typeof AccessHandler>>().toEqualTypeOf<
-      ClassDecorator & MethodDecorator
-    >();
-    expectTypeOf<ReturnType<typeof CoreApi>>().toEqualTypeOf<ClassDecorator>();
-    expectTypeOf<ReturnType<typeof Peer>>().toEqualTypeOf<ParameterDecorator>();
+  it('reject a controller on both the Core API and an additional server', async () => {
     await expect(TestDaemon.create({ controllers: [Contradictory] })).rejects.toThrow(
       /Contradictory .*@CoreApi\(\).*additional server "side"/,
     );

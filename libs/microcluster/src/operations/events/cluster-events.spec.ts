@@ -1,4 +1,4 @@
-import { describe, expect, expectTypeOf, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ClusterEvents } from './cluster-events.js';
 import { EventLog } from './event-log.js';
 
@@ -61,17 +61,5 @@ describe('ClusterEvents', () => {
     events.of('member-left').subscribe({ complete: () => (isComplete = true) });
     events.complete();
     expect(isComplete).toBe(true);
-  });
-
-  it('narrows the event type', () => {
-    const { events } = create();
-    events.of('member-left', 'role-changed').subscribe((event) => {
-      expectTypeOf(event.type).toEqualTypeOf<'member-left' | 'role-changed'>();
-    });
-    events.on('certificate-updated', (event) => {
-      expectTypeOf(event.from).toEqualTypeOf<string | null>();
-    });
-    // @ts-expect-error there is no such event type
-    events.on('member-promoted', () => undefined);
   });
 });
