@@ -178,7 +178,7 @@ export interface DynamicSettings {
   readonly preInitListenAddress?: string;
   /**
    * Lets any client of the pre-init listener replace certificates with `PUT /core/1.0/cluster/certificates/{name}`, as
-   * Go's Microcluster does. Default `false`, which responds with 403.
+   * Go Microcluster does. Default `false`, which responds with 403.
    */
   readonly allowPreInitCertificateChanges?: boolean;
   /**
@@ -262,7 +262,7 @@ export interface StaticDaemonArgs {
    * reorder or remove an entry. Default: none.
    */
   readonly migrations?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
-  /** Another name for `migrations`, taken from Go's Microcluster. Set only one of the two. Default: none. */
+  /** Another name for `migrations`, taken from Go Microcluster. Set only one of the two. Default: none. */
   readonly extensionsSchema?: readonly (Type<MigrationInterface> | SchemaUpdate)[];
   /**
    * The names of the application's API features, in order. Use lowercase letters, digits and `_`. All members must have

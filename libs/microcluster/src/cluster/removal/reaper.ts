@@ -88,16 +88,16 @@ export class Reaper {
     // A slow join has not failed. Restarting the period also gives a machine that reboots right after joining time to
     // return.
     for (const suspect of early) {
-      if (suspect.name !== undefined && (await this.isAlive(suspect, signal))) this.spare(suspect);
+      if (suspect.name !== undefined && (await this.isAlive(suspect, signal))) this.clearSuspicion(suspect);
     }
     for (const suspect of due) {
       const state = suspect.name === undefined ? 'gone' : await this.stateOf(suspect, signal);
-      if (state === 'alive') this.spare(suspect);
+      if (state === 'alive') this.clearSuspicion(suspect);
       if (state === 'gone') await this.remove(suspect, signal);
     }
   }
 
-  private spare({ key }: Suspect): void {
+  private clearSuspicion({ key }: Suspect): void {
     this.since = new Map([...this.since, [key, this.now()]]);
   }
 
