@@ -22,7 +22,10 @@ const realTimers = {
     return {
       Program(program) {
         const scope = context.sourceCode.scopeManager.globalScope;
-        const references = [...scope.through, ...scope.variables.flatMap((variable) => variable.references)];
+        const references = [
+          ...scope.through,
+          ...scope.variables.flatMap((variable) => variable.references),
+        ];
         for (const { identifier } of references) {
           if (GLOBALS.has(identifier.name)) report(identifier, identifier.name);
         }

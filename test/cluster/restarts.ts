@@ -137,7 +137,9 @@ export function describeRestarts(given: () => TestCluster): void {
       expect(await leader.exit()).toEqual({ code: 0, signal: null });
       const outcomes = await load.end();
       expect(outcomes.filter(({ kind }) => kind === 'cut')).toEqual([]);
-      const failures = outcomes.filter((outcome) => outcome.kind === 'responded' && outcome.status !== 200);
+      const failures = outcomes.filter(
+        (outcome) => outcome.kind === 'responded' && outcome.status !== 200,
+      );
       expect(failures.map((outcome) => outcome.kind === 'responded' && outcome.status)).toEqual(
         failures.map(() => 503),
       );

@@ -58,7 +58,10 @@ export class FailpointCluster implements AsyncDisposable {
     const moduleFor = ({ number }: { readonly number: number }): DynamicModule => {
       const failpoints = failpointsByMember.get(number) ?? new FailpointActions();
       failpointsByMember.set(number, failpoints);
-      return { module: FailpointApplicationModule, imports: [failpoints.module, ApplicationModule] };
+      return {
+        module: FailpointApplicationModule,
+        imports: [failpoints.module, ApplicationModule],
+      };
     };
     const cluster = await TestCluster.create(moduleFor, {
       ...settings,

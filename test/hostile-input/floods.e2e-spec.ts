@@ -183,9 +183,9 @@ describe('a leader under a flood of unauthenticated clients', () => {
     const outcomes = await load.end();
 
     expect(outcomes.filter(({ kind }) => kind !== 'responded')).toEqual([]);
-    expect(new Set(outcomes.map((outcome) => outcome.kind === 'responded' && outcome.status))).toEqual(
-      new Set([200]),
-    );
+    expect(
+      new Set(outcomes.map((outcome) => outcome.kind === 'responded' && outcome.status)),
+    ).toEqual(new Set([200]));
     expect(raftTerm(leader.stateDir)).toBe(term);
     await cluster.settled();
     expect(resourcesOf(leader.pid).memory - before.memory).toBeLessThan(KEPT_MEMORY);

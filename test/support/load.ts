@@ -45,7 +45,8 @@ export class Load {
 
   /** The number of successful requests so far. */
   get successes(): number {
-    return this.outcomes.filter((outcome) => outcome.kind === 'responded' && outcome.status === 200).length;
+    return this.outcomes.filter((outcome) => outcome.kind === 'responded' && outcome.status === 200)
+      .length;
   }
 
   /** Waits for the requests in progress, and returns all outcomes. */

@@ -59,7 +59,8 @@ it.runIf(isDebian)(
     });
     await cluster.settled();
     const writers = cluster.members.map((member) => new Writer(member, member.name));
-    const stopWriters = async () => void (await Promise.all(writers.map((writer) => writer.stop())));
+    const stopWriters = async () =>
+      void (await Promise.all(writers.map((writer) => writer.stop())));
     onTestFinished(stopWriters);
 
     const move = async (member: Daemon, to: Library) => {

@@ -173,14 +173,14 @@ describe('route decorators', () => {
 describe('cluster events', () => {
   it('are narrowed by their type', () => {
     const subscribe = (events: ClusterEvents): void => {
-    events.of('member-left', 'role-changed').subscribe((event) => {
-      expectTypeOf(event.type).toEqualTypeOf<'member-left' | 'role-changed'>();
-    });
-    events.on('certificate-updated', (event) => {
-      expectTypeOf(event.from).toEqualTypeOf<string | null>();
-    });
-    // @ts-expect-error there is no such event type
-    events.on('member-promoted', () => undefined);
+      events.of('member-left', 'role-changed').subscribe((event) => {
+        expectTypeOf(event.type).toEqualTypeOf<'member-left' | 'role-changed'>();
+      });
+      events.on('certificate-updated', (event) => {
+        expectTypeOf(event.from).toEqualTypeOf<string | null>();
+      });
+      // @ts-expect-error there is no such event type
+      events.on('member-promoted', () => undefined);
     };
     expectTypeOf(subscribe).toBeFunction();
   });

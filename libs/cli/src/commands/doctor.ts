@@ -41,7 +41,11 @@ export async function doctor(
   );
   if (options.fix === true && fixable.length > 0) {
     for (const { problem } of fixable) terminal.err(`To be repaired: ${problem}\n`);
-    await confirm(settings, `Repair ${pluralize(fixable.length, 'finding')}?`, options.yes === true);
+    await confirm(
+      settings,
+      `Repair ${pluralize(fixable.length, 'finding')}?`,
+      options.yes === true,
+    );
     for (const { fix, problem } of fixable) await repair(settings, fix, problem);
     diagnosis = await diagnose(settings);
   }

@@ -39,7 +39,8 @@ export async function listTokens(settings: Settings, format: string): Promise<vo
   const response = await withDaemon(settings, (daemon) =>
     daemon.request('GET', '/core/control/tokens'),
   );
-  const tokens = parseResponse(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
+  const tokens =
+    parseResponse(z.array(tokenRecord).nullable(), 'the list of tokens', response) ?? [];
   settings.terminal.out(
     await render(format, {
       header: ['NAME', 'TOKENS', 'EXPIRES AT'],

@@ -33,7 +33,9 @@ const keysOf = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 /** The outcome of each write: `ok`, or its error code. */
 const outcomesOf = (results: readonly PromiseSettledResult<unknown>[]): string[] =>
-  results.map((result) => (result.status === 'fulfilled' ? 'ok' : (result.reason as DqliteError).code));
+  results.map((result) =>
+    result.status === 'fulfilled' ? 'ok' : (result.reason as DqliteError).code,
+  );
 const count = async (where: string): Promise<unknown> =>
   (await client.query(`SELECT count(*) FROM t WHERE ${where}`)).rows[0]?.[0];
 /** The number of batches so far. */

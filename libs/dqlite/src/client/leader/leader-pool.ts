@@ -242,7 +242,8 @@ export class LeaderPool {
     for (const connection of silent) {
       connection.abandon(new Error(`it did not respond, and ${leader} is now the leader`));
     }
-    for (const address of new Set(silent.map((request) => request.address))) this.#onAbandoned(address);
+    for (const address of new Set(silent.map((request) => request.address)))
+      this.#onAbandoned(address);
   }
 
   #checkOut(connection: DqliteConnection, slot: FifoLock | undefined): PooledConnection {

@@ -42,7 +42,9 @@ describe('malformed SQL', () => {
     fc.assert(
       fc.property(sql, (text) => {
         const statements = splitStatements(text);
-        const held = new Set(statements.flatMap((statement) => statement.tokens.map(({ start }) => start)));
+        const held = new Set(
+          statements.flatMap((statement) => statement.tokens.map(({ start }) => start)),
+        );
         const left = [...tokens(text)].filter(({ start }) => !held.has(start));
         expect(left.every((token) => token.text === ';')).toBe(true);
         for (const statement of statements) expect(text).toContain(statement.sql);

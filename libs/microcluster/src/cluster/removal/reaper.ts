@@ -88,7 +88,8 @@ export class Reaper {
     // A slow join has not failed. Restarting the period also gives a machine that reboots right after joining time to
     // return.
     for (const suspect of early) {
-      if (suspect.name !== undefined && (await this.isAlive(suspect, signal))) this.clearSuspicion(suspect);
+      if (suspect.name !== undefined && (await this.isAlive(suspect, signal)))
+        this.clearSuspicion(suspect);
     }
     for (const suspect of due) {
       const state = suspect.name === undefined ? 'gone' : await this.stateOf(suspect, signal);

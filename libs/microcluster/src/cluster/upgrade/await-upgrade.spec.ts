@@ -215,9 +215,9 @@ describe('any number of members with any releases, started, killed and removed i
 
         expect(cluster.violations).toEqual([]);
         const left = cluster.members.filter((member) => cluster.stateOf(member) !== 'down');
-        expect(left.map((member) => [member, cluster.stateOf(member), cluster.releaseOf(member)])).toEqual(
-          left.map((member) => [member, 'ready', 3]),
-        );
+        expect(
+          left.map((member) => [member, cluster.stateOf(member), cluster.releaseOf(member)]),
+        ).toEqual(left.map((member) => [member, 'ready', 3]));
         expect(left.length).toBeGreaterThan(0);
         expect(cluster.schema).toBe(3);
       }),
