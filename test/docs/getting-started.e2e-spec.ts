@@ -1,4 +1,4 @@
-/** Follows Getting started in a project from the Nest CLI. `test/tour` covers the plain npm project. */
+/** Follows Getting started in a project from the Nest CLI. `test/package` covers the plain npm project. */
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { REPOSITORY } from '../support/programs.js';
