@@ -135,7 +135,7 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
         ...settings,
         args: command.args,
         options,
-        request: (...question) => withDaemon(settings, (daemon) => daemon.request(...question)),
+        request: (...args) => withDaemon(settings, (daemon) => daemon.request(...args)),
       });
     }),
   );

@@ -5,8 +5,8 @@ import type { CommandLineOptions } from './application-command.js';
 import { compiledCodeDirectory } from './compiled-code.js';
 
 /**
- * Does what the arguments of this process say, and sets its exit code: 0 when done, 1 when anything failed, 2 when the
- * doctor found a problem, 130 when interrupted.
+ * Runs the command in `process.argv`, and sets the exit code: 0 on success, 1 on failure, 2 if the doctor found a
+ * problem, and 130 if interrupted.
  *
  * ```ts
  * #!/usr/bin/env node

@@ -1,4 +1,4 @@
-/** Requests and responses as plain values: what the codec turns into bytes and back. */
+/** Requests and responses as plain values, which the codec encodes and decodes. */
 import type { NodeRole, SqlParameter, SqlValue } from '../values.js';
 
 /**

@@ -1,7 +1,7 @@
-/** How many cases a property is tried with whose cases are dearer than others. */
+/** Reduces the number of cases for a property whose cases are slow. */
 import fc from 'fast-check';
 
-/** @param share of the cases that `setup.fixture.ts` sets; at least one case */
+/** @param share the fraction of the cases that `setup.fixture.ts` sets. At least one case runs. */
 export function casesOf(share: number): { readonly numRuns: number } {
   const { numRuns = 100 } = fc.readConfigureGlobal();
   return { numRuns: Math.max(1, Math.round(numRuns * share)) };

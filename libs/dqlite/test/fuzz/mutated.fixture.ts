@@ -1,26 +1,26 @@
-/** Input that almost is what a parser wants: real texts, and what a few edits make of them. */
+/** Generates almost valid input for a parser, by making a few random edits to valid input. */
 import fc from 'fast-check';
 
-/** One edit: at a place, some bytes go and others come. */
+/** Replaces the bytes at an offset with other bytes. */
 interface Edit {
-  /** Taken modulo the length. */
+  /** The offset, modulo the length of the input. */
   readonly at: number;
-  /** How many bytes go. */
+  /** The number of bytes to remove. */
   readonly removed: number;
   readonly added: Buffer;
-  /** How often they come. */
+  /** How many times `added` is inserted. */
   readonly times: number;
 }
 
-/** Bytes that parsers stumble over in any format. */
+/** Bytes that often expose parser bugs, in any format. */
 const AWKWARD = ['\0', '\r\n', '\n', ' ', '"', "'", '\\', ':', '{', '[', '-1', '1e999', '\ufeff'];
 const NOT_UTF8 = [Buffer.from([0xff]), Buffer.from([0xc0, 0x80]), Buffer.from([0xed, 0xa0, 0x80])];
 
 /**
- * Bytes of `corpus` after none to five edits.
+ * Generates an entry of `corpus` with up to five edits.
  *
- * @param corpus texts or bytes that the parser takes, as they are or as an arbitrary
- * @param tokens what means something to the parser and is put in somewhere
+ * @param corpus valid inputs, as a list or as an arbitrary
+ * @param tokens keywords and separators of the format, which the edits insert
  */
 export function mutated(
   corpus: readonly (string | Buffer)[] | fc.Arbitrary<string | Buffer>,
@@ -41,7 +41,7 @@ export function mutated(
     .map(([bytes, edits]) => edits.reduce(apply, Buffer.from(bytes)));
 }
 
-/** As {@link mutated}, as text. */
+/** Like {@link mutated}, but generates strings. */
 export function mutatedText(
   corpus: readonly string[] | fc.Arbitrary<string>,
   tokens: readonly string[] = [],

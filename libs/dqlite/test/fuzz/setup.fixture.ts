@@ -1,15 +1,15 @@
 /**
- * How many cases every property of the fuzz specs is tried with, and how a failure is found again.
+ * Sets the number of cases and the seed of the fuzz tests.
  *
- * - `FUZZ_RUNS` multiplies the number of cases; default 1, with the same cases each time, so that what fails in CI is
- *   what a change has done. With more, they differ from run to run.
- * - `FUZZ_SEED` and `FUZZ_PATH` repeat a failure, which prints both.
+ * - `FUZZ_RUNS` multiplies the number of cases. The default, 1, uses a fixed seed, so that a failure in CI is caused by
+ *   a change and not by chance. Any other value uses a random seed.
+ * - `FUZZ_SEED` and `FUZZ_PATH` reproduce a failure. A failing test prints both values.
  *
- * What a failure is about is kept where it was found: among the `examples` of its property, which are tried first.
+ * Add each failing input to the `examples` of its property, which run first.
  */
 import fc from 'fast-check';
 
-/** Cases of one property: enough to notice a parser that has come loose, few enough for every change. */
+/** Cases per property: enough to detect a broken parser, and few enough to run on every change. */
 const CASES = 200;
 
 const { FUZZ_RUNS = '1', FUZZ_PATH } = process.env;

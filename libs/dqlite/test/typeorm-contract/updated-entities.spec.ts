@@ -1,4 +1,4 @@
-/** Contract: after an UPDATE, results and entities are what TypeORM's own driver makes of a second statement. */
+/** Contract: after an UPDATE, results and entities match those of TypeORM's driver, which uses a second statement. */
 import 'reflect-metadata';
 import {
   Column,
