@@ -114,5 +114,3 @@ describe('hooks', () => {
     await expect(hooks.run('preRemove', context, { force: false })).resolves.toBeUndefined();
   });
 });
-
-describe('the decorators', () => {});
