@@ -11,7 +11,7 @@ import { profileOf, type LibraryProfile } from '../native/library-profile.js';
 import { timeLimit } from '../time-limit.js';
 import { clearTimeout, setTimeout } from '../timers.js';
 import { deserializeError } from './serialized-error.js';
-import { parseFromChild, type ToChild } from './messages.js';
+import { parseFromChild, TRANSACTION_STATE, type ToChild } from './messages.js';
 
 interface Pending {
   readonly settle: (error: Error | undefined, socket?: Socket) => void;
@@ -76,6 +76,8 @@ export class DatabaseChild {
     child.on('message', (value: unknown, socket: unknown) => {
       this.#receive(value, socket instanceof Socket ? socket : undefined);
     });
+    // A write fails only if the process has exited, which `exited` reports.
+    child.stdin?.on('error', () => undefined);
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#output = (this.#output + text).slice(-KEPT_OUTPUT);
     });
@@ -108,7 +110,7 @@ export class DatabaseChild {
         env: environment,
         execArgv: [],
         serialization: 'advanced',
-        stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+        stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
       }),
     );
   }
@@ -124,10 +126,10 @@ export class DatabaseChild {
 
   /**
    * Tells the child whether the application is inside a transaction. If so, the child waits longer before it considers
-   * this process hung.
+   * this process hung. The report is delivered even if the caller then blocks the event loop.
    */
   reportTransaction(isOpen: boolean): void {
-    this.#send({ type: 'transaction', isOpen });
+    this.#process.stdin?.write(Uint8Array.of(TRANSACTION_STATE[isOpen ? 'open' : 'closed']));
   }
 
   /**

@@ -8,7 +8,7 @@ import { endLostPeers } from '../native/lost-peers.js';
 import { clearInterval, setInterval, setTimeout } from '../timers.js';
 import { serializeError } from './serialized-error.js';
 import { DeadMansSwitch } from './dead-mans-switch.js';
-import { parseToChild, type FromChild, type ToChild } from './messages.js';
+import { parseToChild, TRANSACTION_STATE, type FromChild, type ToChild } from './messages.js';
 import { NodeRunner } from './node-runner.js';
 
 /** The timeout for stopping after the application has exited. A hung node must not outlive the application. */
@@ -74,9 +74,6 @@ async function handle(message: ToChild, socket: Socket | undefined): Promise<voi
     case 'accept':
       if (socket !== undefined) runner.acceptRaw(socket, Buffer.from(message.head));
       break;
-    case 'transaction':
-      if (guard !== undefined) guard.isInTransaction = message.isOpen;
-      break;
     case 'pong':
       guard?.recordPong();
       break;
@@ -111,7 +108,12 @@ const watch = setInterval(() => {
   if (!process.connected || process.ppid !== parent) void exitWithParent();
 }, PARENT_CHECK_MS);
 watch.unref();
-if (!process.connected) {
+if (process.connected) {
+  process.stdin.on('error', () => undefined);
+  process.stdin.on('data', (states: Buffer) => {
+    if (guard !== undefined) guard.isInTransaction = states.at(-1) === TRANSACTION_STATE.open;
+  });
+} else {
   process.stderr.write('This program is started by the application. Do not run it directly.\n');
   process.exitCode = 2;
 }

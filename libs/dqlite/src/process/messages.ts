@@ -42,8 +42,14 @@ export type ToChild =
   | { readonly type: 'dial'; readonly request: number }
   /** Sent with a socket. */
   | { readonly type: 'accept'; readonly head: Uint8Array }
-  | { readonly type: 'transaction'; readonly isOpen: boolean }
   | { readonly type: 'pong' };
+
+/**
+ * The application writes one of these bytes to the child's standard input when its first transaction begins or its last
+ * one ends. An IPC message could arrive too late: after Node.js has sent a socket, it holds further messages until the
+ * sender's event loop has read the acknowledgment.
+ */
+export const TRANSACTION_STATE = { closed: 0, open: 1 } as const;
 
 /** Messages from the database process. */
 export type FromChild =
@@ -89,8 +95,6 @@ export function parseToChild(value: unknown): ToChild {
       };
     case 'accept':
       return { type, head: bytesIn(fields, 'head') };
-    case 'transaction':
-      return { type, isOpen: booleanIn(fields, 'isOpen') };
     case 'pong':
       return { type };
     default:
