@@ -68,6 +68,10 @@ export const WARNING_EVENTS = {
       'A certificate was rotated while the database was closed, so the other members were not notified.',
     hint: 'Rotate it again when the member is `ONLINE`.',
   },
+  'cluster-message-listener-failed': {
+    description: 'A listener for a bus message threw an error. The message is not delivered again.',
+    hint: 'Fix the listener for the topic that the line names.',
+  },
   'cluster-event-listener-failed': {
     description: 'An event listener of the application threw an error.',
     hint: 'Fix the listener. The other listeners received the event.',

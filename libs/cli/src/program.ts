@@ -9,6 +9,7 @@ import { defineCluster, defineInit } from './definitions/cluster.js';
 import { defineMaintenance, defineDescribe, defineEvents } from './definitions/daemon.js';
 import { defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
+import { defineLibraryCommands } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
 import { InterruptedError } from './errors.js';
 import { CommandRun, type Environment, type GlobalOptions } from './perform.js';
@@ -51,6 +52,7 @@ export async function run(
     isDebugging = action.optsWithGlobals<GlobalOptions>().debug === true;
   });
   try {
+    await defineLibraryCommands(program, definitions, { argv, environment, terminal, signal });
     await program.parseAsync([...argv], { from: 'user' });
     return command.code;
   } catch (error) {

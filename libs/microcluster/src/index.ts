@@ -41,9 +41,34 @@ export {
 } from './errors/error-mapping.js';
 export { Health } from './operations/health/health.js';
 export type { HealthCheck, HealthReport } from './operations/health/health-report.js';
-export { ClusterEvents, type ClusterEventListener } from './operations/events/cluster-events.js';
+export {
+  ClusterEvents,
+  type ClusterEventListener,
+  type FeatureEvent,
+} from './operations/events/cluster-events.js';
 export type { ClusterEvent, ClusterEventOf, ClusterEventType } from './protocol/cluster-events.js';
 export * from './cluster/hooks/hook-decorators.js';
+export {
+  ClusterBus,
+  type ClusterGap,
+  type ClusterMessageInfo,
+  type ClusterMessageListener,
+  type EmitOptions,
+} from './cluster/bus/cluster-bus.js';
+export {
+  CliCommand,
+  CliGroup,
+  DoctorCheck,
+  MemberRoute,
+  OnClusterMessage,
+  ReadinessCheck,
+  type CheckContext,
+  type CheckFinding,
+  type CliCall,
+  type CliCommandOptions,
+  type CliResult,
+  type MemberRequest,
+} from './operations/extensions/decorators.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {
@@ -78,4 +103,6 @@ export type {
   StaticDaemonArgs,
   TypeormArgs,
 } from './settings/daemon-settings.js';
+export type { FeatureOptions } from './settings/features.js';
+export { DATABASE_EPOCH_SQL } from './database/tables/database-epoch.js';
 export type { ExternalUpdate, SchemaUpdate, SqlExecutor } from './settings/schema-update.js';

@@ -1,5 +1,6 @@
 /** `microctl events`: streams cluster events. */
 import type { StreamedEvent } from '@microcluster/nest/client';
+import { visible } from '@microcluster/nest/operator-input';
 import { withDaemon } from '../connection.js';
 import { isoSeconds } from '../output/iso-seconds.js';
 import type { Settings } from '../settings.js';
@@ -52,6 +53,8 @@ function formatEvent(event: StreamedEvent): string {
       return `${event.member} upgraded to schema ${versionOf(event.to)} (was ${versionOf(event.from)})`;
     case 'certificate-updated':
       return `${event.member} presents a new certificate "${event.certificate}": ${event.to}`;
+    case 'feature':
+      return visible(`${event.feature} on ${event.member}: ${event.message}`).replaceAll('\n', ' ');
     case 'gap':
       return `events may be missing before this one (the daemon has none after "${event.after}")`;
   }

@@ -89,6 +89,11 @@ export class DqliteDataSource extends SqliteDataSource {
     return this;
   }
 
+  /** Whether the calling code runs inside a `transaction()` callback, so that its queries join that transaction. */
+  get isInTransaction(): boolean {
+    return ambientLevel(this.driver) !== undefined;
+  }
+
   /**
    * Runs `fn`, and applies `options` to every statement that it issues through any repository, builder or transaction.
    *

@@ -73,11 +73,12 @@ export class BackupEndpoints {
       this.runtime.opened.sql,
       file,
       'The backup',
-      schema.versions,
+      { ...schema.versions, features: schema.featureVersions },
       (engine) => schema.applyOn(engine, signal),
       signal,
     );
-    this.args.logger.log({ event: 'backup-restored', ...header, tables, rows });
-    return { ...header, tables, rows };
+    const { features: _features, ...summary } = { ...header, tables, rows };
+    this.args.logger.log({ event: 'backup-restored', ...summary });
+    return summary;
   }
 }

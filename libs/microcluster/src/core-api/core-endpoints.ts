@@ -7,6 +7,7 @@ import { ControlEndpoints } from './control.endpoints.js';
 import { DaemonEndpoints } from './daemon.endpoints.js';
 import { DatabaseEndpoints } from './database.endpoints.js';
 import { EventsEndpoints } from './events.endpoints.js';
+import { ExtensionEndpoints } from './extension.endpoints.js';
 import { HealthEndpoints } from './health.endpoints.js';
 import { HeartbeatEndpoints } from './heartbeat.endpoints.js';
 import { HooksEndpoints } from './hooks.endpoints.js';
@@ -35,4 +36,5 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   CertificatesEndpoints,
   BackupEndpoints,
   ImportEndpoints,
+  ExtensionEndpoints,
 ];

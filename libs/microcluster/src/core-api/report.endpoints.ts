@@ -7,6 +7,7 @@ import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
+import { ExtensionChecks } from '../operations/extensions/extension-checks.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../state/member-identity.js';
@@ -27,8 +28,19 @@ export class ReportEndpoints {
     runtime: MemberRuntime,
     schema: SchemaGate,
     records: ClusterRecords,
+    checks: ExtensionChecks,
   ) {
-    this.writer = new ReportBuilder(args, state, identity, trust, daemon, runtime, schema, records);
+    this.writer = new ReportBuilder(
+      args,
+      state,
+      identity,
+      trust,
+      daemon,
+      runtime,
+      schema,
+      records,
+      checks,
+    );
   }
 
   @CoreRoute('GET', REPORT_PATH, {

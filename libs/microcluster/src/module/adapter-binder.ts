@@ -19,6 +19,7 @@ import { DeclaredServers } from '../http/servers/declared-servers.js';
 import { Metrics } from '../operations/metrics/metrics.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
+import { ExtensionBinder } from './extension-binder.js';
 import { forwardTargets } from './target-forwarding.js';
 
 /** Runs once while the application is initialized, before Nest registers its routes. */
@@ -36,6 +37,7 @@ export class AdapterBinder {
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
     private readonly discovery: DiscoveryService,
     private readonly application: ApplicationConfig,
+    private readonly extensions: ExtensionBinder,
   ) {}
 
   /**
@@ -52,6 +54,7 @@ export class AdapterBinder {
     adapter.observeRequests(this.metrics.observeRequest);
     const events = this.modules.get(EventsEndpoints);
     adapter.serveCoreUpgrade(EVENTS_PATH, (upgrade) => events.upgrade(upgrade));
+    this.extensions.bind(adapter);
     forwardTargets(adapter, this.proxy);
     adapter.serveTunnel((tunnel) => {
       this.accept(tunnel);

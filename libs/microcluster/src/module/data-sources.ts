@@ -11,6 +11,7 @@ import { GatedEngine } from '../database/application/gated-engine.js';
 import type { EngineSlot } from '../database/engine/engine-slot.js';
 import type { ParsedDaemonArgs } from '../settings/parse-daemon-args.js';
 import { featureEntities } from './application-classes.js';
+import { declaredFeatures } from './feature.module.js';
 import { rejectSecondDatabase } from './reject-second-database.js';
 
 const TOO_EARLY =
@@ -47,5 +48,6 @@ export async function createApplicationDataSource(
 function settingsOf({ args, modules }: DataSourceDeps): DataSourceSettings {
   const { autoLoadEntities, ...options } = args.typeorm;
   const loaded = autoLoadEntities === true ? featureEntities(modules) : [];
-  return { ...options, entities: [...new Set([...args.entities, ...loaded])] };
+  const declared = declaredFeatures(modules).all.flatMap(({ entities }) => entities);
+  return { ...options, entities: [...new Set([...args.entities, ...loaded, ...declared])] };
 }

@@ -29,6 +29,7 @@ import { EnvelopeExceptionFilter } from '../http/routing/envelope-exception-filt
 import { adapterOf } from './application-adapter.js';
 import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
+import { ExtensionBinder } from './extension-binder.js';
 import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
 @Global()
@@ -59,6 +60,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
         ...DAEMON_PROVIDERS,
         ...CORE_ENDPOINTS,
         AdapterBinder,
+        ExtensionBinder,
         DaemonLifetime,
         EnvelopeExceptionFilter,
       ],

@@ -2,6 +2,7 @@
 import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/common';
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
+import { parseFeature, type FeatureOptions } from '../settings/features.js';
 import {
   parseDaemonArgs,
   type ParsedDaemonArgs,
@@ -13,6 +14,7 @@ import {
   type DaemonArgsAdjustment,
 } from './adjust-daemon-args.js';
 import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
+import { MicroclusterFeatureModule } from './feature.module.js';
 import { MicroclusterCoreModule } from './microcluster-core.module.js';
 import { pinTickObjectShape } from '../compat/node/next-tick-workaround.js';
 
@@ -67,6 +69,18 @@ export class MicroclusterModule {
   /** Like {@link forRoot}, but a factory creates the options when the application starts. */
   static forRootAsync(options: DaemonArgsAsync): DynamicModule {
     return MicroclusterModule.register(options.imports ?? [], providersOf(options));
+  }
+
+  /**
+   * Gives a library its own tables, with their own version. They take part in rolling upgrades, joins and backups.
+   *
+   * @example
+   * \@Module({ imports: [MicroclusterModule.forFeature({ name: 'audit', migrations: [createAuditLog] })] })
+   * export class AuditModule {}
+   * @throws TypeError that lists every invalid option
+   */
+  static forFeature(options: FeatureOptions): DynamicModule {
+    return MicroclusterFeatureModule.with(parseFeature(options));
   }
 
   private static register(

@@ -9,7 +9,7 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { MicroclusterClient } from '../client/microcluster-client.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { recordedEngine } from '../database/engine/recorded-engine.js';
-import type { AppliedMigrations } from '../database/schema/migrations.js';
+import { hasApplied, type AppliedMigrations } from '../database/schema/migrations.js';
 import { withCopy } from '../database/migration-dry-run/database-copy.js';
 import { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { backUpTo } from '../operations/backup/backup-client.js';
@@ -106,11 +106,14 @@ async function createApplication(
   return { app, stateDir };
 }
 
-function summarize({ internal, external }: AppliedMigrations, ms: number): string {
-  if (internal.length + external.length === 0) {
-    return 'No migrations are pending for this release';
-  }
-  const numbers = [...internal.map((number) => `${number} of the framework`), ...external];
+function summarize(applied: AppliedMigrations, ms: number): string {
+  if (!hasApplied(applied)) return 'No migrations are pending for this release';
+  const { internal, external, features = [] } = applied;
+  const numbers = [
+    ...internal.map((number) => `${number} of the framework`),
+    ...features.map(({ name, version }) => `${version} of the feature ${name}`),
+    ...external,
+  ];
   return (
     `The pending migrations can be applied: ${numbers.join(', ')}. They took ${(ms / 1_000).toFixed(1)} s on a ` +
     'copy of the data'

@@ -89,6 +89,20 @@ const certificateUpdated = z.object({
   to: z.string(),
 });
 
+/** A library has published an event. `member` is the member on which that happened. */
+export const featureEventSchema = z.object({
+  type: z.literal('feature'),
+  ...common,
+  /** The library, such as `queue`. */
+  feature: z.string().min(1).max(64),
+  /** What happened, such as `job-failed`. */
+  name: z.string().min(1).max(64),
+  /** One sentence for the operator. */
+  message: z.string().max(2_000),
+  /** Details for programs. */
+  data: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])),
+});
+
 /** One event. */
 export const clusterEventSchema = z.discriminatedUnion('type', [
   memberJoined,
@@ -99,6 +113,7 @@ export const clusterEventSchema = z.discriminatedUnion('type', [
   memberOnline,
   schemaUpgraded,
   certificateUpdated,
+  featureEventSchema,
 ]);
 
 /** A cluster event. */

@@ -98,6 +98,8 @@ export interface DatabaseStatus {
   /** The message of a 503 response. */
   readonly text: string;
   readonly reason?: ErrorReason;
+  /** The members whose upgrade this member is waiting for. */
+  readonly blockedBy?: readonly string[];
   /** Set while the member waits because its migrations cannot be applied. */
   readonly hasFailedUpdate?: true;
 }
@@ -124,6 +126,7 @@ export function databaseStatus(state: LifeCycleState): DatabaseStatus {
         open: false,
         transactions: true,
         reason: 'UPGRADE_IN_PROGRESS',
+        blockedBy: state.blockedBy,
         ...(state.failure !== undefined && { hasFailedUpdate: true }),
         text: `Database is waiting for an upgrade: ${state.failure ?? `${state.blockedBy.length} cluster members have not yet received the update`}`,
       };

@@ -12,6 +12,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
+import type { Features } from '../../settings/features.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -28,6 +29,7 @@ export interface RuntimeDeps {
   readonly slot: EngineSlot;
   readonly dataSource: DqliteDataSource;
   readonly application: Pick<ApplicationDataSource, 'shutDown'>;
+  readonly features: Features;
   readonly logger: LoggerService;
 }
 
@@ -103,6 +105,7 @@ export class MemberRuntime {
         address: this.deps.identity.address,
         directory: this.deps.state.databasePath,
         trust: this.tunnelTrust(),
+        exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
         signal,
       },
       async (round) => {

@@ -55,7 +55,7 @@ export class MemberList {
     };
     const statusOfRow = (row: MemberRow) => {
       if (status.open) return probe(row);
-      if (status.hasFailedUpdate !== true) return this.upgradeStatus(row);
+      if (status.hasFailedUpdate !== true) return this.upgradeStatus(row, status);
       // Do not report the other members as needing an upgrade to a release that has failed.
       return row.name === this.identity.name ? 'UPGRADE FAILED' : probe(row);
     };
@@ -104,9 +104,14 @@ export class MemberList {
     }
   }
 
-  private upgradeStatus(row: MemberRow): 'UPGRADING' | 'NEEDS UPGRADE' {
+  private upgradeStatus(
+    row: MemberRow,
+    { blockedBy = [] }: DatabaseStatus,
+  ): 'UPGRADING' | 'NEEDS UPGRADE' {
     const { internal, external } = this.schema.versions;
     const behind =
+      // The row does not show the versions of features.
+      blockedBy.includes(row.name) ||
       row.schemaInternal < internal ||
       row.schemaExternal < external ||
       !extensionsEqual(this.schema.extensions, row.extensions ?? []);

@@ -8,26 +8,40 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EntityManager } from 'typeorm';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import {
+  BOOTSTRAP_MEMBER_ID,
   checkRelease,
   isNewer,
   relevantMembers,
   type MemberRelease,
   type Release,
   type UpgradePhase,
+  type VersionCheck,
 } from '../../database/schema/check-versions.js';
 import { applyGlobalPatch, hasGlobalPatch } from '../../database/schema/global-patch.js';
 import { restoreSchemaVersions } from '../../database/schema/lost-versions.js';
 import { exchangeReleases, storedVersions } from '../../database/schema/release-exchange.js';
 import { guardSchema, isRejectedByGuard } from '../../database/schema/schema-guard.js';
-import { applyMigrations, type AppliedMigrations } from '../../database/schema/migrations.js';
+import {
+  applyMigrations,
+  hasApplied,
+  type AppliedMigrations,
+  type SchemaTarget,
+} from '../../database/schema/migrations.js';
+import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
+import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
 import { specificError } from '../../errors/specific-error.js';
+import { Features, type FeatureVersions } from '../../settings/features.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+import { readRecoveryDigest } from '../../state/recovery-digest.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedMigrations } from './failed-migrations.js';
+import { FeatureGate, FeatureRolledBackError } from './feature-gate.js';
 import { retryFailedMigration } from './retry-failed-migration.js';
 import type { UpgradeNotices } from './upgrade-notices.js';
 
@@ -50,6 +64,8 @@ export type Waiting = (blockedBy: readonly string[], failure?: string) => void;
 
 /** Checks versions and applies migrations. The application may use the database only after passing this gate. */
 export class SchemaGate implements Release {
+  private readonly featureGate: FeatureGate;
+
   constructor(
     private readonly args: ParsedDaemonArgs,
     private readonly dataSource: DqliteDataSource,
@@ -60,19 +76,28 @@ export class SchemaGate implements Release {
     private readonly notices: UpgradeNotices,
     private readonly application: Pick<ApplicationDataSource, 'open'>,
     private readonly onUpgraded: OnUpgraded = () => undefined,
-  ) {}
+    private readonly features: Features = new Features(),
+  ) {
+    this.featureGate = new FeatureGate(features.versions);
+  }
+
+  /** The versions of this release's features. */
+  get featureVersions(): FeatureVersions {
+    return this.featureGate.versions;
+  }
 
   /** Creates the schema of a new database, without comparing releases. */
   async create(): Promise<void> {
     await this.apply();
+    await this.announceFirstMember();
     await this.application.open();
   }
 
   /** Applies the pending migrations. */
-  async apply(): Promise<void> {
-    const update = () => this.updateThrough(this.dataSource);
+  async apply(precondition?: SchemaTarget['precondition']): Promise<void> {
+    const update = () => this.updateThrough(this.dataSource, precondition);
     const applied = await this.dataSource.retrying(update, RETRY_OPTIONS);
-    if (applied.internal.length + applied.external.length > 0) {
+    if (hasApplied(applied)) {
       this.args.logger.log({ event: 'schema-updated', ...applied });
     }
   }
@@ -115,6 +140,7 @@ export class SchemaGate implements Release {
       signal,
       (failure) => waiting([], failure),
     );
+    await this.advanceEpochAfterRecovery();
     await this.application.open();
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);
@@ -130,18 +156,41 @@ export class SchemaGate implements Release {
     if (await this.needsDryRun(name, hasFailed)) await this.tryUpdates(signal);
     const steps = {
       compare: (phase: UpgradePhase) => this.compare(phase, name),
-      update: () => this.applyUnlessRejected(),
+      update: () => this.applyUnlessRejected(name),
     };
     await awaitUpgrade(steps, this.notices, signal, waiting);
   }
 
-  private updateThrough(source: DqliteDataSource): Promise<AppliedMigrations> {
+  private updateThrough(
+    source: DqliteDataSource,
+    precondition?: SchemaTarget['precondition'],
+  ): Promise<AppliedMigrations> {
     return sessionsOf(source)((session) =>
       applyMigrations(session, {
         extensions: this.extensions,
         external: this.args.migrations,
+        features: this.features.all,
+        ...(precondition && { precondition }),
       }),
     );
+  }
+
+  /** Stores this release's features for the member that has bootstrapped the cluster, which never calls {@link pass}. */
+  private async announceFirstMember(): Promise<void> {
+    if (this.featureVersions.size === 0) return;
+    const announce = (manager: EntityManager) =>
+      new FeaturesTable(executorOf(manager)).announce(BOOTSTRAP_MEMBER_ID, this.featureVersions);
+    await this.dataSource.retryableTransaction(announce, RETRY_OPTIONS);
+  }
+
+  /** Every member that took part in a recovery does this, because any of them may be the first to start. */
+  private async advanceEpochAfterRecovery(): Promise<void> {
+    if (this.featureVersions.size === 0) return;
+    const recovery = await readRecoveryDigest(this.args.stateDir);
+    if (recovery === undefined) return;
+    const advance = (manager: EntityManager) =>
+      new DatabaseEpoch(executorOf(manager)).advanceForRecovery(recovery, currentDate());
+    await this.dataSource.retryableTransaction(advance, RETRY_OPTIONS);
   }
 
   /** The operator may have emptied all tables, including the one with the schema versions. */
@@ -198,8 +247,11 @@ export class SchemaGate implements Release {
     const check = async (manager: EntityManager) => {
       const executor = executorOf(manager);
       const schema = await readSchemaVersions(executor);
-      if (!isNewer(this.versions, schema)) return false;
+      if (!isNewer(this.versions, schema) && !(await this.featureGate.hasPending(executor))) {
+        return false;
+      }
       if (hasFailed || this.versions.internal > schema.internal) return true;
+      if ((await this.featureGate.check(executor, name)).kind === 'wait') return true;
       const members = await new MembersTable(executor).list();
       const others = members.filter((member) => member.name !== name);
       return checkRelease('schema', this, others).kind === 'wait';
@@ -217,12 +269,12 @@ export class SchemaGate implements Release {
     await dryRunMigrations(deps, this.dataSource, signal);
   }
 
-  private async applyUnlessRejected(): Promise<boolean> {
+  private async applyUnlessRejected(name: string): Promise<boolean> {
     try {
-      await this.apply();
+      await this.apply((session) => this.featureGate.requireUnblocked(session, name));
       return true;
     } catch (error) {
-      if (!isRejectedByGuard(error)) throw error;
+      if (!isRejectedByGuard(error) && !(error instanceof FeatureRolledBackError)) throw error;
       return false;
     }
   }
@@ -235,15 +287,30 @@ export class SchemaGate implements Release {
       const before = await storedVersions(executor, name);
       const members = await exchangeReleases(executor, own);
       const schema = await readSchemaVersions(executor);
-      const check = checkRelease(phase, own, relevantMembers(own, schema, members));
-      if (check.kind === 'behind') {
-        this.args.logger.warn({ event: 'release-behind', newer: check.newer });
-        // Throwing rolls back, so that no member waits for the version that this release would have stored.
-        throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
-      }
+      const blockedBy = [
+        ...this.blockersIn(checkRelease(phase, own, relevantMembers(own, schema, members))),
+        ...(await this.compareFeatures(executor, name, members)),
+      ];
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
-      return check.kind === 'wait' ? check.blockedBy : [];
+      return [...new Set(blockedBy)];
     };
     return this.dataSource.retryableTransaction(exchange, RETRY_OPTIONS);
+  }
+
+  private async compareFeatures(
+    executor: SqlExecutor,
+    name: string,
+    members: readonly MemberRelease[],
+  ): Promise<readonly string[]> {
+    const self = members.find((member) => member.name === name);
+    if (self === undefined) throw localRowMissing(name);
+    return this.blockersIn(await this.featureGate.exchange(executor, self));
+  }
+
+  /** @throws if this member is behind. That rolls back, so that no member waits for the versions that it has stored. */
+  private blockersIn(check: VersionCheck): readonly string[] {
+    if (check.kind !== 'behind') return check.kind === 'wait' ? check.blockedBy : [];
+    this.args.logger.warn({ event: 'release-behind', newer: check.newer });
+    throw specificError('RELEASE_DIFFERS', check.message, { verbatim: true });
   }
 }

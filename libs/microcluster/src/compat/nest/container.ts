@@ -60,6 +60,14 @@ export function isProvided(modules: ModulesContainer, token: InjectionToken): bo
   return [...modules.values()].some(({ providers }) => providers.has(token));
 }
 
+/** The values of all `useValue` providers of `token`. This works before the other providers are instantiated. */
+export function providedValues<T>(modules: ModulesContainer, token: InjectionToken): T[] {
+  return [...modules.values()].flatMap(({ providers }) => {
+    const wrapper = providers.get(token);
+    return wrapper === undefined ? [] : [wrapper.instance as T];
+  });
+}
+
 /** Whether a `TypeOrmModule.forRoot()` or `forRootAsync()` of the application provides `token`. */
 export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: InjectionToken): boolean {
   // The class survives minification. The name finds the module of a second copy of the package.

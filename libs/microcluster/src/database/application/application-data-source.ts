@@ -8,6 +8,8 @@ import {
 import { poseAsDataSource } from '@microcluster/dqlite/internal';
 import { isTestProcess } from '../../settings/test-process.js';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
+import { executorOf } from '../sql/typeorm-session.js';
+import { FeaturesTable } from '../tables/features-table.js';
 import type { GatedEngine } from './gated-engine.js';
 
 /** The options of a data source, without the engine. */
@@ -60,7 +62,7 @@ export class ApplicationDataSource extends DqliteDataSource {
     await super.synchronize(dropBeforeSync);
   }
 
-  /** Drops the application's tables and views, and keeps the cluster's. Allowed only in tests. */
+  /** Drops the application's tables and views, and keeps those of the cluster and of features. Allowed only in tests. */
   override async dropDatabase(): Promise<void> {
     rejectOutsideTests('dropDatabase()');
     const runner = this.createQueryRunner();
@@ -71,8 +73,9 @@ export class ApplicationDataSource extends DqliteDataSource {
         [],
         runner,
       );
+      const registry = TABLE_REGISTRY.with(await new FeaturesTable(executorOf(runner)).schemas());
       for (const { type, name } of found) {
-        if (!TABLE_REGISTRY.isApplicationTable(name)) continue;
+        if (!registry.isApplicationTable(name)) continue;
         await runner.query(`DROP ${type} IF EXISTS ${this.driver.escape(name)}`);
       }
       await runner.afterMigration();

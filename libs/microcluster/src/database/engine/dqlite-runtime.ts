@@ -75,7 +75,12 @@ export async function openDqlite(
     ...(args.poolSize !== undefined && { poolSize: args.poolSize }),
   });
   const sql = new DqliteEngine({ client });
-  const memory = new MemoryGuard({ processId: () => host.pid, sql, logger });
+  const memory = new MemoryGuard({
+    exemptTables: options.exemptFromMemoryLimit,
+    processId: () => host.pid,
+    sql,
+    logger,
+  });
   handleFullDisk({ app, host, guard, logger, handoverMs: timeouts.handover });
   return {
     name: 'dqlite',

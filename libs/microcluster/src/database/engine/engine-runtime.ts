@@ -25,6 +25,8 @@ export interface OpenOptions {
   /** The directory of the engine's files. */
   readonly directory: string;
   readonly trust: TunnelTrust;
+  /** Tables that accept new rows while memory is low. */
+  readonly exemptFromMemoryLimit?: readonly string[];
   readonly signal: AbortSignal;
 }
 

@@ -14,6 +14,7 @@ import type {
 } from '@microcluster/dqlite';
 import { classify, ForwardingConnection, ForwardingEngine } from '@microcluster/dqlite/internal';
 import { TABLE_REGISTRY } from '../schema/table-registry.js';
+import { foldName } from '../sql/sql-literals.js';
 
 /** Checked before each write. */
 export interface WriteGate {
@@ -24,6 +25,8 @@ export interface WriteGate {
 /** Checked before each statement that inserts rows. */
 export interface GrowthGate {
   readonly isMemoryLow: boolean;
+  /** Tables that may grow anyway, in addition to the framework's. */
+  readonly exemptTables?: readonly string[];
   /** @throws if the database currently must not grow */
   requireMemory(): void;
 }
@@ -97,8 +100,8 @@ function requireRoomFor(
 ): void {
   if (!inTransaction && isWrite(sql)) gate.requireSpace();
   if (!growth.isMemoryLow) return;
-  if (addsRows(sql) || options?.followedBy?.some((next) => addsRows(next.sql)))
-    growth.requireMemory();
+  const statements = [{ sql }, ...(options?.followedBy ?? [])];
+  if (statements.some((next) => addsRows(next.sql, growth.exemptTables))) growth.requireMemory();
 }
 
 /** Whether the statement appends to the Raft log. A PRAGMA, for example, does not. */
@@ -113,8 +116,9 @@ const INSERTING = /\b(?:INSERT|REPLACE)\b(?:\s+OR\s+\w+)?\s+INTO\s+["'`[]?(\w+)/
  * Whether the statement inserts into an application table. The cluster's tables are exempt: they are small, and a
  * member with more memory must be able to join.
  */
-function addsRows(sql: string): boolean {
+function addsRows(sql: string, exemptTables: readonly string[] = []): boolean {
   if (classify(sql).kind !== 'write') return false;
   const table = INSERTING.exec(sql)?.[1];
-  return table !== undefined && !TABLE_REGISTRY.isFrameworkTable(table);
+  if (table === undefined || TABLE_REGISTRY.isFrameworkTable(table)) return false;
+  return !exemptTables.some((exempt) => foldName(exempt) === foldName(table));
 }

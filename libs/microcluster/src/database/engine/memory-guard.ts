@@ -18,6 +18,8 @@ export interface MemoryGuardDeps {
   readonly processId: () => number | undefined;
   readonly sql: Pick<SqlExecutor, 'run'>;
   readonly logger: Pick<LoggerService, 'log' | 'error'>;
+  /** Tables that features have exempted from the limit. */
+  readonly exemptTables?: readonly string[] | undefined;
   readonly intervalMs?: number;
   readonly read?: (pid: number) => Promise<ProcessMemory>;
 }
@@ -36,6 +38,10 @@ export class MemoryGuard {
   /** Whether new rows are currently rejected. */
   get isMemoryLow(): boolean {
     return this.use !== undefined;
+  }
+
+  get exemptTables(): readonly string[] {
+    return this.deps.exemptTables ?? [];
   }
 
   /** @throws MicroclusterError `MEMORY_FULL` while the database must not grow */

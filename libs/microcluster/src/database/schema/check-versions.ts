@@ -41,7 +41,8 @@ export type VersionCheck =
 /** The `schema` phase comes before the migrations are applied, and the `extensions` phase after them. */
 export type UpgradePhase = 'schema' | 'extensions';
 
-const BOOTSTRAP_MEMBER_ID = 1;
+/** The row id of the member that bootstraps the cluster. */
+export const BOOTSTRAP_MEMBER_ID = 1;
 
 /**
  * Compares this member's release with all members' releases, in one of the two phases of a start.

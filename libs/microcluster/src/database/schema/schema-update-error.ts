@@ -10,7 +10,7 @@ export class SchemaUpdateError extends Error {
 
   private constructor(
     message: string,
-    /** Whether the migration is the framework's (`internal`) or the application's (`external`). */
+    /** Whether the migration is the framework's (`internal`) or belongs to the application or a feature (`external`). */
     readonly kind: SchemaKind,
     /** The version of the migration that failed, or the version that the database has. */
     readonly version: number,
@@ -34,8 +34,13 @@ export class SchemaUpdateError extends Error {
   }
 
   /** The database has migrations that this release does not know. */
-  static tooNew(kind: SchemaKind, actual: number, expected: number): SchemaUpdateError {
-    const message = `Schema version ${actual} is more recent than expected ${expected} (${kind}); start a newer release of this program`;
+  static tooNew(
+    kind: SchemaKind,
+    actual: number,
+    expected: number,
+    label: string = kind,
+  ): SchemaUpdateError {
+    const message = `Schema version ${actual} is more recent than expected ${expected} (${label}); start a newer release of this program`;
     return new SchemaUpdateError(message, kind, actual, false);
   }
 }

@@ -1,9 +1,10 @@
 /** The single definition of who owns each table, and of how backup and restore treat it. */
 import { foldName } from '../sql/sql-literals.js';
+import type { StoredFeature } from '../tables/features-table.js';
 
 /** The owner of a table, and how it is backed up and restored. */
 export interface TablePolicy {
-  /** `application`, `sqlite`, or the name of the package that registered the table. */
+  /** `application`, `sqlite`, `microcluster`, or `feature NAME`. */
   readonly owner: string;
   /** Whether a backup contains the table's rows, or only its definition. */
   readonly backup: 'rows' | 'definition';
@@ -24,8 +25,13 @@ const FRAMEWORK = 'microcluster';
 export class TableRegistry {
   private readonly policies: ReadonlyMap<string, TablePolicy>;
 
-  constructor(tables: readonly RegisteredTable[]) {
+  constructor(private readonly tables: readonly RegisteredTable[]) {
     this.policies = new Map(tables.map(({ name, ...policy }) => [foldName(name), policy]));
+  }
+
+  /** A registry that also knows the tables of `features`. */
+  with(features: readonly StoredFeature[]): TableRegistry {
+    return new TableRegistry([...features.flatMap(tablesOf), ...this.tables]);
   }
 
   /** @param table for an index or a trigger, the table that it is defined on; for a view, its own name */
@@ -41,6 +47,16 @@ export class TableRegistry {
   isFrameworkTable(table: string): boolean {
     return this.policyOf(table).owner === FRAMEWORK;
   }
+}
+
+function tablesOf({ name, tables, restore, excludeFromBackup }: StoredFeature): RegisteredTable[] {
+  const excluded = excludeFromBackup.map(foldName);
+  return tables.map((table) => ({
+    name: table,
+    owner: `feature ${name}`,
+    backup: excluded.includes(foldName(table)) ? 'definition' : 'rows',
+    restore,
+  }));
 }
 
 function frameworkTable(name: string, backup: TablePolicy['backup']): RegisteredTable {
@@ -62,6 +78,9 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_patches', 'definition'),
   frameworkTable('core_schema_updates', 'definition'),
+  frameworkTable('core_feature_schemas', 'rows'),
+  frameworkTable('core_feature_releases', 'definition'),
+  frameworkTable('core_database_epoch', 'rows'),
   frameworkTable('internal_cluster_members', 'rows'),
   frameworkTable('internal_cluster_members_new', 'rows'),
   frameworkTable('internal_token_records', 'definition'),

@@ -62,12 +62,12 @@ export function executorOn(
   options: CallOptions,
 ): Pick<SqlExecutor, 'query' | 'execute'> {
   return {
-    async query(sql) {
-      const { columns, rows } = await connection.run(sql, [], options);
+    async query(sql, parameters = []) {
+      const { columns, rows } = await connection.run(sql, parameters, options);
       return rows.map((row) => Object.fromEntries(columns.map((name, at) => [name, row[at]])));
     },
-    async execute(sql) {
-      return { affected: (await connection.run(sql, [], options)).rowsAffected };
+    async execute(sql, parameters = []) {
+      return { affected: (await connection.run(sql, parameters, options)).rowsAffected };
     },
   };
 }

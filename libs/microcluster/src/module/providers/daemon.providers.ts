@@ -4,6 +4,7 @@ import { BACKUP_PROVIDERS } from './backup.providers.js';
 import { CERTIFICATE_PROVIDERS } from './certificate.providers.js';
 import { DATABASE_PROVIDERS } from './database.providers.js';
 import { EVENT_PROVIDERS } from './event.providers.js';
+import { EXTENSION_PROVIDERS } from './extension.providers.js';
 import { HEARTBEAT_PROVIDERS } from './heartbeat.providers.js';
 import { MEMBER_PROVIDERS } from './member.providers.js';
 import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
@@ -26,4 +27,5 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...EVENT_PROVIDERS,
   ...HEARTBEAT_PROVIDERS,
   ...BACKUP_PROVIDERS,
+  ...EXTENSION_PROVIDERS,
 ];

@@ -14,8 +14,10 @@ import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { INTERNAL_VERSION } from '../../database/schema/core-schema.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { buildExtensions } from '../../protocol/extensions.js';
+import { Features } from '../../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { createApplicationDataSource, createInternalDataSource } from '../data-sources.js';
+import { declaredFeatures } from '../feature.module.js';
 
 /** Token of the data source that the framework and migrations use. Applications cannot inject it. */
 export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
@@ -23,6 +25,7 @@ export const INTERNAL_DATA_SOURCE = Symbol('internal data source');
 export const DATABASE_PROVIDERS: Provider[] = [
   EngineSlot,
   UpgradeNotices,
+  { provide: Features, inject: [ModulesContainer], useFactory: declaredFeatures },
   {
     provide: DaemonState,
     inject: [DAEMON_ARGS],
@@ -67,13 +70,21 @@ export const DATABASE_PROVIDERS: Provider[] = [
   },
   {
     provide: SchemaGate,
-    inject: [DAEMON_ARGS, INTERNAL_DATA_SOURCE, ApplicationDataSource, UpgradeNotices, EventLog],
+    inject: [
+      DAEMON_ARGS,
+      INTERNAL_DATA_SOURCE,
+      ApplicationDataSource,
+      UpgradeNotices,
+      EventLog,
+      Features,
+    ],
     useFactory: (
       args: ParsedDaemonArgs,
       dataSource: DqliteDataSource,
       application: ApplicationDataSource,
       notices: UpgradeNotices,
       events: EventLog,
+      features: Features,
     ) =>
       new SchemaGate(
         args,
@@ -85,6 +96,7 @@ export const DATABASE_PROVIDERS: Provider[] = [
         (member, from, to) => {
           events.append({ type: 'schema-upgraded', time: currentDate(), member, from, to });
         },
+        features,
       ),
   },
   {

@@ -1,6 +1,7 @@
 /** Providers that detect cluster events and deliver them to subscribers. */
 import type { Provider } from '@nestjs/common';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { ClusterBus } from '../../cluster/bus/cluster-bus.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
@@ -18,9 +19,9 @@ export const EVENT_PROVIDERS: Provider[] = [
   { provide: EventLog, useFactory: () => new EventLog() },
   {
     provide: ClusterEvents,
-    inject: [DAEMON_ARGS, EventLog],
-    useFactory: (args: ParsedDaemonArgs, events: EventLog) =>
-      new ClusterEvents(events, args.logger),
+    inject: [DAEMON_ARGS, EventLog, ClusterBus],
+    useFactory: (args: ParsedDaemonArgs, events: EventLog, bus: ClusterBus) =>
+      new ClusterEvents(events, args.logger, bus),
   },
   {
     provide: EventStreams,

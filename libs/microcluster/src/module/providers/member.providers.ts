@@ -22,6 +22,7 @@ import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
+import { Features } from '../../settings/features.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -42,6 +43,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       EngineSlot,
       INTERNAL_DATA_SOURCE,
       ApplicationDataSource,
+      Features,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -53,6 +55,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
       slot: EngineSlot,
       dataSource: DqliteDataSource,
       application: ApplicationDataSource,
+      features: Features,
     ) =>
       new MemberRuntime({
         args,
@@ -64,6 +67,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
         slot,
         dataSource,
         application,
+        features,
         logger: args.logger,
       }),
   },

@@ -1,5 +1,6 @@
 /** Providers for health checks and metrics. */
 import type { Provider } from '@nestjs/common';
+import { BusTransport } from '../../cluster/bus/bus-transport.js';
 import { presentedExpiries } from '../../cluster/certificates/presented-certificates.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
@@ -9,6 +10,7 @@ import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
+import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
 import {
   MAX_EVENT_LOOP_DELAY_MS,
   EventLoopMonitor,
@@ -35,6 +37,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       Daemon,
       MemberRuntime,
       EventLoopMonitor,
+      ExtensionChecks,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -44,6 +47,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       daemon: Daemon,
       runtime: MemberRuntime,
       eventLoop: EventLoopMonitor,
+      checks: ExtensionChecks,
     ) =>
       new Health({
         daemon,
@@ -51,6 +55,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
         eventLoop,
         isListening: () => listeners.has(CORE_LISTENER),
         certificates: () => presentedExpiries({ identity, state }),
+        extraChecks: () => checks.readiness(),
         timeoutMs: args.timeouts.probe,
       }),
   },
@@ -66,6 +71,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       EngineSlot,
       LeadershipTracker,
       HeartbeatService,
+      BusTransport,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -77,6 +83,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       slot: EngineSlot,
       watch: LeadershipTracker,
       heartbeats: HeartbeatService,
+      bus: BusTransport,
     ) => {
       const metrics = new Metrics(
         () =>
@@ -86,6 +93,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             runtime,
             watch,
             heartbeats,
+            bus,
             version: args.version,
             certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,

@@ -1,5 +1,6 @@
 /** What all backup format versions share: a header, and a last line with a checksum. */
 import { z } from 'zod';
+import { storedFeatureSchema } from '../../database/tables/features-table.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 
@@ -20,6 +21,9 @@ export const headerSchema = z.object({
   firstUpdate: z.string().optional(),
   /** Whether the backup preserves rowids, `user_version` and `application_id`. Older backups do not. */
   exact: z.boolean().optional(),
+  /** The features that have tables in the database, and its epoch. Both are absent if it has never had a feature. */
+  features: z.array(storedFeatureSchema).optional(),
+  epoch: z.int().min(0).max(9e9).optional(),
 });
 export type BackupHeader = z.output<typeof headerSchema>;
 

@@ -1,5 +1,6 @@
 /** Replaces the application's tables with those in a backup, in one transaction. */
 import type { SqlEngine } from '@microcluster/dqlite';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { clusterTablesIn } from '../../database/schema/cluster-tables.js';
 import type { ContentsRecord, SchemaObject } from '../../database/schema/contents.js';
 import { schemaObjects } from '../../database/schema/read-contents.js';
@@ -17,10 +18,16 @@ import {
 } from '../../database/sql/any-connection.js';
 import { inBulkTransaction } from '../../database/sql/bulk-transaction.js';
 import { engineInTransaction } from '../../database/sql/engine-in-transaction.js';
+import { foldName } from '../../database/sql/sql-literals.js';
+import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { FeatureVersions } from '../../settings/features.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
 import { backupContents } from './backup-contents.js';
 import type { BackupHeader } from './backup-format.js';
+import { planFeatures } from './restore-features.js';
 import { verifyBackup } from './verify-backup.js';
 
 /** The result of a restore. */
@@ -29,10 +36,11 @@ export interface RestoreOutcome extends WrittenContents {
 }
 
 /**
- * Restores a backup. The framework's tables are left unchanged. All other tables are dropped, recreated from the
- * backup, and migrated to this release's schema. The restore is atomic, so no query ever sees the older schema.
+ * Restores a backup. The tables of the framework, and of features with `restore: 'keep'`, are left unchanged. All other
+ * tables are dropped, recreated from the backup, and migrated to this release's schema. The restore is atomic, so no
+ * query ever sees the older schema.
  *
- * @param versions this release's schema versions
+ * @param versions this release's schema versions, and those of its features
  * @param update applies the migrations that the backup lacks, on an engine that joins the restore's transaction
  * @throws MicroclusterError if the file is corrupt (400), is newer than this release (409), or would leave the database
  * inconsistent; any error from `update`. The database is unchanged in all these cases.
@@ -41,7 +49,7 @@ export async function restoreBackup(
   sql: SqlEngine,
   file: string,
   source: string,
-  versions: SchemaVersions,
+  versions: SchemaVersions & { readonly features?: FeatureVersions },
   update: (engine: SqlEngine) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<RestoreOutcome> {
@@ -49,13 +57,16 @@ export async function restoreBackup(
   const header = await verifyBackup(file, source, signal);
   rejectNewerSchema(header, versions, source);
   return inBulkTransaction(sql, signal, async (connection, options) => {
-    const present = await firstUpdate(executorOn(connection, options));
+    const executor = executorOn(connection, options);
+    const present = await firstUpdate(executor);
     if (areDifferentMigrations(header.firstUpdate, present)) {
       const reason =
         `${source} is from another application: its first migration is ${header.firstUpdate}, but this cluster's ` +
         `is ${present}. Nothing was changed. Check that this is the right cluster`;
       throw new MicroclusterError('CONFLICT', { reason });
     }
+    const kept = await replaceFeatures(executor, header, versions.features ?? new Map(), source);
+    const isReplaced = (table: string): boolean => !isReserved(table) && !kept.has(foldName(table));
     const records = backupContents(file, source, sql.name, signal);
     const known = await schemaObjects(connection, options);
     await dropContents(connection, isReplaced, options);
@@ -67,9 +78,30 @@ export async function restoreBackup(
       options,
     );
     await update(engineInTransaction(sql, connection));
+    await new DatabaseEpoch(executor).advanceForRestore(header.epoch, currentDate());
     await requireIntegrity(connection, options);
     return { ...written, header };
   });
+}
+
+/** Records the backup's versions of the features that are replaced. @returns the folded names of the tables to keep */
+async function replaceFeatures(
+  executor: SqlExecutor,
+  { features: inBackup = [] }: BackupHeader,
+  local: FeatureVersions,
+  source: string,
+): Promise<ReadonlySet<string>> {
+  const table = new FeaturesTable(executor);
+  const facts = {
+    local,
+    inBackup,
+    inCluster: await table.schemas(),
+    releases: await table.releases(),
+  };
+  const { keptTables, dropped, restored } = planFeatures(facts, source);
+  for (const { name } of dropped) await table.removeSchema(name);
+  for (const feature of restored) await table.storeSchema(feature);
+  return new Set(keptTables.map(foldName));
 }
 
 /**
@@ -85,7 +117,7 @@ async function* rejectClusterTableAccess(
   source: string,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   for await (const record of records) {
-    if (record.kind === 'object' && isReplaced(record.table)) {
+    if (record.kind === 'object' && !isReserved(record.table)) {
       const { type, name, sql } = record;
       const clusterTables = clusterTablesIn(record);
       const isKnown = known.some(
@@ -103,8 +135,9 @@ async function* rejectClusterTableAccess(
   }
 }
 
-function isReplaced(table: string): boolean {
-  return TABLE_REGISTRY.policyOf(table).restore === 'replace';
+/** Whether the table belongs to the framework or to SQLite. */
+function isReserved(table: string): boolean {
+  return TABLE_REGISTRY.policyOf(table).restore === 'keep';
 }
 
 function rejectNewerSchema(
@@ -128,7 +161,7 @@ async function requireIntegrity(connection: AnyConnection, options: CallOptions)
   // Orphans within the backup are kept. Only references to the framework's tables are checked, because those tables may
   // have changed since the backup.
   const { rows: orphans } = await connection.run('PRAGMA foreign_key_check', [], options);
-  const lost = orphans.filter((row) => !isReplaced(String(row[2])));
+  const lost = orphans.filter((row) => isReserved(String(row[2])));
   if (lost.length > 0) {
     const tables = [...new Set(lost.map((row) => `${String(row[0])} -> ${String(row[2])}`))];
     const reason =

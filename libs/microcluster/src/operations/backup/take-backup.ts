@@ -9,7 +9,7 @@ import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { reserveOf } from '../../database/engine/decide-space.js';
 import type { ContentsRecord } from '../../database/schema/contents.js';
 import { readContents } from '../../database/schema/read-contents.js';
-import { TABLE_REGISTRY } from '../../database/schema/table-registry.js';
+import { TABLE_REGISTRY, type TableRegistry } from '../../database/schema/table-registry.js';
 import { firstUpdate } from '../../database/schema/migration-order.js';
 import { writeContents } from '../../database/schema/write-contents.js';
 import {
@@ -17,6 +17,8 @@ import {
   type AnyConnection,
   type CallOptions,
 } from '../../database/sql/any-connection.js';
+import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
 import { readSchemaVersions } from '../../database/tables/schema-versions.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -94,10 +96,17 @@ async function copyInto(
     const to = await openFileDatabase(source.sql.name, file, 'write');
     try {
       await from.begin('deferred', options);
-      const schema = await readSchemaVersions(executorOn(from, options));
-      const first = await firstUpdate(executorOn(from, options));
+      const executor = executorOn(from, options);
+      const schema = await readSchemaVersions(executor);
+      const first = await firstUpdate(executor);
+      const features = await new FeaturesTable(executor).schemas();
+      const epoch = await new DatabaseEpoch(executor).read();
       const created = currentDate().toISOString();
-      await fill(to.connection, withoutSecrets(readContents(from, options)), options);
+      const records = withoutExcludedRows(
+        readContents(from, options),
+        TABLE_REGISTRY.with(features),
+      );
+      await fill(to.connection, records, options);
       const { application, member } = source;
       const format = 'microcluster-backup';
       return {
@@ -109,6 +118,7 @@ async function copyInto(
         schema: { ...schema },
         exact: true,
         ...(first !== undefined && { firstUpdate: first }),
+        ...(epoch !== undefined && { features, epoch }),
       };
     } finally {
       await to.close();
@@ -129,12 +139,13 @@ async function fill(
   await connection.commit(options);
 }
 
-async function* withoutSecrets(
+async function* withoutExcludedRows(
   records: AsyncIterable<ContentsRecord>,
+  registry: TableRegistry,
 ): AsyncGenerator<ContentsRecord, void, undefined> {
   for await (const record of records) {
     const isData = record.kind !== 'object' && record.kind !== 'header';
-    if (!isData || TABLE_REGISTRY.policyOf(record.table).backup === 'rows') yield record;
+    if (!isData || registry.policyOf(record.table).backup === 'rows') yield record;
   }
 }
 

@@ -1,7 +1,8 @@
 /** Tells the operator the next step of a rolling upgrade: roll back, wait, or upgrade the remaining members. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
-import { upgradeOf, type Upgrade, type UpgradeMember } from './upgrade-state.js';
+import { upgradeOf, type Release, type Upgrade, type UpgradeMember } from './upgrade-state.js';
 import { formatList, microctl } from './fact-queries.js';
 
 const RUN_AGAIN = 'Wait, then run the doctor again';
@@ -56,15 +57,20 @@ function upgradeNext(facts: Facts, { target, behind }: Upgrade, member: UpgradeM
     severity: isOutage ? 'critical' : 'warning',
     check: 'versions',
     member: name,
-    problem:
-      `The upgrade is waiting for ${name}, which has schema version ${release.internal}/${release.external} and ` +
-      `${release.extensions} API extensions; the new release has ${target.internal}/${target.external} and ` +
-      `${target.extensions}`,
+    problem: `The upgrade is waiting for ${name}, which has ${describeRelease(release, target)}`,
     repair:
       activity === 'down'
         ? `${install} start its daemon; if the machine is lost: ${remove}`
         : `${install} restart its daemon${behind.length > 1 ? '. Upgrade one member at a time' : ''}`,
   };
+}
+
+function describeRelease(release: Release, target: Release): string {
+  if (isDeepStrictEqual(release, target)) return "an older version of a library's tables";
+  return (
+    `schema version ${release.internal}/${release.external} and ${release.extensions} API extensions; ` +
+    `the new release has ${target.internal}/${target.external} and ${target.extensions}`
+  );
 }
 
 function namesOf(members: readonly UpgradeMember[]): string {

@@ -2,6 +2,7 @@
 import { checkCertificates } from './check-certificates.js';
 import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
+import { checkFeatures } from './check-features.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkQuorum } from './check-quorum.js';
@@ -23,6 +24,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkVersions,
   checkDatabaseProcesses,
   checkMachines,
+  checkFeatures,
 ];
 
 /** All findings, most severe first. The list is empty for a healthy cluster. */

@@ -7,7 +7,7 @@
  */
 export type Severity = 'critical' | 'warning' | 'info';
 
-/** The subject of a finding. */
+/** The subject of a finding: one of the framework's, or the name of a library's `@DoctorCheck()`. */
 export type Check =
   | 'daemon'
   | 'database'
@@ -18,7 +18,8 @@ export type Check =
   | 'versions'
   | 'clocks'
   | 'disk'
-  | 'engine';
+  | 'engine'
+  | (string & {});
 
 /** An automatic repair. It only enforces what the member table and the Raft configuration agree on. */
 export type Fix =

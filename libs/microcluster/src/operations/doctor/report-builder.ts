@@ -16,7 +16,7 @@ import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
-import type { MemberReport } from './report.js';
+import type { MemberReport, ReportedFinding } from './report.js';
 
 /** The timeout of each database query for the report. */
 const DATABASE_TIMEOUT_MS = 3_000;
@@ -31,16 +31,20 @@ export class ReportBuilder {
     private readonly runtime: MemberRuntime,
     private readonly schema: SchemaGate,
     private readonly records: Pick<ClusterRecords, 'read'>,
+    private readonly checks: { findings(): Promise<ReportedFinding[]> },
   ) {}
 
   /** @param signal aborts the database queries */
   async build(signal: AbortSignal): Promise<MemberReport> {
-    const [disk, database, exposed] = await Promise.all([
+    const [disk, database, exposed, findings] = await Promise.all([
       this.disk(),
       this.database(signal),
       this.exposedKeys(signal),
+      this.daemon.databaseStatus().open ? this.checks.findings() : [],
     ]);
     const status = this.daemon.databaseStatus();
+    const features = [...this.schema.featureVersions.keys()];
+    const { blockedBy = [] } = status;
     return {
       name: this.identity.name,
       address: this.identity.address,
@@ -60,6 +64,10 @@ export class ReportBuilder {
       certificates: this.certificates(),
       exposed_keys: exposed,
       ...disk,
+      ...(features.length > 0 && { features }),
+      ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
+      // Without a leader, every check that uses the database would only repeat that problem.
+      ...(findings.length > 0 && database.leader !== '' && { findings }),
     };
   }
 

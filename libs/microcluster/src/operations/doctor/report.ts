@@ -52,6 +52,16 @@ const databaseProcessSchema = goObject({
   seconds_since_stall_restart: countSchema,
 });
 
+/** What a library's doctor check has found. */
+export const reportedFindingSchema = z.object({
+  check: z.string(),
+  severity: z.enum(['critical', 'warning', 'info']),
+  problem: z.string(),
+  repair: z.string(),
+  scope: z.enum(['member', 'cluster']).default('member'),
+});
+export type ReportedFinding = z.output<typeof reportedFindingSchema>;
+
 /** One member's view. */
 export const memberReportSchema = goObject({
   name: textSchema,
@@ -81,5 +91,10 @@ export const memberReportSchema = goObject({
   /** The free and total bytes of the state directory's file system. */
   disk_free: countSchema,
   disk_total: countSchema,
+  /** The names of the release's features. This field and the next two are absent if they would be empty. */
+  features: z.array(textSchema).optional(),
+  /** The members whose upgrade this member is waiting for. */
+  waiting_for: z.array(textSchema).optional(),
+  findings: z.array(reportedFindingSchema).optional(),
 });
 export type MemberReport = z.output<typeof memberReportSchema>;

@@ -3,7 +3,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { Facts, MemberFacts } from './facts.js';
-import { isResponding } from './fact-queries.js';
+import { isResponding, reportersOf } from './fact-queries.js';
 
 /** The parts of a release that members compare. */
 export interface Release {
@@ -40,8 +40,14 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
   const members = facts.members.flatMap((member) => upgradeMember(facts, member) ?? []);
   const [target] = members.map(({ release }) => release).toSorted((a, b) => compare(b, a));
   if (target === undefined) return undefined;
-  const upgraded = members.filter(({ release }) => compare(release, target) === 0);
-  const behind = members.filter(({ release }) => compare(release, target) < 0);
+  // Only the waiting members know which members have an older version of a feature.
+  const awaited = reportersOf(facts).flatMap(({ report }) => report.waiting_for ?? []);
+  const behind = members.filter(
+    ({ name, release, activity }) =>
+      compare(release, target) < 0 ||
+      (awaited.includes(name) && ['serving', 'down'].includes(activity)),
+  );
+  const upgraded = members.filter((member) => !behind.includes(member));
   // A member serves requests only after its migrations have been applied.
   if (upgraded.some(({ activity }) => activity === 'serving')) return undefined;
   const isInProgress = upgraded.some(({ activity }) =>

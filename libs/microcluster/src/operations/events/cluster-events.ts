@@ -1,12 +1,31 @@
 /** Cluster events for an application's providers. */
+import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
 import { filter, Observable, Subject } from 'rxjs';
-import type {
-  ClusterEvent,
-  ClusterEventOf,
-  ClusterEventType,
+import { z } from 'zod';
+import type { ClusterBus } from '../../cluster/bus/cluster-bus.js';
+import {
+  featureEventSchema,
+  type ClusterEvent,
+  type ClusterEventOf,
+  type ClusterEventType,
 } from '../../protocol/cluster-events.js';
 import type { EventLog } from './event-log.js';
+
+const TOPIC = 'microcluster.event';
+/** Each member retains 1,000 events. */
+const MAX_EVENT_BYTES = 16 * 1024;
+
+const publishedSchema = featureEventSchema.pick({
+  feature: true,
+  name: true,
+  message: true,
+  data: true,
+});
+
+/** An event that a library publishes. */
+export type FeatureEvent = Pick<ClusterEventOf<'feature'>, 'feature' | 'name' | 'message'> &
+  Partial<Pick<ClusterEventOf<'feature'>, 'data'>>;
 
 /** Called with each event. If it throws or rejects, the error is logged. */
 export type ClusterEventListener<Type extends ClusterEventType> = (
@@ -34,7 +53,16 @@ export class ClusterEvents {
   constructor(
     log: EventLog,
     private readonly logger: Pick<LoggerService, 'error'>,
+    private readonly bus?: Pick<ClusterBus, 'emit' | 'on'>,
   ) {
+    bus?.on(TOPIC, (event, { from }) => {
+      log.append({
+        ...publishedSchema.parse(event),
+        type: 'feature',
+        time: currentDate(),
+        member: from,
+      });
+    });
     log.onEvent((event) => {
       this.subject.next(event);
     });
@@ -59,6 +87,20 @@ export class ClusterEvents {
     return () => {
       subscription.unsubscribe();
     };
+  }
+
+  /**
+   * Adds an event of the type `feature` to the streams of all reachable members, including `microctl events`.
+   *
+   * @throws TypeError if the event is invalid or larger than 16 KiB
+   */
+  publish({ data = {}, ...rest }: FeatureEvent): void {
+    const result = publishedSchema.safeParse({ ...rest, data });
+    if (!result.success) throw new TypeError(`Invalid event: ${z.prettifyError(result.error)}`);
+    if (Buffer.byteLength(JSON.stringify(result.data)) > MAX_EVENT_BYTES) {
+      throw new TypeError(`The event is larger than ${MAX_EVENT_BYTES} bytes; publish less data`);
+    }
+    this.bus?.emit(TOPIC, result.data);
   }
 
   /** Completes the streams. @internal */

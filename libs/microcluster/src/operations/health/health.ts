@@ -5,7 +5,7 @@ import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
 import { decideLive, decideReady, type Outcome } from './decide-health.js';
-import { healthReport, type HealthReport } from './health-report.js';
+import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 
 /** How long a readiness report is reused. The endpoint is unauthenticated, so its cost must be bounded. */
 const CACHE_TTL_MS = 500;
@@ -22,6 +22,8 @@ export interface HealthDeps {
   readonly certificates: () => Promise<
     readonly { readonly name: string; readonly expires: Date }[]
   >;
+  /** Runs the readiness checks of libraries. */
+  readonly extraChecks?: () => Promise<readonly HealthCheck[]>;
   /** The timeout of each database probe, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -57,14 +59,15 @@ export class Health {
   }
 
   private async checkReadiness(): Promise<HealthReport> {
-    const { daemon, isListening, certificates } = this.deps;
-    const [leader, query, presented] = await Promise.all([
+    const { daemon, isListening, certificates, extraChecks } = this.deps;
+    const [leader, query, presented, extra = []] = await Promise.all([
       this.leader(),
       this.query(),
       outcomeOf(certificates()),
+      daemon.databaseStatus().open ? extraChecks?.() : [],
     ]);
-    return healthReport(
-      decideReady({
+    return healthReport([
+      ...decideReady({
         isShuttingDown: daemon.isShuttingDown(),
         hasStarted: daemon.isReady,
         database: daemon.databaseStatus(),
@@ -74,7 +77,8 @@ export class Health {
         certificates: presented,
         now: currentDate(),
       }),
-    );
+      ...extra,
+    ]);
   }
 
   private leader(): Promise<Outcome<string>> {

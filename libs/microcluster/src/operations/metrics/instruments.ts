@@ -25,6 +25,9 @@ export interface Instruments {
   readonly certificateExpiry: Gauge;
   readonly databaseSize: Gauge;
   readonly databaseDisk: Gauge;
+  readonly busMessages: Counter;
+  readonly busGaps: Counter;
+  readonly busConnected: Gauge;
 }
 
 /** Registers every metric in the catalog with `registry`. */
@@ -60,5 +63,8 @@ export function createInstruments(registry: Registry): Instruments {
     certificateExpiry: gauge(METRICS.certificateExpiry),
     databaseSize: gauge(METRICS.databaseSize),
     databaseDisk: gauge(METRICS.databaseDisk),
+    busMessages: counter(METRICS.busMessages),
+    busGaps: counter(METRICS.busGaps),
+    busConnected: gauge(METRICS.busConnected),
   };
 }

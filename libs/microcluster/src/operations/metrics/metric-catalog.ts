@@ -113,6 +113,20 @@ export const METRICS = {
     'microcluster_database_disk_bytes',
     "Disk space used by this member's database files, including the Raft log and snapshots",
   ),
+  busMessages: counter(
+    'microcluster_bus_messages_total',
+    'Bus messages by `event`: sent to, dropped for, or received from another member',
+    ['event'],
+  ),
+  busGaps: counter(
+    'microcluster_bus_gaps_total',
+    'Times that bus messages from another member may have been lost',
+  ),
+  busConnected: gauge(
+    'microcluster_bus_connected',
+    '1 if this member can send bus messages to `member`; absent until it sends its first',
+    ['member'],
+  ),
 } as const satisfies Record<string, MetricDefinition>;
 
 /** The catalog as a Markdown table, as it appears in the manual. */

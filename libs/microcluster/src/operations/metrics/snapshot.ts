@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
+import type { BusTransport } from '../../cluster/bus/bus-transport.js';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
 import type { LeadershipTracker } from './leadership-tracker.js';
 
@@ -20,6 +21,7 @@ export interface MemberSnapshot {
   readonly certificates: readonly { readonly name: string; readonly expires: Date }[];
   readonly heartbeatAgeSeconds: number | undefined;
   readonly leaderChanges: number;
+  readonly bus?: Pick<BusTransport, 'totals' | 'links'> | undefined;
   /** Present only while the database engine is open. */
   readonly database:
     | {
@@ -48,6 +50,7 @@ export interface SnapshotSources {
   };
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
+  readonly bus?: MemberSnapshot['bus'];
   readonly certificates: () => Promise<MemberSnapshot['certificates']>;
   /** The database directory. */
   readonly databasePath: string;
@@ -71,6 +74,7 @@ export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnap
     certificates,
     heartbeatAgeSeconds: ageMs === undefined || database === undefined ? undefined : ageMs / 1000,
     leaderChanges: watch.leaderChanges,
+    bus: sources.bus,
     database,
   };
 }

@@ -20,6 +20,20 @@ export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): vo
     to.certificateExpiry.set({ certificate }, expires.getTime() / 1000);
   }
   if (database !== undefined) updateDatabaseInstruments(to, database);
+  if (snapshot.bus !== undefined) updateBusInstruments(to, snapshot.bus);
+}
+
+function updateBusInstruments(
+  to: Instruments,
+  { totals, links }: NonNullable<MemberSnapshot['bus']>,
+): void {
+  to.busMessages.reset();
+  for (const event of ['sent', 'dropped', 'received'] as const)
+    to.busMessages.inc({ event }, totals[event]);
+  setCounter(to.busGaps, {}, totals.gaps);
+  to.busConnected.reset();
+  for (const [member, state] of links)
+    to.busConnected.set({ member }, Number(state === 'connected'));
 }
 
 function updateDatabaseInstruments(

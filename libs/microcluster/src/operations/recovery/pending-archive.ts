@@ -7,26 +7,19 @@ import { createReadStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import { syncDirectory } from '@microcluster/dqlite/internal/atomic-file';
-import { z } from 'zod';
 import { isPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
-import { StateFile, textFormat } from '../../state/state-file.js';
+import { readRecoveryDigest, writeRecoveryDigest } from '../../state/recovery-digest.js';
 import { digestOfContents } from './archives.js';
 
 /** The archive that the daemon loads at startup (protocol.md, "Recovery"). */
 export const RECOVERY_ARCHIVE = STATE_LAYOUT.recoveryArchive.name;
-/** The digest of the last archive that this member created or loaded. */
-const digestFile = new StateFile({
-  entry: STATE_LAYOUT.recoveryArchiveDigest,
-  format: textFormat(z.string()),
-  onCorrupt: { action: 'ignore' },
-});
 /** A known archive is renamed to this at startup, and kept for members that still need a copy. */
 export const APPLIED_RECOVERY_ARCHIVE = STATE_LAYOUT.appliedRecoveryArchive.name;
 
 /** Records that this member has the data in the archive `file`, so that it never loads that archive. */
 export async function recordArchiveDigest(stateDir: string, file: string): Promise<void> {
-  await digestFile.write(stateDir, await digestOfContents(file));
+  await writeRecoveryDigest(stateDir, await digestOfContents(file));
 }
 
 /**
@@ -35,7 +28,7 @@ export async function recordArchiveDigest(stateDir: string, file: string): Promi
 export async function pendingArchiveStatus(stateDir: string): Promise<'foreign' | 'own' | 'none'> {
   const file = path.join(stateDir, RECOVERY_ARCHIVE);
   if (!(await isPresent(file))) return 'none';
-  const known = await digestFile.read(stateDir);
+  const known = await readRecoveryDigest(stateDir);
   if (known === undefined) return 'foreign';
   const isOwn = known === (await digestOfContents(file)) || known === (await legacyDigestOf(file));
   return isOwn ? 'own' : 'foreign';

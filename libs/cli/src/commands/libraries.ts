@@ -1,0 +1,83 @@
+/** Lists and runs the commands of the daemon's libraries, and prints their results. */
+import { isClientError } from '@microcluster/nest/client';
+import { stateDirectoryPath, visible } from '@microcluster/nest/operator-input';
+import { z } from 'zod';
+import { confirm } from '../confirm.js';
+import { parseResponse, withDaemon } from '../connection.js';
+import { assertFormat, render } from '../output/render.js';
+import type { Settings } from '../settings.js';
+
+const COMMANDS_PATH = '/core/control/commands';
+
+const commandGroupsSchema = z.array(
+  z.object({
+    name: z.string(),
+    description: z.string(),
+    commands: z.array(
+      z.object({
+        usage: z.string(),
+        description: z.string(),
+        options: z.record(z.string(), z.string()).optional(),
+        columns: z.array(z.string()).optional(),
+        confirm: z.string().optional(),
+      }),
+    ),
+  }),
+);
+export type CommandGroup = z.output<typeof commandGroupsSchema>[number];
+
+const commandResultSchema = z.object({
+  message: z.string().optional(),
+  rows: z.array(z.record(z.string(), z.unknown())).optional(),
+});
+
+export interface LibraryCall {
+  readonly group: string;
+  readonly name: string;
+  readonly args: readonly string[];
+  readonly options: Readonly<Record<string, unknown>>;
+  readonly format: string;
+  readonly yes: boolean;
+}
+
+/** A Go daemon or an earlier release has no such commands. */
+export async function listLibraryCommands(settings: Settings): Promise<CommandGroup[]> {
+  const stateDir = stateDirectoryPath(settings.stateDir);
+  try {
+    const groups = await withDaemon({ ...settings, stateDir }, (daemon) =>
+      daemon.request('GET', COMMANDS_PATH),
+    );
+    return parseResponse(commandGroupsSchema, 'the list of commands', groups);
+  } catch (error) {
+    if (isClientError(error) && error.status === 404) return [];
+    throw error;
+  }
+}
+
+export async function runLibraryCommand(
+  settings: Settings,
+  { columns, confirm: question }: CommandGroup['commands'][number],
+  { group, name, args, options, format, yes }: LibraryCall,
+): Promise<void> {
+  assertFormat(format);
+  if (question !== undefined) await confirm(settings, question, yes);
+  const response = await withDaemon(settings, (daemon) =>
+    daemon.request('POST', `${COMMANDS_PATH}/${group}/${name}`, { body: { args, options } }),
+  );
+  const { message, rows } = parseResponse(commandResultSchema, `${group} ${name}`, response);
+  if (message !== undefined) settings.terminal.out(`${visible(message)}\n`);
+  if (rows === undefined) return;
+  const keys = columns ?? Object.keys(rows[0] ?? {});
+  const listing = {
+    header: keys.map((key) => key.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ').toUpperCase()),
+    rows: rows.map((row) => keys.map((key) => cellOf(row[key]))),
+    objects: rows,
+    isSorted: true,
+  };
+  settings.terminal.out(await render(format, listing));
+}
+
+function cellOf(value: unknown): string {
+  if (value === undefined || value === null) return '';
+  return typeof value === 'object' ? JSON.stringify(value) : String(value);
+}

@@ -1,0 +1,90 @@
+/** The command groups that the daemon's libraries provide. They are fetched only if the built-in ones do not suffice. */
+import { Command } from 'commander';
+import { groupOf, leaf } from '../command-line.js';
+import type { CommandGroup } from '../commands/libraries.js';
+import { describeError } from '../errors.js';
+import type { Environment } from '../perform.js';
+import type { Terminal } from '../terminal.js';
+import { FORMATS, type Definitions } from './definitions.js';
+
+/** The help is useful without the libraries' commands, so it waits only briefly for them. */
+const HELP_TIMEOUT_MS = 1_000;
+const COMMAND_TIMEOUT_MS = 10_000;
+
+export interface Invocation {
+  readonly argv: readonly string[];
+  readonly environment: Environment;
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+}
+
+/** Adds the daemon's commands if the command line names no known command, and has a state directory. */
+export async function defineLibraryCommands(
+  program: Command,
+  definitions: Definitions,
+  { argv, environment, terminal, signal }: Invocation,
+): Promise<void> {
+  const isDefined = (name: string): boolean =>
+    program.commands.some((command) => command.name() === name || command.aliases().includes(name));
+  const { name, stateDir = environment['STATE_DIR'], wantsVersion } = peek(argv);
+  if (!stateDir || wantsVersion || (name !== undefined && isDefined(name))) return;
+
+  const { listLibraryCommands } = await import('../commands/libraries.js');
+  const timeoutMs = name === undefined ? HELP_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
+  try {
+    const groups = await listLibraryCommands({
+      stateDir,
+      timeoutMs,
+      verbose: false,
+      terminal,
+      signal,
+    });
+    for (const group of groups)
+      if (!isDefined(group.name)) defineGroup(program, definitions, group);
+  } catch (error) {
+    signal.throwIfAborted();
+    program.addHelpText(
+      'after',
+      `\nThe daemon may provide more commands, but they could not be listed: ${describeError(error)}`,
+    );
+  }
+}
+
+/** Reads the command's name and the state directory, without validating anything. */
+function peek(argv: readonly string[]): {
+  readonly name: string | undefined;
+  readonly stateDir: string | undefined;
+  readonly wantsVersion: boolean;
+} {
+  const parser = new Command()
+    .option('--state-dir [dir]')
+    .option('-v, --verbose')
+    .option('-d, --debug')
+    .option('--version');
+  const [name] = parser.parseOptions([...argv]).operands;
+  const { stateDir, version } = parser.opts();
+  return {
+    name,
+    stateDir: typeof stateDir === 'string' && stateDir !== '' ? stateDir : undefined,
+    wantsVersion: version === true,
+  };
+}
+
+function defineGroup(program: Command, { perform }: Definitions, group: CommandGroup): void {
+  const parent = groupOf(program.command(group.name).description(group.description));
+  for (const declared of group.commands) {
+    const command = leaf(parent, declared.usage, declared.description, '30s');
+    for (const [flags, meaning] of Object.entries(declared.options ?? {}))
+      command.option(flags, meaning);
+    if (declared.columns !== undefined) command.option('-f, --format <format>', FORMATS, 'table');
+    if (declared.confirm !== undefined) command.option('-y, --yes', 'do not ask for confirmation');
+    command.action(() =>
+      perform(command, async (settings) => {
+        const { runLibraryCommand } = await import('../commands/libraries.js');
+        const { timeout: _, format = 'table', yes = false, ...options } = command.opts();
+        const call = { group: group.name, name: command.name(), args: command.args, options };
+        return runLibraryCommand(settings, declared, { ...call, format, yes });
+      }),
+    );
+  }
+}

@@ -1,0 +1,109 @@
+/** Keeps the bus's connections in step with the trust store. It opens none until this member first sends a message. */
+import type { OnApplicationShutdown } from '@nestjs/common';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { CoreUpgrade } from '../../http/core-routes/core-upgrades.js';
+import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { DaemonState } from '../member/daemon-state.js';
+import type { Peers } from '../peers/peers.js';
+import { InboundLinks, type InboundLinksDeps } from './inbound-links.js';
+import { OutboundLink, type LinkState } from './outbound-link.js';
+
+export interface BusTransportDeps {
+  readonly trust: Pick<TrustStore, 'onChange' | 'byFingerprint'>;
+  readonly peers: Pick<Peers, 'others' | 'connect'>;
+  readonly life: Pick<DaemonState, 'onTransition'>;
+}
+
+export class BusTransport implements OnApplicationShutdown {
+  /** Totals for the metrics. A message to several members counts once for each. */
+  readonly totals = { sent: 0, dropped: 0, received: 0, gaps: 0 };
+  private readonly outbound = new Map<string, OutboundLink>();
+  private readonly closing = new Set<Promise<void>>();
+  private readonly inbound: InboundLinks;
+  private receiver: InboundLinksDeps | undefined;
+  private isMember = false;
+  private isUsed = false;
+
+  constructor(private readonly deps: BusTransportDeps) {
+    this.inbound = new InboundLinks({
+      onMessage: (...message) => {
+        this.totals.received += 1;
+        this.receiver?.onMessage(...message);
+      },
+      onGap: (from) => {
+        this.totals.gaps += 1;
+        this.receiver?.onGap(from);
+      },
+    });
+    deps.trust.onChange(() => this.followTrust());
+    deps.life.onTransition(({ name }) => {
+      // A stopping member stays connected, so that it can still announce what it releases.
+      if (name !== 'stopping') this.isMember = name === 'ready';
+      this.followTrust();
+    });
+  }
+
+  /** The state of the connection to each other member. Empty before the first message. */
+  get links(): ReadonlyMap<string, LinkState> {
+    return new Map([...this.outbound].map(([name, { state }]) => [name, state]));
+  }
+
+  /** Sets the single consumer of incoming messages. */
+  deliverTo(receiver: InboundLinksDeps): void {
+    this.receiver = receiver;
+  }
+
+  /** @param member the only recipient. Default: all other members. */
+  send(topic: string, data: Uint8Array, member?: string): void {
+    if (!this.isUsed) {
+      this.isUsed = true;
+      this.followTrust();
+    }
+    for (const [name, link] of this.outbound) {
+      if (member !== undefined && member !== name) continue;
+      this.totals.sent += 1;
+      link.send(topic, data);
+    }
+  }
+
+  /** @throws MicroclusterError 400 if the caller is not another member */
+  accept(upgrade: CoreUpgrade): void {
+    const { peer } = upgrade.context;
+    if (peer === undefined) throw notABusConnection();
+    this.inbound.accept(upgrade, peer);
+    this.outbound.get(peer.name)?.retryNow();
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    this.isMember = false;
+    this.followTrust();
+    this.inbound.close();
+    await Promise.all(this.closing);
+  }
+
+  private followTrust(): void {
+    const { trust, peers } = this.deps;
+    this.inbound.disconnectUnless((fingerprint) => trust.byFingerprint(fingerprint) !== undefined);
+    const wanted = this.isMember && this.isUsed ? peers.others() : [];
+    for (const [name, link] of this.outbound) {
+      if (wanted.some((peer) => peer.name === name && peer.address === link.address)) continue;
+      this.outbound.delete(name);
+      const closed: Promise<void> = link.close().then(() => void this.closing.delete(closed));
+      this.closing.add(closed);
+    }
+    for (const { name, address } of wanted.filter((peer) => !this.outbound.has(peer.name))) {
+      const link = new OutboundLink({
+        address,
+        connect: (signal) => peers.connect(address, signal),
+        onDropped: (count) => void (this.totals.dropped += count),
+      });
+      this.outbound.set(name, link);
+    }
+  }
+}
+
+/** The error for any request to the bus's path other than a member's WebSocket. */
+export function notABusConnection(): MicroclusterError {
+  const reason = 'This endpoint accepts only WebSocket connections from other members';
+  return new MicroclusterError('BAD_REQUEST', { reason });
+}

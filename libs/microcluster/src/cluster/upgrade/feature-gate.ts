@@ -1,0 +1,52 @@
+/** The features' part of the upgrade protocol (protocol.md, "Features"). Each method runs in the caller's transaction. */
+import { checkFeatures, pendingFeatures } from '../../database/schema/check-features.js';
+import {
+  isHalfJoined,
+  type MemberRelease,
+  type VersionCheck,
+} from '../../database/schema/check-versions.js';
+import { FeaturesTable } from '../../database/tables/features-table.js';
+import { specificError } from '../../errors/specific-error.js';
+import type { FeatureVersions } from '../../settings/features.js';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+
+/** A member has returned to an older version of a feature between the comparison and the migrations. */
+export class FeatureRolledBackError extends Error {}
+
+export class FeatureGate {
+  constructor(readonly versions: FeatureVersions) {}
+
+  /**
+   * Stores this member's features, and compares them with the database's and with the other members'.
+   *
+   * @throws MicroclusterError if a joining member would have to wait, because its join would then block
+   */
+  async exchange(executor: SqlExecutor, self: MemberRelease): Promise<VersionCheck> {
+    await new FeaturesTable(executor).announce(self.id, this.versions);
+    const check = await this.check(executor, self.name);
+    if (check.kind === 'wait' && isHalfJoined(self)) {
+      const message = `The joining member has a newer version of a feature than ${check.blockedBy.join(', ')}`;
+      throw specificError('RELEASE_DIFFERS', message);
+    }
+    return check;
+  }
+
+  /** Compares the features without storing them. @param name this member's name */
+  async check(executor: SqlExecutor, name: string): Promise<VersionCheck> {
+    if (this.versions.size === 0) return { kind: 'proceed' };
+    const table = new FeaturesTable(executor);
+    const others = (await table.releases()).filter(({ member }) => member !== name);
+    return checkFeatures(this.versions, await table.schemas(), others);
+  }
+
+  /** Repeats the comparison in the transaction of the migrations. @throws FeatureRolledBackError */
+  async requireUnblocked(executor: SqlExecutor, name: string): Promise<void> {
+    if ((await this.check(executor, name)).kind === 'wait') throw new FeatureRolledBackError();
+  }
+
+  /** Whether the database lacks a migration of one of this member's features. */
+  async hasPending(executor: SqlExecutor): Promise<boolean> {
+    if (this.versions.size === 0) return false;
+    return pendingFeatures(this.versions, await new FeaturesTable(executor).schemas()).length > 0;
+  }
+}

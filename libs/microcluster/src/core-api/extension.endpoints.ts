@@ -1,0 +1,78 @@
+/** The endpoints behind the extension API: the bus, library commands and member routes. Go Microcluster has none. */
+import { Injectable } from '@nestjs/common';
+import { notABusConnection } from '../cluster/bus/bus-transport.js';
+import { BUS_PATH } from '../cluster/bus/frames.js';
+import { CORE_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
+import {
+  CoreRoute,
+  defineCoreRoute,
+  type CoreRequest,
+  type CoreRouteDefinition,
+} from '../http/core-routes/core-route.js';
+import type { MemberRequest } from '../operations/extensions/decorators.js';
+import { ExtensionCommands } from '../operations/extensions/extension-commands.js';
+import type { ExtensionMethod } from '../operations/extensions/extension-methods.js';
+import {
+  commandCallSchema,
+  commandGroupsSchema,
+  commandResultSchema,
+  COMMANDS_PATH,
+} from '../protocol/commands.js';
+import { parseValue } from '../protocol/parse-body.js';
+
+@Injectable()
+export class ExtensionEndpoints {
+  constructor(private readonly commands: ExtensionCommands) {}
+
+  /** Holds the access rule of the bus's WebSocket, and rejects ordinary requests. */
+  @CoreRoute('GET', BUS_PATH, {
+    listeners: [CORE_LISTENER],
+    allowedBeforeInit: true,
+    doc: { summary: 'Open a WebSocket that carries the bus messages of a member', rawType: '' },
+  })
+  bus(): never {
+    throw notABusConnection();
+  }
+
+  @CoreRoute('GET', COMMANDS_PATH, {
+    allowedBeforeInit: true,
+    doc: {
+      summary: 'List the commands that libraries add to microctl',
+      reply: commandGroupsSchema,
+    },
+  })
+  listCommands(): unknown {
+    return this.commands.describe();
+  }
+
+  @CoreRoute('POST', `${COMMANDS_PATH}/{group}/{command}`, {
+    doc: {
+      summary: 'Run a command of a library',
+      body: commandCallSchema,
+      reply: commandResultSchema,
+    },
+  })
+  runCommand({ params, body, signal }: CoreRequest): Promise<unknown> {
+    const call = { ...parseValue(commandCallSchema, body, 'CommandCall'), signal };
+    return this.commands.run(params['group'] ?? '', params['command'] ?? '', call);
+  }
+}
+
+/** The endpoint of a `@MemberRoute()` method. */
+export function memberRoute({ method, path, call }: ExtensionMethod<'route'>): CoreRouteDefinition {
+  const options = {
+    listeners: [UNIX_LISTENER, CORE_LISTENER],
+    proxyTarget: true,
+    doc: { summary: 'A route of a library' },
+  };
+  return defineCoreRoute(method, `/core/features/${path}`, options, (request) => {
+    const { params, query, body, signal, context } = request;
+    return call({
+      params,
+      query,
+      body,
+      signal,
+      member: context.peer?.name,
+    } satisfies MemberRequest);
+  });
+}

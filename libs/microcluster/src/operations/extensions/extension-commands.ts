@@ -1,0 +1,68 @@
+/** The `microctl` commands of libraries. They run in the daemon, so the stock `microctl` needs no plugins. */
+import { Injectable } from '@nestjs/common';
+import { ConfigurationError } from '../../errors/expected-failure.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { commandGroupsSchema, type CommandGroup } from '../../protocol/commands.js';
+import { cliGroupOf, type CliCall } from './decorators.js';
+import type { ExtensionMethod } from './extension-methods.js';
+
+type Command = ExtensionMethod<'command'>;
+
+interface Group {
+  readonly description: string;
+  readonly commands: Map<string, Command>;
+}
+
+@Injectable()
+export class ExtensionCommands {
+  private readonly groups = new Map<string, Group>();
+
+  /** @throws TypeError if the command has no group, or is declared twice */
+  add(command: Command): void {
+    const { instance, usage } = command;
+    const declared = cliGroupOf(instance);
+    if (declared === undefined) {
+      throw new ConfigurationError(
+        `${instance.constructor.name} has a @CliCommand() method; add @CliGroup() to the class`,
+      );
+    }
+    const group = this.groups.get(declared.name) ?? { ...declared, commands: new Map() };
+    const [name = ''] = usage.split(' ');
+    if (group.commands.has(name)) {
+      throw new ConfigurationError(
+        `The command "${declared.name} ${name}" is declared twice; rename one of them`,
+      );
+    }
+    group.commands.set(name, command);
+    this.groups.set(declared.name, group);
+  }
+
+  describe(): CommandGroup[] {
+    return commandGroupsSchema.parse(
+      [...this.groups]
+        .toSorted(([a], [b]) => (a < b ? -1 : 1))
+        .map(([name, { description, commands }]) => ({
+          name,
+          description,
+          commands: [...commands.values()],
+        })),
+    );
+  }
+
+  /** @throws MicroclusterError 404 for an unknown command, or 400 for a wrong number of arguments */
+  async run(group: string, name: string, call: CliCall): Promise<object> {
+    const command = this.groups.get(group)?.commands.get(name);
+    if (command === undefined) {
+      throw new MicroclusterError('RECORD_NOT_FOUND', { what: `Command "${group} ${name}"` });
+    }
+    const parameters = command.usage.split(' ').slice(1);
+    const required = parameters.filter((parameter) => parameter.startsWith('<'));
+    if (call.args.length < required.length || call.args.length > parameters.length) {
+      const reason = `Wrong number of arguments; use: ${group} ${command.usage}`;
+      throw new MicroclusterError('BAD_REQUEST', { reason });
+    }
+    const result = await command.call(call);
+    if (typeof result === 'string') return { message: result };
+    return Array.isArray(result) ? { rows: result } : {};
+  }
+}

@@ -1,0 +1,95 @@
+/** Features: the parts of the database that libraries own, as declared with `MicroclusterModule.forFeature()`. */
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { ConfigurationError } from '../errors/expected-failure.js';
+import type { StaticDaemonArgs } from './daemon-settings.js';
+import type { ExternalUpdate } from './schema-update.js';
+
+/** The options of `MicroclusterModule.forFeature()`. */
+export interface FeatureOptions {
+  /** Identifies the feature in the database, so it must never change. Example: `audit` or `@acme/audit`. */
+  readonly name: string;
+  /**
+   * The feature's migrations. Only append to this list. The feature owns every table and view that they create.
+   * Default: none.
+   */
+  readonly migrations?: readonly ExternalUpdate[];
+  /** TypeORM entities to add to the application's data source. Default: none. */
+  readonly entities?: StaticDaemonArgs['entities'];
+  /** Whether a restore replaces the feature's tables with the backup's, or keeps the cluster's. Default: `replace`. */
+  readonly restore?: 'replace' | 'keep';
+  /** Tables whose rows are left out of backups, such as sessions. Default: none. */
+  readonly excludeFromBackup?: readonly string[];
+  /** Small tables that accept new rows even while other inserts fail with `MEMORY_FULL`. Default: none. */
+  readonly exemptFromMemoryLimit?: readonly string[];
+}
+
+/** A validated feature, with the defaults filled in. */
+export type Feature = {
+  readonly [Key in keyof FeatureOptions]-?: NonNullable<FeatureOptions[Key]>;
+};
+
+/** The number of migrations of each feature, by name. */
+export type FeatureVersions = ReadonlyMap<string, number>;
+
+const isFunction = (value: unknown): boolean => typeof value === 'function';
+
+const optionsSchema = z.strictObject({
+  name: z
+    .string()
+    .regex(/^[a-z@][a-z\d@/._-]{0,63}$/, 'must be 1 to 64 lowercase letters, digits or @/._-'),
+  migrations: z
+    .array(z.custom<ExternalUpdate>(isFunction, 'must be a function or a migration class'))
+    .default([]),
+  entities: z
+    .array(
+      z.custom<Feature['entities'][number]>(
+        (value) => Object(value) === value,
+        'must be an entity class or an EntitySchema',
+      ),
+    )
+    .default([]),
+  restore: z.enum(['replace', 'keep']).default('replace'),
+  excludeFromBackup: z.array(z.string()).default([]),
+  exemptFromMemoryLimit: z.array(z.string()).default([]),
+});
+
+/** @throws TypeError that lists every invalid option */
+export function parseFeature(options: FeatureOptions): Feature {
+  const result = optionsSchema.safeParse(options);
+  if (result.success) return result.data;
+  const problems = result.error.issues.map(({ path, message }) =>
+    path.length === 0 ? message : `${path.join('.')}: ${message}`,
+  );
+  throw new ConfigurationError(
+    `Invalid options of MicroclusterModule.forFeature(): ${problems.join('; ')}`,
+  );
+}
+
+/** The features of an application. */
+export class Features {
+  /** In the order of their names, so that the order of imports does not matter. */
+  readonly all: readonly Feature[];
+
+  /**
+   * @param declared may contain the same feature several times
+   * @throws TypeError if two different features have the same name
+   */
+  constructor(declared: readonly Feature[] = []) {
+    const byName = new Map<string, Feature>();
+    for (const feature of declared) {
+      if (!isDeepStrictEqual(byName.get(feature.name) ?? feature, feature)) {
+        throw new ConfigurationError(
+          `Two calls of MicroclusterModule.forFeature() declare the feature "${feature.name}" differently. Rename ` +
+            'one feature, or check that the library is installed only once',
+        );
+      }
+      byName.set(feature.name, feature);
+    }
+    this.all = [...byName.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  get versions(): FeatureVersions {
+    return new Map(this.all.map(({ name, migrations }) => [name, migrations.length]));
+  }
+}
