@@ -12,7 +12,8 @@ import { run, tail } from './setup/run.mjs';
 import { root, setUp } from './setup.mjs';
 
 /** Matches the file names that `npm pack` gives our packages, for any version and platform. */
-const TARBALL = /^microcluster-(?:cli|dqlite|nest|testing|engine-[a-z]+-[a-z\d]+)-\d.*\.tgz$/;
+const TARBALL =
+  /^microcluster-(?:cli|dqlite|nest|services|testing|engine-[a-z]+-[a-z\d]+)-\d.*\.tgz$/;
 const NO_ENGINE = '--no-engine';
 
 try {

@@ -17,7 +17,7 @@ const realTimers = {
     const report = (node, name) =>
       context.report({
         node,
-        message: `Fake timers would stop this code. Import ${name} from libs/dqlite/src/timers.ts (@microcluster/dqlite/internal/timers).`,
+        message: `Fake timers would stop this code. Import ${name} from libs/dqlite/src/timers.ts (@microcluster/dqlite/internal/timers, or @microcluster/nest/timers).`,
       });
     return {
       Program(program) {

@@ -1,0 +1,16 @@
+/** The providers that all services share. */
+import { Module } from '@nestjs/common';
+import { DiscoveryModule } from '@nestjs/core';
+import { BackgroundLoops } from './background-loop.js';
+import { ServiceDatabase } from './service-database.js';
+import { ServiceMetrics } from './service-metrics.js';
+import { ServiceRuntime } from './service-runtime.js';
+
+const PROVIDERS = [ServiceDatabase, ServiceMetrics, ServiceRuntime, BackgroundLoops];
+
+@Module({
+  imports: [DiscoveryModule],
+  providers: PROVIDERS,
+  exports: [DiscoveryModule, ...PROVIDERS],
+})
+export class ServicesCommonModule {}

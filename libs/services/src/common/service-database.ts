@@ -1,0 +1,98 @@
+/** Runs the SQL of the services on the application's data source, so that it can join the application's transactions. */
+import { DqliteDataSource } from '@microcluster/dqlite';
+import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
+import type { EntityManager } from 'typeorm';
+import { ServiceError } from './service-error.js';
+import { sharedController } from './signals.js';
+
+/** The leader's clock, in milliseconds since 1970. SQLite 3.40 has no `unixepoch('subsec')`. */
+export const NOW = `CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)`;
+
+export type Parameter = string | number | Buffer | null;
+
+interface RetryOptions {
+  readonly manager?: EntityManager | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly idempotent?: boolean;
+}
+
+/** The timeout of background work. It is long enough for an election. */
+const DEADLINE_MS = 20_000;
+
+@Injectable()
+export class ServiceDatabase implements OnApplicationShutdown {
+  private readonly shutdown = sharedController();
+
+  constructor(private readonly dataSource: DqliteDataSource) {}
+
+  /** Aborts when the database has closed for good. */
+  get closed(): AbortSignal {
+    return this.shutdown.signal;
+  }
+
+  /** Whether statements belong to a transaction: that of `manager`, or the one that the calling code runs in. */
+  isInTransaction(manager?: EntityManager): boolean {
+    return manager?.queryRunner?.isTransactionActive === true || this.dataSource.isInTransaction;
+  }
+
+  query<Row>(
+    sql: string,
+    parameters: readonly Parameter[] = [],
+    manager?: EntityManager,
+  ): Promise<Row[]> {
+    return (manager ?? this.dataSource).query<Row[]>(sql, [...parameters]);
+  }
+
+  /** Runs a write. `rowId` is meaningful only if it has inserted a row. */
+  async execute(
+    sql: string,
+    parameters: readonly Parameter[] = [],
+    manager?: EntityManager,
+  ): Promise<{ readonly affected: number; readonly rowId: number }> {
+    const runner = manager?.queryRunner ?? this.dataSource.createQueryRunner();
+    try {
+      const { affected = 0, raw } = await runner.query(sql, [...parameters], true);
+      return { affected, rowId: Number(raw) };
+    } finally {
+      if (runner !== manager?.queryRunner) await runner.release();
+    }
+  }
+
+  /** Inside another transaction, this is a savepoint. */
+  transaction<T>(
+    work: (manager: EntityManager) => Promise<T>,
+    manager?: EntityManager,
+  ): Promise<T> {
+    return (manager ?? this.dataSource).transaction(work);
+  }
+
+  /**
+   * Runs `work`, and retries it after a failure that had no effect, such as a failover. Inside a transaction it runs
+   * once, because only the whole transaction can be retried.
+   */
+  retrying<T>(
+    work: () => Promise<T>,
+    { manager, signal, idempotent = false }: RetryOptions = {},
+  ): Promise<T> {
+    if (this.isInTransaction(manager)) return work();
+    return this.dataSource.retrying(work, { idempotent, ...(signal && { signal }) });
+  }
+
+  /** Like {@link retrying}, but also retries if the outcome is unknown. */
+  idempotent<T>(work: () => Promise<T>, options: RetryOptions = {}): Promise<T> {
+    return this.retrying(work, { ...options, idempotent: true });
+  }
+
+  /** Gives background work a deadline, and ends it at shutdown. */
+  bounded<T>(work: () => Promise<T>, signal = this.closed, deadlineMs = DEADLINE_MS): Promise<T> {
+    return this.dataSource.withOptions({ signal, deadlineMs }, work);
+  }
+
+  onApplicationShutdown(): void {
+    this.shutdown.abort(shuttingDown());
+  }
+}
+
+export function shuttingDown(): ServiceError {
+  return new ServiceError('SHUTTING_DOWN', 'This member is shutting down');
+}

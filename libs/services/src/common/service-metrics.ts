@@ -1,0 +1,60 @@
+/** Registers the metrics of the services with the daemon's. */
+import { ClusterState, Metrics } from '@microcluster/nest';
+import { Injectable } from '@nestjs/common';
+import { Counter, Gauge } from 'prom-client';
+import { ServiceDatabase } from './service-database.js';
+
+/** A scrape must succeed without a quorum, so a value that takes longer than this is omitted. */
+const QUERY_TIMEOUT_MS = 1_000;
+
+export interface MetricDefinition<Label extends string> {
+  readonly name: string;
+  readonly help: string;
+  readonly labelNames?: readonly Label[];
+}
+
+export type Sample<Label extends string> = readonly [Record<Label, string>, number];
+
+@Injectable()
+export class ServiceMetrics {
+  constructor(
+    private readonly metrics: Metrics,
+    private readonly cluster: ClusterState,
+    private readonly database: ServiceDatabase,
+  ) {}
+
+  counter<Label extends string = never>(definition: MetricDefinition<Label>): Counter<Label> {
+    return new Counter({ ...definition, registers: [this.metrics.registry] });
+  }
+
+  /** Registers a gauge whose values `read` returns at each scrape. */
+  gauge<Label extends string = never>(
+    definition: MetricDefinition<Label>,
+    read: () => readonly Sample<Label>[] | Promise<readonly Sample<Label>[]>,
+  ): void {
+    const gauge = new Gauge<string>({
+      ...definition,
+      registers: [],
+      async collect() {
+        const samples = await read();
+        this.reset();
+        // Resetting a gauge without labels sets it to 0.
+        this.remove({});
+        for (const [labels, value] of samples) this.set(labels, value);
+      },
+    });
+    this.metrics.registry.registerMetric(gauge);
+  }
+
+  /** Like {@link gauge}, for values that come from the database. */
+  databaseGauge<Label extends string = never>(
+    definition: MetricDefinition<Label>,
+    read: () => Promise<readonly Sample<Label>[]>,
+  ): void {
+    this.gauge(definition, () =>
+      this.cluster.databaseStatus.open
+        ? this.database.bounded(read, undefined, QUERY_TIMEOUT_MS).catch(() => [])
+        : [],
+    );
+  }
+}

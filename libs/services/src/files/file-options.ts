@@ -1,0 +1,82 @@
+/** The options of the file store. */
+import type { EntityManager } from 'typeorm';
+import { z } from 'zod';
+import { integer, managerSchema, nameSchema, signalSchema } from '../common/validation.js';
+
+export interface ClusterFilesOptions {
+  /** The size limit of one file, in bytes, up to 128 MiB. Default 16 MiB. */
+  readonly maxFileBytes?: number;
+  /** The size limit of all files together, in bytes. Every voter keeps them in memory. Default 512 MiB. */
+  readonly maxTotalBytes?: number;
+}
+
+export interface PutFileOptions {
+  /** Default: `application/octet-stream`. */
+  readonly contentType?: string | undefined;
+  /** The size, if it is known. A file that is too large is then rejected before it is read, and a shorter one too. */
+  readonly size?: number | undefined;
+  /** Aborts the upload. */
+  readonly signal?: AbortSignal | undefined;
+  /** The manager of a transaction that was started on a query runner. A `transaction()` callback does not need it. */
+  readonly manager?: EntityManager | undefined;
+}
+
+export interface GetFileOptions {
+  /** The first byte to read. Default 0. */
+  readonly start?: number;
+  /** The last byte to read, inclusive. Default: the end of the file. */
+  readonly end?: number;
+}
+
+export interface ListFilesOptions {
+  /** Lists only keys that start with this text. */
+  readonly prefix?: string | undefined;
+  /** Lists only keys that sort after this one. Pass the last key of a page to get the next page. */
+  readonly after?: string | undefined;
+  /** From 1 to 10,000. Default 1,000. */
+  readonly limit?: number | undefined;
+}
+
+export type FilesSettings = Required<ClusterFilesOptions>;
+export const FILES_SETTINGS = Symbol('files settings');
+
+const MIB = 1024 * 1024;
+const MAX_KEY_LENGTH = 1_024;
+const offsetSchema = integer(0, Number.MAX_SAFE_INTEGER);
+const keyPartSchema = z
+  .union([z.literal(''), nameSchema(MAX_KEY_LENGTH)], 'must be a key or the start of one')
+  .default('');
+
+export const keySchema = nameSchema(MAX_KEY_LENGTH);
+
+export const filesSettingsSchema = z.strictObject({
+  maxFileBytes: integer(1, 128 * MIB).default(16 * MIB),
+  maxTotalBytes: integer(1, Number.MAX_SAFE_INTEGER).default(512 * MIB),
+});
+
+export const putOptionsSchema = z.strictObject({
+  // It becomes a response header.
+  contentType: z
+    .string('must be a media type such as image/png')
+    .regex(
+      /^[\w!#$&^.+-]{1,127}\/[\w!#$&^.+-]{1,127}(?: *;[ -~]{0,200})?$/,
+      'must be a media type such as image/png',
+    )
+    .default('application/octet-stream'),
+  size: offsetSchema.optional(),
+  signal: signalSchema,
+  manager: managerSchema,
+});
+
+export const getOptionsSchema = z
+  .strictObject({
+    start: offsetSchema.default(0),
+    end: offsetSchema.default(Number.MAX_SAFE_INTEGER),
+  })
+  .refine(({ start, end }) => start <= end, 'start must not be greater than end');
+
+export const listOptionsSchema = z.strictObject({
+  prefix: keyPartSchema,
+  after: keyPartSchema,
+  limit: integer(1, 10_000).default(1_000),
+});

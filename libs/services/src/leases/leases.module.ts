@@ -1,0 +1,28 @@
+/** The leases that the schedule, the locks and the queue share. */
+import { MicroclusterModule } from '@microcluster/nest';
+import { Module } from '@nestjs/common';
+import { ServicesCommonModule } from '../common/common.module.js';
+import { LeaseExpiry } from './lease-expiry.js';
+import { LeaseNotices } from './lease-notices.js';
+import { createLeases, LeaseTable } from './lease-table.js';
+import { Leases } from './leases.js';
+
+const PROVIDERS = [LeaseTable, LeaseNotices, LeaseExpiry, Leases];
+
+@Module({
+  imports: [
+    ServicesCommonModule,
+    MicroclusterModule.forFeature({
+      name: 'leases',
+      migrations: [createLeases],
+      // A restore must neither revive a lease nor end one.
+      restore: 'keep',
+      excludeFromBackup: ['cluster_leases'],
+      // Jobs that free memory need leases too.
+      exemptFromMemoryLimit: ['cluster_leases'],
+    }),
+  ],
+  providers: PROVIDERS,
+  exports: [ServicesCommonModule, ...PROVIDERS],
+})
+export class LeasesModule {}

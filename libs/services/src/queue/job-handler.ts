@@ -1,0 +1,72 @@
+/** The decorator for methods that process jobs. */
+import type { EntityManager } from 'typeorm';
+import { MethodKind, type ContextDecorator } from '../common/decorated-methods.js';
+import { parse } from '../common/validation.js';
+import {
+  handlerOptionsSchema,
+  jobNameSchema,
+  type HandlerSettings,
+  type JobHandlerOptions,
+} from './queue-options.js';
+
+/** One attempt at a job. */
+export interface Job<Data = unknown> {
+  /** The same for every attempt, so it can serve as an idempotency key. */
+  readonly id: string;
+  readonly name: string;
+  readonly data: Data;
+  /** Counts from 1. */
+  readonly attempt: number;
+  /** Aborts if another member may have taken over, after `timeoutMs`, or at the end of a shutdown's grace period. */
+  readonly signal: AbortSignal;
+  /**
+   * Call this in a transaction. If it resolves, no other member can retry the job before that transaction ends.
+   *
+   * @throws the reason of `signal`; ServiceError `LEASE_LOST`, or `MISUSE` outside a transaction
+   */
+  assertHeld(manager?: EntityManager): Promise<void>;
+}
+
+/** Throw this from a handler to fail the job without further attempts. */
+export class UnrecoverableError extends Error {
+  override readonly name = 'UnrecoverableError';
+}
+
+export const JOB_HANDLERS = new MethodKind<HandlerSettings, Job>(
+  'JobHandler',
+  'ClusterQueueModule',
+);
+
+/**
+ * Calls the method for each job of this name. The job is complete when the method returns, and is retried if it throws.
+ *
+ * @example
+ * \@JobHandler('send-invoice', { concurrency: 4 })
+ * async send({ data, signal }: Job<{ invoiceId: number }>) {
+ *   await this.mailer.sendInvoice(data.invoiceId, signal);
+ * }
+ */
+export function JobHandler(
+  name: string,
+  options: JobHandlerOptions = {},
+): ContextDecorator<Job<never>> {
+  return JOB_HANDLERS.declare({
+    name: parse(jobNameSchema, name, 'job name'),
+    ...parse(handlerOptionsSchema, options, 'options of @JobHandler()'),
+  });
+}
+
+/**
+ * The delay before the retry that follows `attempt`. Up to a quarter is added, so that jobs which failed together do not
+ * all retry together.
+ *
+ * @param random from 0 to 1
+ */
+export function retryDelayMs(
+  { backoffMs, maxBackoffMs }: Pick<HandlerSettings, 'backoffMs' | 'maxBackoffMs'>,
+  attempt: number,
+  random: number,
+): number {
+  const doubled = backoffMs * 2 ** Math.min(attempt - 1, 50);
+  return Math.round(Math.min(doubled * (1 + random / 4), maxBackoffMs));
+}

@@ -1,0 +1,109 @@
+/** The options of the queue. All durations are in milliseconds. */
+import type { EntityManager } from 'typeorm';
+import { z } from 'zod';
+import {
+  integer,
+  managerSchema,
+  MAX_TIMER_MS,
+  nameSchema,
+  shutdownGraceSchema,
+  ttlSchema,
+} from '../common/validation.js';
+import type { JobState } from './job-table.js';
+
+export interface ClusterQueueOptions {
+  /** How long the jobs of a crashed or frozen member wait before another member retries them. Default 60,000. */
+  readonly leaseTtlMs?: number;
+  /** How long a shutdown waits for running jobs before it aborts their signals. Default 10,000. */
+  readonly shutdownGraceMs?: number;
+  /** The size limit of a job's data as JSON, in bytes, up to 4 MiB. Default 256 KiB. */
+  readonly maxDataBytes?: number;
+  /** How many completed jobs of each name are kept, without their data. Default 100. */
+  readonly keepCompleted?: number;
+  /** How many failed jobs of each name are kept. Default 10,000. */
+  readonly keepFailed?: number;
+}
+
+export interface JobHandlerOptions {
+  /** How many jobs of this name each member runs at once. Default 1. */
+  readonly concurrency?: number;
+  /** How many jobs of this name all members together run at once. Default: no limit. */
+  readonly clusterConcurrency?: number;
+  /** How often a job is started before it counts as failed. Default 5. */
+  readonly attempts?: number;
+  /** The delay before the first retry. It doubles with each further retry. Default 1,000. */
+  readonly backoffMs?: number;
+  /** The longest delay before a retry. Default 3,600,000. */
+  readonly maxBackoffMs?: number;
+  /** An attempt that takes longer fails, and its signal aborts. Default: no limit. */
+  readonly timeoutMs?: number;
+}
+
+export interface AddJobOptions {
+  /** How long the job waits before its first attempt. Default 0. */
+  readonly delayMs?: number;
+  /** Among waiting jobs of one name, those with a higher priority start first. Default 0. */
+  readonly priority?: number;
+  /** The job is not added while an unfinished job of this name has the same key. */
+  readonly uniqueKey?: string;
+  /** Overrides the handler's `attempts`. */
+  readonly attempts?: number;
+  /** The manager of a transaction that was started on a query runner. A `transaction()` callback does not need it. */
+  readonly manager?: EntityManager;
+}
+
+export interface ListJobsOptions {
+  /** Default: all states. */
+  readonly state?: JobState;
+  /** From 1 to 1,000. Default 100. */
+  readonly limit?: number;
+}
+
+export type QueueSettings = Required<ClusterQueueOptions>;
+export const QUEUE_SETTINGS = Symbol('queue settings');
+
+const TEN_YEARS_MS = 10 * 366 * 24 * 3_600_000;
+const attemptsSchema = integer(1, 1_000_000);
+
+export const jobNameSchema = nameSchema(200);
+
+export const queueSettingsSchema = z.strictObject({
+  leaseTtlMs: ttlSchema,
+  shutdownGraceMs: shutdownGraceSchema,
+  maxDataBytes: integer(1, 4 * 1024 * 1024).default(256 * 1024),
+  keepCompleted: integer(0, 100_000).default(100),
+  keepFailed: integer(1, 1_000_000).default(10_000),
+});
+
+export const handlerOptionsSchema = z.strictObject({
+  concurrency: integer(1, 10_000).default(1),
+  clusterConcurrency: integer(1, 1_000_000).optional(),
+  attempts: attemptsSchema.default(5),
+  backoffMs: integer(0, TEN_YEARS_MS).default(1_000),
+  maxBackoffMs: integer(0, TEN_YEARS_MS).default(3_600_000),
+  timeoutMs: integer(1, MAX_TIMER_MS).optional(),
+});
+export type HandlerSettings = z.output<typeof handlerOptionsSchema> & { readonly name: string };
+
+export const addOptionsSchema = z.strictObject({
+  delayMs: z
+    .number('must be a number')
+    .min(0, 'must not be negative')
+    .max(TEN_YEARS_MS, 'must be at most ten years')
+    .transform(Math.ceil)
+    .default(0),
+  priority: integer(-1_000_000, 1_000_000).default(0),
+  uniqueKey: nameSchema(500).optional(),
+  attempts: attemptsSchema.optional(),
+  manager: managerSchema,
+});
+
+export const listOptionsSchema = z.strictObject({
+  state: z
+    .enum(
+      ['delayed', 'waiting', 'active', 'completed', 'failed'],
+      'must be delayed, waiting, active, completed or failed',
+    )
+    .optional(),
+  limit: integer(1, 1_000).default(100),
+});

@@ -1,0 +1,187 @@
+/** `microctl queue`, and the queue's doctor check and gauges. */
+import {
+  CliCommand,
+  CliGroup,
+  DoctorCheck,
+  type CheckFinding,
+  type CliCall,
+} from '@microcluster/nest';
+import { Injectable } from '@nestjs/common';
+import { ServiceError } from '../common/service-error.js';
+import { ServiceMetrics } from '../common/service-metrics.js';
+import { shellWord } from '../common/validation.js';
+import { JobQueue } from './job-queue.js';
+import type { JobInfo, JobState, QueueSummary } from './job-table.js';
+
+const STATES = ['delayed', 'waiting', 'active', 'completed', 'failed'] as const;
+/** The doctor reports jobs that have waited this long while none is running. */
+const STALLED_MS = 60_000;
+
+@Injectable()
+@CliGroup('queue', 'Inspect, pause and retry queued jobs')
+export class QueueOperations {
+  constructor(
+    private readonly queue: JobQueue,
+    metrics: ServiceMetrics,
+  ) {
+    metrics.databaseGauge(
+      {
+        name: 'microcluster_queue_jobs',
+        help: 'Stored jobs in the cluster, by state.',
+        labelNames: ['name', 'state'],
+      },
+      async () =>
+        (await queue.summaries()).flatMap((summary) =>
+          STATES.map((state) => [{ name: summary.name, state }, summary[state]] as const),
+        ),
+    );
+    metrics.databaseGauge(
+      {
+        name: 'microcluster_queue_longest_wait_seconds',
+        help: 'How long the oldest waiting job has been ready.',
+        labelNames: ['name'],
+      },
+      async () =>
+        (await queue.summaries()).map(
+          ({ name, longestWaitMs }) => [{ name }, longestWaitMs / 1_000] as const,
+        ),
+    );
+  }
+
+  @CliCommand('list [name]', {
+    description: 'Count the jobs of every name, or list the newest jobs of one name',
+    options: {
+      '--state <state>': `list only jobs in this state: ${STATES.join('|')}`,
+      '--limit <count>': 'list at most this many jobs (default: 100)',
+    },
+    columns: [],
+  })
+  async list({ args: [name], options: { state, limit } }: CliCall): Promise<readonly object[]> {
+    if (name === undefined) {
+      if (state !== undefined || limit !== undefined) {
+        throw new ServiceError(
+          'INVALID_ARGUMENT',
+          '--state and --limit need a name: queue list NAME',
+        );
+      }
+      return this.queue.summaries();
+    }
+    await this.require(name);
+    const jobs = await this.queue.list(name, {
+      ...(state !== undefined && { state: state as JobState }),
+      ...(limit !== undefined && { limit: Number(limit) }),
+    });
+    return jobs.map(rowOf);
+  }
+
+  @CliCommand('show <id>', { description: 'Print a job with its data' })
+  async show({ args: [id = ''] }: CliCall): Promise<string> {
+    const job = await this.queue.get(id);
+    if (job === undefined) throw new ServiceError('NOT_FOUND', `The job ${id} does not exist`);
+    return JSON.stringify(job, undefined, 2);
+  }
+
+  @CliCommand('pause <name>', { description: 'Stop starting jobs of this name on all members' })
+  async pause({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.require(name);
+    await this.queue.pause(name);
+    return `Paused "${name}". Running jobs will finish`;
+  }
+
+  @CliCommand('resume <name>', { description: 'Start jobs of this name again' })
+  async resume({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.require(name);
+    await this.queue.resume(name);
+    return `Resumed "${name}"`;
+  }
+
+  @CliCommand('run <id>', { description: 'Start a delayed job now' })
+  async run({ args: [id = ''] }: CliCall): Promise<string> {
+    await this.queue.runNow(id);
+    return `The job ${id} is ready to start`;
+  }
+
+  @CliCommand('retry <id-or-name>', {
+    description: 'Retry a failed job, or all failed jobs of a name',
+  })
+  async retry({ args: [which = ''] }: CliCall): Promise<string> {
+    if ((await this.find(which)) !== undefined)
+      return `Retrying ${jobs(await this.queue.retryFailed(which))}`;
+    await this.queue.retry(which);
+    return `Retrying the job ${which}`;
+  }
+
+  @CliCommand('remove <id>', { description: 'Delete a job that is not running' })
+  async remove({ args: [id = ''] }: CliCall): Promise<string> {
+    await this.queue.remove(id);
+    return `Deleted the job ${id}`;
+  }
+
+  @CliCommand('clear <name> <state>', {
+    description: 'Delete all delayed, waiting, completed or failed jobs of a name',
+    confirm: 'The jobs cannot be recovered. Delete them?',
+  })
+  async clear({ args: [name = '', state] }: CliCall): Promise<string> {
+    await this.require(name);
+    return `Deleted ${jobs(await this.queue.clear(name, state as Exclude<JobState, 'active'>))}`;
+  }
+
+  @DoctorCheck('queue')
+  async check(): Promise<CheckFinding[]> {
+    return (await this.queue.summaries()).flatMap(diagnoseQueue);
+  }
+
+  private async find(name: string): Promise<QueueSummary | undefined> {
+    return (await this.queue.summaries()).find((summary) => summary.name === name);
+  }
+
+  /** Keeps a mistyped name from looking like a success. */
+  private async require(name: string): Promise<void> {
+    if ((await this.find(name)) !== undefined) return;
+    throw new ServiceError(
+      'NOT_FOUND',
+      `There is no handler and no job with the name "${name}"; see microctl queue list`,
+    );
+  }
+}
+
+export function diagnoseQueue({
+  name,
+  failed,
+  paused,
+  waiting,
+  active,
+  longestWaitMs,
+}: QueueSummary): CheckFinding[] {
+  const word = shellWord(name);
+  const findings: Omit<CheckFinding, 'scope'>[] = [];
+  if (failed > 0) {
+    findings.push({
+      severity: 'warning',
+      problem: `The queue "${name}" has ${jobs(failed)} that failed`,
+      repair: `Read the errors with: microctl queue list ${word} --state failed; then run: microctl queue retry ${word}`,
+    });
+  }
+  if (paused) {
+    findings.push({
+      severity: 'info',
+      problem: `The queue "${name}" is paused, with ${jobs(waiting)} waiting`,
+      repair: `To resume it, run: microctl queue resume ${word}`,
+    });
+  } else if (active === 0 && longestWaitMs > STALLED_MS) {
+    findings.push({
+      severity: 'warning',
+      problem: `No member is processing the queue "${name}", which has ${jobs(waiting)} waiting`,
+      repair: `Start a member with a handler for it, or run: microctl queue clear ${word} waiting`,
+    });
+  }
+  return findings.map((finding) => ({ ...finding, scope: 'cluster' }));
+}
+
+function rowOf({ id, state, attempts, priority, member, runAt, error }: JobInfo): object {
+  return { id, state, attempts, priority, member, runAt, error };
+}
+
+function jobs(count: number): string {
+  return `${count} ${count === 1 ? 'job' : 'jobs'}`;
+}

@@ -1,0 +1,221 @@
+/**
+ * The schedule's tables. A job's mark is the last planned time that was claimed. It is separate from the history, so
+ * that pruning the history never lets a time run again.
+ */
+import type { SchemaUpdate } from '@microcluster/nest';
+import { Injectable } from '@nestjs/common';
+import { NOW, ServiceDatabase } from '../common/service-database.js';
+
+/** `skipped` means that the previous run was still running. */
+export type RunOutcome = 'running' | 'finished' | 'failed' | 'interrupted' | 'missed' | 'skipped';
+
+/** An entry in a job's history. */
+export interface RunInfo {
+  /** The planned time. For missed runs, the first one. */
+  readonly scheduledFor: Date;
+  readonly outcome: RunOutcome;
+  /** Whether an operator requested the run. */
+  readonly manual: boolean;
+  readonly member: string;
+  readonly startedAt: Date | null;
+  readonly finishedAt: Date | null;
+  /** The error of a failed run, or the number and the last time of missed runs. */
+  readonly detail: string | null;
+}
+
+export interface ScheduleRow {
+  readonly name: string;
+  readonly expression: string;
+  readonly mark: number;
+  readonly paused: boolean;
+}
+
+export interface ScheduleState {
+  /** The leader's clock. */
+  readonly now: number;
+  readonly rows: readonly ScheduleRow[];
+  /** Whether a run's lease no longer exists. */
+  readonly hasAbandoned: boolean;
+}
+
+export interface NewRun {
+  readonly name: string;
+  readonly scheduledFor: number;
+  readonly member: string;
+  readonly manual?: boolean;
+  readonly outcome: 'running' | 'missed' | 'skipped';
+  readonly lease?: number;
+  readonly detail?: string;
+}
+
+export const createSchedules: SchemaUpdate = async (sql) => {
+  await sql.execute(`CREATE TABLE cluster_schedules (
+  name       TEXT    PRIMARY KEY NOT NULL,
+  expression TEXT    NOT NULL,
+  mark       INTEGER NOT NULL,
+  paused     INTEGER NOT NULL DEFAULT 0
+)`);
+  await sql.execute(`CREATE TABLE cluster_schedule_runs (
+  id            INTEGER PRIMARY KEY,
+  name          TEXT    NOT NULL,
+  scheduled_for INTEGER NOT NULL,
+  outcome       TEXT    NOT NULL,
+  manual        INTEGER NOT NULL,
+  member        TEXT    NOT NULL,
+  lease         INTEGER,
+  started_at    INTEGER,
+  finished_at   INTEGER,
+  detail        TEXT
+)`);
+  await sql.execute('CREATE INDEX cluster_schedule_runs_name ON cluster_schedule_runs (name)');
+  await sql.execute(
+    `CREATE INDEX cluster_schedule_runs_running ON cluster_schedule_runs (lease) WHERE outcome = 'running'`,
+  );
+};
+
+const LEASES = '(SELECT token FROM cluster_leases)';
+const ABANDONED = `outcome = 'running' AND lease NOT IN ${LEASES}`;
+
+type RunRow = Pick<RunInfo, 'outcome' | 'member' | 'detail'> &
+  Record<'scheduledFor' | 'manual', number> &
+  Record<'startedAt' | 'finishedAt', number | null>;
+
+@Injectable()
+export class ScheduleTable {
+  constructor(private readonly database: ServiceDatabase) {}
+
+  async read(): Promise<ScheduleState> {
+    const [row] = await this.database.query<{ now: number; rows: string; hasAbandoned: number }>(
+      `SELECT ${NOW} AS now,
+         (SELECT json_group_array(json_array(name, expression, mark, paused)) FROM cluster_schedules) AS rows,
+         EXISTS (SELECT 1 FROM cluster_schedule_runs WHERE ${ABANDONED}) AS hasAbandoned`,
+    );
+    const rows: [string, string, number, number][] = JSON.parse(row?.rows ?? '[]');
+    return {
+      now: Number(row?.now),
+      rows: rows.map(([name, expression, mark, paused]) => ({
+        name,
+        expression,
+        mark,
+        paused: paused === 1,
+      })),
+      hasAbandoned: row?.hasAbandoned === 1,
+    };
+  }
+
+  /** A new or changed schedule counts from now. An unchanged one writes nothing. */
+  async register(name: string, expression: string): Promise<void> {
+    await this.database.execute(
+      `INSERT INTO cluster_schedules (name, expression, mark) VALUES (?, ?, ${NOW})
+         ON CONFLICT (name) DO UPDATE SET expression = excluded.expression, mark = max(mark, excluded.mark)
+           WHERE expression <> excluded.expression`,
+      [name, expression],
+    );
+  }
+
+  /** @returns false if another member was faster, the job is paused, or a new leader's clock has not reached `to` */
+  async advance(name: string, from: number, to: number): Promise<boolean> {
+    const { affected } = await this.database.execute(
+      `UPDATE cluster_schedules SET mark = ? WHERE name = ? AND mark = ? AND NOT paused AND ? <= ${NOW}`,
+      [to, name, from, to],
+    );
+    return affected === 1;
+  }
+
+  async isRunning(name: string): Promise<boolean> {
+    const rows = await this.database.query(
+      `SELECT 1 FROM cluster_schedule_runs WHERE outcome = 'running' AND lease IN ${LEASES} AND name = ?`,
+      [name],
+    );
+    return rows.length > 0;
+  }
+
+  async addRun({
+    name,
+    scheduledFor,
+    outcome,
+    manual,
+    member,
+    lease,
+    detail,
+  }: NewRun): Promise<void> {
+    await this.database.execute(
+      `INSERT INTO cluster_schedule_runs (name, scheduled_for, outcome, manual, member, lease, started_at, detail)
+         VALUES (?, ?, ?, ?, ?, ?, ${outcome === 'running' ? NOW : 'NULL'}, ?)`,
+      [name, scheduledFor, outcome, Number(manual ?? false), member, lease ?? null, detail ?? null],
+    );
+  }
+
+  async prune(name: string, keep: number): Promise<void> {
+    await this.database.execute(
+      `DELETE FROM cluster_schedule_runs WHERE outcome <> 'running'
+         AND id IN (SELECT id FROM cluster_schedule_runs WHERE name = ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
+      [name, keep],
+    );
+  }
+
+  /** Does nothing if the run already counts as interrupted. */
+  async finishRun(lease: number, outcome: RunOutcome, detail: string | null): Promise<void> {
+    await this.database.execute(
+      `UPDATE cluster_schedule_runs SET outcome = ?, detail = ?, finished_at = ${NOW} WHERE outcome = 'running' AND lease = ?`,
+      [outcome, detail, lease],
+    );
+  }
+
+  /** @returns the runs that this call has marked */
+  markAbandoned(): Promise<{ readonly name: string; readonly member: string }[]> {
+    return this.database.transaction(async () => {
+      const runs = await this.database.query<{ name: string; member: string }>(
+        `SELECT name, member FROM cluster_schedule_runs WHERE ${ABANDONED}`,
+      );
+      await this.database.execute(
+        `UPDATE cluster_schedule_runs SET outcome = 'interrupted', detail = member || ' lost its lease' WHERE ${ABANDONED}`,
+      );
+      return runs;
+    });
+  }
+
+  /** The newest entries first. */
+  async runs(name: string, limit: number): Promise<RunInfo[]> {
+    const rows = await this.database.query<RunRow>(
+      `SELECT scheduled_for AS scheduledFor, outcome, manual, member, started_at AS startedAt, finished_at AS finishedAt, detail
+         FROM cluster_schedule_runs WHERE name = ? ORDER BY id DESC LIMIT ?`,
+      [name, limit],
+    );
+    return rows.map((row) => ({
+      ...row,
+      scheduledFor: new Date(row.scheduledFor),
+      manual: row.manual === 1,
+      startedAt: row.startedAt === null ? null : new Date(row.startedAt),
+      finishedAt: row.finishedAt === null ? null : new Date(row.finishedAt),
+    }));
+  }
+
+  async pause(name: string): Promise<void> {
+    await this.database.execute('UPDATE cluster_schedules SET paused = 1 WHERE name = ?', [name]);
+  }
+
+  /** The times during the pause are neither run nor missed. */
+  async resume(name: string): Promise<void> {
+    await this.database.execute(
+      `UPDATE cluster_schedules SET paused = 0, mark = max(mark, ${NOW}) WHERE name = ? AND paused`,
+      [name],
+    );
+  }
+
+  /** The only statement that moves a mark back. */
+  async resetMark(name: string): Promise<boolean> {
+    const { affected } = await this.database.execute(
+      `UPDATE cluster_schedules SET mark = ${NOW} WHERE name = ? AND mark > ${NOW}`,
+      [name],
+    );
+    return affected === 1;
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.database.transaction(async () => {
+      await this.database.execute('DELETE FROM cluster_schedules WHERE name = ?', [name]);
+      await this.database.execute('DELETE FROM cluster_schedule_runs WHERE name = ?', [name]);
+    });
+  }
+}

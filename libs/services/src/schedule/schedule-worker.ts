@@ -1,0 +1,93 @@
+/** Waits for the next planned time on every member. All times are the leader's, so a member's own clock is irrelevant. */
+import { ClusterBus } from '@microcluster/nest';
+import { performance } from '@microcluster/nest/timers';
+import { Injectable } from '@nestjs/common';
+import {
+  BackgroundLoops,
+  POLL_INTERVAL_MS,
+  type BackgroundLoop,
+} from '../common/background-loop.js';
+import { ServiceRuntime, type Session } from '../common/service-runtime.js';
+import { LeaseNotices } from '../leases/lease-notices.js';
+import { decideTick } from './decide-tick.js';
+import { ScheduleRunner } from './schedule-runner.js';
+import { ScheduleTable, type ScheduleRow } from './schedule-table.js';
+import { ScheduledJobs, type ScheduledJob } from './scheduled-jobs.js';
+
+/** Sent when an operator has changed a job. */
+export const SCHEDULE_CHANGED = 'services.schedule-changed';
+
+/** A running member starts every planned time that is at most this late. That covers an election, but not an outage. */
+const CATCH_UP_MS = 30_000;
+
+@Injectable()
+export class ScheduleWorker {
+  private readonly loop: BackgroundLoop;
+  private readonly registered = new Set<string>();
+  /** On the monotonic clock. */
+  private startedAt = 0;
+
+  constructor(
+    private readonly jobs: ScheduledJobs,
+    private readonly table: ScheduleTable,
+    private readonly runner: ScheduleRunner,
+    private readonly runtime: ServiceRuntime,
+    loops: BackgroundLoops,
+    bus: ClusterBus,
+    leases: LeaseNotices,
+  ) {
+    this.loop = loops.create(() => this.step());
+    bus.on(SCHEDULE_CHANGED, () => this.loop.wake());
+    leases.onEnded(({ reason }) => reason !== 'released' && this.loop.wake());
+    runtime.register((session) => this.work(session));
+  }
+
+  private async work(session: Session): Promise<void> {
+    this.startedAt = performance.now();
+    this.registered.clear();
+    // Aborting a claim at the start of a shutdown could lose its run, so the loop only stops making new ones.
+    if (this.jobs.byName.size > 0) await this.loop.run(session.closing);
+    await this.runner.drain(session);
+  }
+
+  private async step(): Promise<number> {
+    if (this.runtime.session === undefined) return Infinity;
+    const { now, rows, hasAbandoned } = await this.table.read();
+    const readAt = performance.now();
+    let nextMs = POLL_INTERVAL_MS;
+    for (const job of this.jobs.byName.values()) {
+      if (this.runtime.session === undefined) break;
+      const row = rows.find(({ name }) => name === job.name);
+      nextMs = Math.min(nextMs, await this.advance(job, row, now, readAt - this.startedAt));
+    }
+    if (hasAbandoned) await this.runner.markAbandoned();
+    return nextMs - (performance.now() - readAt);
+  }
+
+  /** @returns the milliseconds from `now` until the job needs attention again */
+  private async advance(
+    job: ScheduledJob,
+    row: ScheduleRow | undefined,
+    now: number,
+    uptimeMs: number,
+  ): Promise<number> {
+    const { name, timetable, maxLateMs } = job;
+    if (job.isDisabled) return Infinity;
+    const activeMs = uptimeMs - job.initialDelayMs;
+    if (activeMs < 0) return -activeMs;
+    // Only once per start, or members with different releases would keep overwriting each other's expression.
+    if (row === undefined || !this.registered.has(name)) {
+      if (row?.expression !== timetable.expression)
+        await this.table.register(name, timetable.expression);
+      this.registered.add(name);
+      return 0;
+    }
+    if (row.paused) return Infinity;
+    // Runs that must not overlap cannot catch up, because each would be skipped for the one before it.
+    const catchUpFrom = Math.ceil(now - (job.overlap ? Math.min(CATCH_UP_MS, activeMs) : 0));
+    const decision = decideTick({ timetable, mark: row.mark, now, catchUpFrom, maxLateMs });
+    if (decision.kind === 'wait') return decision.until - now;
+    await this.runner.claim(job, row.mark, decision);
+    return 0;
+  }
+}

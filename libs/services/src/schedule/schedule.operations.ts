@@ -1,0 +1,133 @@
+/** `microctl jobs`, and the schedule's doctor check and gauge. */
+import {
+  CliCommand,
+  CliGroup,
+  DoctorCheck,
+  type CheckFinding,
+  type CliCall,
+} from '@microcluster/nest';
+import { Injectable } from '@nestjs/common';
+import { ServiceMetrics } from '../common/service-metrics.js';
+import { shellWord } from '../common/validation.js';
+import { ClusterSchedule, type ScheduledJobInfo } from './cluster-schedule.js';
+import type { RunInfo } from './schedule-table.js';
+
+/** Clocks of successive leaders may differ by this much without a finding. */
+const TOLERATED_SKEW_MS = 60_000;
+
+@Injectable()
+@CliGroup('jobs', 'Inspect, pause and run scheduled jobs')
+export class ScheduleOperations {
+  constructor(
+    private readonly schedule: ClusterSchedule,
+    metrics: ServiceMetrics,
+  ) {
+    metrics.databaseGauge(
+      {
+        name: 'microcluster_schedule_next_run_timestamp_seconds',
+        help: 'The next planned time of each active job.',
+        labelNames: ['name'],
+      },
+      async () =>
+        (await schedule.list()).flatMap(({ name, next }) =>
+          next === null ? [] : [[{ name }, next.getTime() / 1_000] as const],
+        ),
+    );
+  }
+
+  @CliCommand('list', {
+    description: 'List the scheduled jobs',
+    columns: ['name', 'schedule', 'state', 'next', 'last', 'outcome', 'member'],
+  })
+  async list(): Promise<object[]> {
+    return (await this.schedule.list()).map(({ name, schedule, state, next, last }) => ({
+      name,
+      schedule,
+      state,
+      next,
+      last: last?.scheduledFor ?? null,
+      outcome: last?.outcome ?? null,
+      member: last?.member ?? null,
+    }));
+  }
+
+  @CliCommand('history <name>', {
+    description: 'List the runs of a job, newest first',
+    options: { '--limit <count>': 'list at most this many runs (default: 20)' },
+    columns: ['scheduledFor', 'outcome', 'member', 'manual', 'finishedAt', 'detail'],
+  })
+  history({ args: [name = ''], options: { limit = '20' } }: CliCall): Promise<RunInfo[]> {
+    return this.schedule.runs(name, Number(limit));
+  }
+
+  @CliCommand('pause <name>', { description: 'Stop starting a job on all members' })
+  async pause({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.schedule.pause(name);
+    return `Paused "${name}"`;
+  }
+
+  @CliCommand('resume <name>', { description: 'Continue a job at its next planned time' })
+  async resume({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.schedule.resume(name);
+    return `Resumed "${name}"`;
+  }
+
+  @CliCommand('run <name>', { description: 'Start an extra run on this member now' })
+  async run({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.schedule.runNow(name);
+    return `Started "${name}"`;
+  }
+
+  @CliCommand('reset <name>', {
+    description: 'Continue a job from now, after a wrong clock has made it run future times',
+    confirm: 'Planned times that have run too early will run again. Reset the job?',
+  })
+  async reset({ args: [name = ''] }: CliCall): Promise<string> {
+    return (await this.schedule.reset(name))
+      ? `Reset "${name}"`
+      : `"${name}" is not ahead of the clock; nothing was changed`;
+  }
+
+  @CliCommand('remove <name>', {
+    description: 'Delete the history of a job that the application no longer has',
+  })
+  async remove({ args: [name = ''] }: CliCall): Promise<string> {
+    await this.schedule.remove(name);
+    return `Removed "${name}"`;
+  }
+
+  @DoctorCheck('schedule')
+  async check(): Promise<CheckFinding[]> {
+    return (await this.schedule.list()).flatMap((job) => {
+      const finding = diagnoseJob(job);
+      return finding === undefined ? [] : [{ ...finding, scope: 'cluster' }];
+    });
+  }
+}
+
+function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFinding | undefined {
+  const job = `The scheduled job "${name}"`;
+  const word = shellWord(name);
+  if (state === 'paused') {
+    return {
+      severity: 'info',
+      problem: `${job} is paused`,
+      repair: `To resume it, run: microctl jobs resume ${word}`,
+    };
+  }
+  if (state !== 'active') return undefined;
+  if (aheadMs > TOLERATED_SKEW_MS) {
+    return {
+      severity: 'warning',
+      problem: `${job} waits for ${Math.round(aheadMs / 60_000)} min, because a leader's clock was ahead of the current leader's`,
+      repair: `Correct the clocks of all members, then run: microctl jobs reset ${word}`,
+    };
+  }
+  if (last === null || !['failed', 'interrupted', 'missed'].includes(last.outcome))
+    return undefined;
+  return {
+    severity: 'warning',
+    problem: `${job} did not finish its last run (${last.outcome}: ${last.detail})`,
+    repair: `To run it now: microctl jobs run ${word}`,
+  };
+}
