@@ -1,5 +1,5 @@
 /** Reads Nest's injection container: its `Module` and `InstanceWrapper` objects. */
-import type { INestApplication, InjectionToken, Type } from '@nestjs/common';
+import type { DynamicModule, INestApplication, InjectionToken, Type } from '@nestjs/common';
 import { ModulesContainer, type DiscoveryService } from '@nestjs/core';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { requireApi, requireMethods } from '../require-api.js';
@@ -78,9 +78,15 @@ export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: Inject
   );
 }
 
-/** `@nestjs/typeorm` does not export the module that opens its data sources, but `forRootAsync()` imports it. */
+let probe: DynamicModule | undefined;
+
+/**
+ * `@nestjs/typeorm` does not export the module that opens its data sources, but `forRootAsync()` imports it. That method
+ * warns if it sees a name twice, so it is called once, with a name that no application uses.
+ */
 function typeOrmCoreModule(): Type | undefined {
-  const [core] = TypeOrmModule.forRootAsync({ useFactory: () => ({}) }).imports ?? [];
+  probe ??= TypeOrmModule.forRootAsync({ name: '@microcluster/nest', useFactory: () => ({}) });
+  const [core] = probe.imports ?? [];
   return core !== undefined && 'module' in core ? core.module : undefined;
 }
 
