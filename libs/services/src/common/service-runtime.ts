@@ -27,9 +27,9 @@ export class ServiceRuntime implements OnModuleDestroy {
         readonly session: Session;
         readonly stopping: AbortController;
         readonly closed: AbortController;
-        readonly done: Promise<unknown>;
       }
     | undefined;
+  private done: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly database: ServiceDatabase) {}
 
@@ -66,10 +66,10 @@ export class ServiceRuntime implements OnModuleDestroy {
     });
     const unlink = forwardAbort(closed, this.database.closed);
     const session = { stopping: stopping.signal, closing: closing.signal, closed: closed.signal };
-    const done = Promise.all(
+    this.current = { session, stopping, closed };
+    this.done = Promise.all(
       this.workers.map((worker) => inRootContext(() => worker(session))),
     ).finally(unlink);
-    this.current = { session, stopping, closed, done };
   }
 
   /** This is the first step of a shutdown. Work that started later might use providers that are already destroyed. */
@@ -80,9 +80,9 @@ export class ServiceRuntime implements OnModuleDestroy {
   @OnDatabaseClose()
   async stop({ signal }: HookContext): Promise<void> {
     if (this.current === undefined) return;
-    const { closed, done } = this.current;
+    const { closed } = this.current;
     forwardAbort(closed, signal);
-    await done;
+    await this.done;
     await Promise.all(this.finalizers.map((finalizer) => finalizer()));
     closed.abort(shuttingDown());
   }

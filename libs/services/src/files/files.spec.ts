@@ -1,0 +1,242 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { PassThrough, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { freeAddress } from '@microcluster/dqlite/free-address';
+import { Controller, Get, Param, Put, Req, Res } from '@nestjs/common';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { startMember } from '../services.fixture.js';
+import { CHUNK_BYTES } from './file-table.js';
+import { ClusterFilesModule, FileStore, serveFile } from './index.js';
+
+const LARGE = randomBytes(2 * CHUNK_BYTES + 100);
+const sha256 = (bytes) => createHash('sha256').update(bytes).digest('hex');
+
+async function start(options = {}) {
+  const member = await startMember({ imports: [ClusterFilesModule.forRoot(options)] });
+  const files = member.get(FileStore);
+  return Object.assign(member, {
+    files,
+    read: async (...args) => buffer((await files.get(...args)).stream),
+  });
+}
+
+describe('FileStore', () => {
+  it('stores buffers, text and streams of any size', async () => {
+    const { files, read } = await start();
+    const pieces = [
+      LARGE.subarray(0, 7),
+      LARGE.subarray(7, CHUNK_BYTES + 9),
+      LARGE.subarray(CHUNK_BYTES + 9),
+    ];
+    const cases = [
+      ['', ''],
+      ['é\0', 'é\0'],
+      [new Uint8Array(CHUNK_BYTES), new Uint8Array(CHUNK_BYTES)],
+      [Readable.from(pieces), LARGE],
+      [new Blob([LARGE]).stream(), LARGE],
+    ];
+    for (const [content, bytes] of cases) {
+      const expected = {
+        key: 'a',
+        size: Buffer.from(bytes).length,
+        contentType: 'image/png',
+        sha256: sha256(bytes),
+      };
+      expect(await files.put('a', content, { contentType: 'image/png' })).toMatchObject(expected);
+      expect(sha256(await read('a'))).toBe(expected.sha256);
+    }
+    expect(await files.usage()).toEqual({ files: 1, bytes: LARGE.length });
+  });
+
+  it('reads any range', async () => {
+    const { files, read } = await start();
+    await files.put('a', LARGE);
+    const offset = fc
+      .tuple(fc.nat(3), fc.integer({ min: -2, max: 101 }))
+      .map(([chunk, delta]) => Math.max(0, chunk * CHUNK_BYTES + delta));
+    await fc.assert(
+      fc.asyncProperty(offset, offset, async (a, b) => {
+        const [start, end] = [Math.min(a, b), Math.max(a, b)];
+        expect((await read('a', { start, end })).equals(LARGE.subarray(start, end + 1))).toBe(true);
+      }),
+      { numRuns: 40 },
+    );
+  });
+
+  it('finishes a download with the version that it began with, and frees a deleted file', async () => {
+    const { files, sql } = await start();
+    await files.put('a', LARGE);
+    const [first, second] = [await files.get('a'), await files.get('a')];
+    await files.put('a', 'new');
+    for await (const chunk of first.stream) chunk.fill(0);
+    expect([await files.delete('a'), await files.delete('a'), await files.get('a')]).toEqual([
+      true,
+      false,
+      undefined,
+    ]);
+    expect(sha256(await buffer(second.stream))).toBe(sha256(LARGE));
+    expect(await sql('SELECT number FROM cluster_file_chunks')).toEqual([]);
+  });
+
+  it('keeps the old file if an upload fails or its transaction rolls back', async () => {
+    const { files, db, read } = await start();
+    await files.put('a', 'old');
+    const failing = new PassThrough();
+    const caller = new AbortController();
+    const uploads = [
+      files.put('a', failing),
+      files.put('a', new PassThrough(), { signal: caller.signal }),
+      files.put('a', 'short', { size: 6 }),
+      files.put('a', Object.assign(Readable.from(['cut']), { truncated: true })),
+      db.transaction(() => files.put('a', 'new').then(() => Promise.reject(new Error('undo')))),
+    ];
+    failing.destroy(new Error('disconnected'));
+    caller.abort(new Error('gave up'));
+    const messages = (await Promise.allSettled(uploads)).map(({ reason }) => reason?.message);
+    expect(messages).toEqual([
+      'disconnected',
+      'gave up',
+      expect.stringContaining('5 bytes instead of 6'),
+      expect.stringContaining('cut off'),
+      'undo',
+    ]);
+    expect(String(await read('a'))).toBe('old');
+  });
+
+  it('stops reading at the size limits', async () => {
+    const { files, findings } = await start({ maxFileBytes: 100, maxTotalBytes: 150 });
+    const endless = new Readable({ read: () => endless.push('x') });
+    await expect(files.put('a', endless)).rejects.toMatchObject({ code: 'TOO_LARGE', status: 413 });
+    expect(endless.destroyed).toBe(true);
+    await expect(files.put('a', new PassThrough(), { size: 101 })).rejects.toMatchObject({
+      code: 'TOO_LARGE',
+    });
+    const results = await Promise.allSettled(
+      ['a', 'b'].map((key) => files.put(key, Buffer.alloc(100))),
+    );
+    expect(results.map(({ reason }) => reason?.code).toSorted()).toEqual([
+      'STORAGE_FULL',
+      undefined,
+    ]);
+    const [{ key }] = await files.list();
+    await files.put('c', Buffer.alloc(50));
+    await files.put(key, Buffer.alloc(100, 1));
+    expect(await findings()).toMatchObject([
+      { check: 'files', problem: 'The file store is 100% full (150 of 150 bytes)' },
+    ]);
+  });
+
+  it('lists by prefix and in pages, and treats keys as text', async () => {
+    const { files } = await start();
+    for (const key of ['a%', 'a/1', 'a/2', 'a/😀', 'a0', 'A/1', '../b']) await files.put(key, '');
+    const keys = async (options) => (await files.list(options)).map(({ key }) => key);
+    expect(await keys('a/')).toEqual(['a/1', 'a/2', 'a/😀']);
+    expect(await keys('a%')).toEqual(['a%']);
+    expect(await keys({ prefix: 'a/', after: 'a/1', limit: 1 })).toEqual(['a/2']);
+    expect(await keys({ prefix: 'a/1' })).toEqual(['a/1']);
+    expect(await keys()).toHaveLength(7);
+  });
+
+  it('rejects invalid arguments', async () => {
+    const { files } = await start();
+    const calls = [
+      () => files.put('', 'x'),
+      () => files.put('a\nb', 'x'),
+      () => files.put('a', { not: 'bytes' }),
+      () => files.put('a', undefined),
+      () => files.put('a', 'x', { contentType: 'text/html\r\nSet-Cookie: a' }),
+      () => files.get('a', { start: 2, end: 1 }),
+      () => files.list({ limit: 0 }),
+    ];
+    for (const call of calls)
+      await expect(call()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', status: 400 });
+  });
+
+  it('is part of a backup', async () => {
+    const [original, replacement] = [await start(), await start()];
+    await original.files.put('a', LARGE);
+    await replacement.files.put('b', 'replaced');
+    await replacement.admin().restore(await original.backUp());
+    expect(await replacement.files.list()).toEqual(await original.files.list());
+    expect(sha256(await replacement.read('a'))).toBe(sha256(LARGE));
+  });
+});
+
+describe('over HTTP', () => {
+  @Controller('files')
+  class FilesController {
+    constructor(private readonly files: FileStore) {}
+
+    @Put(':key')
+    upload(@Param('key') key: string, @Req() request) {
+      return this.files.put(key, request.raw, { contentType: 'text/html' });
+    }
+
+    @Get(':key')
+    download(@Param('key') key: string, @Res() reply) {
+      return serveFile(this.files, key, reply, { downloadAs: 'é "x"\n.html' });
+    }
+  }
+
+  async function serve() {
+    const address = await freeAddress();
+    const configure = (app) =>
+      app
+        .getHttpAdapter()
+        .getInstance()
+        .addContentTypeParser('*', (_request, _body, done) => done(null));
+    const servers = { web: { public: true, tls: false, serverConfig: { address } } };
+    await startMember(
+      {
+        imports: [ClusterFilesModule.forRoot({ maxFileBytes: 1_000 })],
+        controllers: [FilesController],
+      },
+      { configure, daemon: { servers: { web: { serverConfig: { address } } } } },
+      { servers },
+    );
+    const request = (key, init = {}) => fetch(`http://${address}/files/${key}`, init);
+    expect((await request('a', { method: 'PUT', body: Buffer.from('0123456789') })).status).toBe(
+      200,
+    );
+    return request;
+  }
+
+  it('serves a file with an ETag and ranges', async () => {
+    const request = await serve();
+    const etag = `"${sha256('0123456789')}"`;
+    const cases = [
+      [{}, 200, '0123456789', null],
+      [{ 'if-none-match': `"x", W/${etag}` }, 304, '', null],
+      [{ range: 'bytes=2-4' }, 206, '234', 'bytes 2-4/10'],
+      [{ range: 'bytes=8-99', 'if-range': etag }, 206, '89', 'bytes 8-9/10'],
+      [{ range: 'bytes=-3' }, 206, '789', 'bytes 7-9/10'],
+      [{ range: 'bytes=-99' }, 206, '0123456789', 'bytes 0-9/10'],
+      [{ range: 'bytes=10-' }, 416, '', 'bytes */10'],
+      [{ range: 'bytes=2-4', 'if-range': '"old"' }, 200, '0123456789', null],
+      [{ range: 'bytes=0-1,4-5' }, 200, '0123456789', null],
+      [{ range: 'lines=1-2' }, 200, '0123456789', null],
+    ];
+    for (const [headers, ...expected] of cases) {
+      const response = await request('a', { headers });
+      expect(
+        [response.status, await response.text(), response.headers.get('content-range')],
+        JSON.stringify(headers),
+      ).toEqual(expected);
+    }
+    expect(Object.fromEntries((await request('a', { method: 'HEAD' })).headers)).toMatchObject({
+      etag,
+      'content-length': '10',
+      'content-type': 'text/html',
+      'content-security-policy': 'sandbox',
+      'content-disposition': "attachment; filename*=UTF-8''%C3%A9%20%22x%22%0A.html",
+    });
+    expect((await request('missing')).status).toBe(404);
+  });
+
+  it('responds with 413 to an upload that is too large', async () => {
+    const request = await serve();
+    const response = await request('b', { method: 'PUT', body: LARGE });
+    expect([response.status, (await response.json()).code]).toEqual([413, 'TOO_LARGE']);
+  });
+});

@@ -1,0 +1,211 @@
+import { Injectable } from '@nestjs/common';
+import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
+import { describe, expect, it } from 'vitest';
+import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
+import { ClusterSchedule, ClusterScheduleModule, OncePerCluster } from './index.js';
+
+const YEARLY = '0 0 1 1 *';
+
+/** Starts a member with one job, `Jobs.tick`, which records each run and then calls `handle`. */
+async function start(decorators, handle = (_run) => undefined, { nest = {}, ...options } = {}) {
+  const runs = [];
+  @Injectable()
+  class Jobs {
+    tick(run) {
+      runs.push(run);
+      return handle(run);
+    }
+  }
+  for (const decorate of decorators)
+    decorate(Jobs.prototype, 'tick', Object.getOwnPropertyDescriptor(Jobs.prototype, 'tick'));
+  const member = await startMember({
+    imports: [ScheduleModule.forRoot(nest), ClusterScheduleModule.forRoot(options)],
+    providers: [Jobs],
+  });
+  const schedule = member.get(ClusterSchedule);
+  const history = () => schedule.runs('Jobs.tick');
+  const outcomes = async () => (await history()).map(({ outcome }) => outcome);
+  return Object.assign(member, {
+    runs,
+    schedule,
+    history,
+    outcomes,
+    times: () => runs.map(({ scheduledFor }) => +scheduledFor),
+  });
+}
+
+describe('@OncePerCluster', () => {
+  it.each(['above', 'below'])(
+    'takes the method over from Nest when it is %s the other decorator',
+    async (where) => {
+      const decorators = [Interval(50), OncePerCluster()];
+      const { times, get } = await start(where === 'above' ? decorators : decorators.toReversed());
+      await expect.poll(() => times().length).toBeGreaterThan(3);
+      expect(times().map((time) => time - times()[0])).toEqual(times().map((_, at) => 50 * at));
+      expect(times()[0] % 50).toBe(0);
+      expect(get(SchedulerRegistry).getIntervals()).toEqual([]);
+    },
+  );
+
+  it('caps the history without letting a time run again, also after a restore', async () => {
+    const { times, history, backUp, admin } = await start(
+      [Interval(40), OncePerCluster()],
+      undefined,
+      { keepRuns: 3 },
+    );
+    const backup = await backUp();
+    await expect.poll(() => times().length).toBeGreaterThan(5);
+    await admin().restore(backup);
+    const count = times().length;
+    await expect.poll(() => times().length).toBeGreaterThan(count + 3);
+    expect(new Set(times()).size).toBe(times().length);
+    await expect.poll(history).toHaveLength(3);
+  });
+
+  it('records a failure, and goes on', async () => {
+    const log = captureLog();
+    const { command, history, findings, metrics } = await start(
+      [Cron(YEARLY), OncePerCluster()],
+      () => Promise.reject(new Error('no disk')),
+    );
+    await command('jobs run', 'Jobs.tick');
+    await expect
+      .poll(history)
+      .toMatchObject([{ outcome: 'failed', detail: 'no disk', manual: true, member: 'n1' }]);
+    expect(log).toEqual(['The scheduled job "Jobs.tick" failed: no disk']);
+    expect(await findings()).toMatchObject([
+      { check: 'schedule', repair: 'To run it now: microctl jobs run Jobs.tick' },
+    ]);
+    expect(await metrics()).toContain(
+      'microcluster_schedule_runs_total{name="Jobs.tick",outcome="failed"} 1',
+    );
+  });
+
+  it('overlaps as in Nest, unless that is switched off', async () => {
+    const finish = deferred();
+    const overlapping = await start([Interval(50), OncePerCluster()], () => finish);
+    const exclusive = await start([Interval(50), OncePerCluster({ overlap: false })], () => finish);
+    const waiting = await start(
+      [Cron(YEARLY, { waitForCompletion: true }), OncePerCluster()],
+      () => finish,
+    );
+    await waiting.schedule.runNow('Jobs.tick');
+    await expect(waiting.schedule.runNow('Jobs.tick')).rejects.toMatchObject({ code: 'CONFLICT' });
+    await expect.poll(() => overlapping.runs.length).toBeGreaterThan(1);
+    await expect.poll(exclusive.outcomes).toContain('skipped');
+    expect(exclusive.runs).toHaveLength(1);
+    finish.resolve();
+    await expect.poll(() => exclusive.runs.length).toBeGreaterThan(1);
+  });
+
+  it('runs the latest time after an outage, and records the others as one missed entry', async () => {
+    captureLog();
+    const { schedule, sql, history, times } = await start([
+      Interval(86_400_000),
+      OncePerCluster({ maxLateMs: 86_400_000 }),
+    ]);
+    await expect
+      .poll(() => sql('UPDATE cluster_schedules SET mark = mark - 200 * 86400000'))
+      .toBe(1);
+    await schedule.resume('Jobs.tick');
+    await expect
+      .poll(history)
+      .toMatchObject([
+        { outcome: 'finished' },
+        { outcome: 'missed', detail: expect.stringMatching(/^199 planned times/) },
+      ]);
+    expect(times()).toHaveLength(1);
+  });
+
+  it('records the run of a dead member as interrupted, and keeps the jobs of other releases', async () => {
+    captureLog();
+    const { schedule, sql, command } = await start([Cron(YEARLY), OncePerCluster()]);
+    await sql(`INSERT INTO cluster_schedules VALUES ('other', 'every 1 ms', 0, 0)`);
+    await sql(
+      `INSERT INTO cluster_schedule_runs (name, scheduled_for, outcome, manual, member, lease) VALUES ('other', 1, 'running', 0, 'n9', 99)`,
+    );
+    await schedule.resume('Jobs.tick');
+    await expect
+      .poll(() => schedule.runs('other'))
+      .toMatchObject([{ outcome: 'interrupted', detail: 'n9 lost its lease' }]);
+    expect((await command('jobs list')).rows).toMatchObject([
+      {
+        name: 'Jobs.tick',
+        schedule: '0 0 1 1 * (UTC)',
+        state: 'active',
+        next: expect.stringContaining('-01-01T00:00:00'),
+      },
+      { name: 'other', state: 'unknown', next: null },
+    ]);
+    await expect(command('jobs remove', 'Jobs.tick')).rejects.toThrow('pause it instead');
+    await command('jobs remove', 'other');
+    await expect(command('jobs history', 'other')).rejects.toThrow('no scheduled job "other"');
+  });
+
+  it('neither runs nor misses the times of a pause', async () => {
+    const { command, sql, times, outcomes } = await start([Interval(30), OncePerCluster()]);
+    await command('jobs pause', 'Jobs.tick');
+    const pausedAt = Date.now();
+    await expect.poll(() => Date.now()).toBeGreaterThan(pausedAt + 150);
+    const resumedAt = Date.now();
+    expect(await sql('SELECT paused FROM cluster_schedules')).toEqual([{ paused: 1 }]);
+    await command('jobs resume', 'Jobs.tick');
+    await expect.poll(() => times().at(-1)).toBeGreaterThan(resumedAt);
+    expect(times().filter((time) => time > pausedAt && time < resumedAt)).toEqual([]);
+    expect(await outcomes()).not.toContain('missed');
+  });
+
+  it('reports and repairs a mark that a wrong clock has left in the future', async () => {
+    const { sql, findings, command, runs } = await start([Interval(30), OncePerCluster()]);
+    await expect.poll(() => sql('UPDATE cluster_schedules SET mark = mark + 3600000')).toBe(1);
+    expect(await findings()).toMatchObject([
+      { repair: expect.stringContaining('microctl jobs reset Jobs.tick') },
+    ]);
+    const count = runs.length;
+    await command('jobs reset', 'Jobs.tick');
+    await expect.poll(() => runs.length).toBeGreaterThan(count + 1);
+  });
+
+  it('lets a run finish at shutdown, and aborts one that exceeds the grace period', async () => {
+    captureLog();
+    const { schedule, close, runs } = await start(
+      [Cron(YEARLY), OncePerCluster()],
+      ({ signal }) => untilAborted(signal),
+      { shutdownGraceMs: 10 },
+    );
+    await schedule.runNow('Jobs.tick');
+    await close();
+    expect(runs[0].signal.reason).toMatchObject({ code: 'SHUTTING_DOWN' });
+  });
+
+  it("honors Nest's name, disabled, initialDelay and module switches", async () => {
+    const disabled = await start([
+      Cron('* * * * * *', { name: 'named', disabled: true }),
+      OncePerCluster(),
+    ]);
+    const switchedOff = await start([Interval(10), OncePerCluster()], undefined, {
+      nest: { intervals: false },
+    });
+    const delayed = await start([
+      Cron('* * * * * *', { initialDelay: 3_600_000 }),
+      OncePerCluster(),
+    ]);
+    const ordinary = await start([Cron('* * * * * *'), OncePerCluster()]);
+    await expect.poll(() => ordinary.runs.length).toBeGreaterThan(0);
+    expect(await disabled.schedule.list()).toMatchObject([{ name: 'named', state: 'disabled' }]);
+    expect([disabled.runs, switchedOff.runs, delayed.runs]).toEqual([[], [], []]);
+  });
+
+  it.each([
+    [[], 'add either @Cron() or @Interval()'],
+    [[Timeout(5)], '@Timeout() counts from the start of one process'],
+    [[Cron('61 * * * *')], 'cannot schedule Jobs.tick(): CronPattern'],
+    [[Cron(YEARLY, { timeZone: 'Mars/Olympus' })], 'Invalid time zone'],
+    [[Interval(0)], 'Invalid interval'],
+  ])(
+    'keeps the application from starting with an invalid schedule (%#)',
+    async (decorators, message) => {
+      await expect(start([...decorators, OncePerCluster()])).rejects.toThrow(message);
+    },
+  );
+});
