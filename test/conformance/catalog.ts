@@ -53,6 +53,10 @@ const badCertificate: Reached = {
   status: 400,
   error: 'Certificate must be base64 encoded PEM certificate',
 };
+const notABus: Reached = {
+  status: 400,
+  error: /^This endpoint accepts only WebSocket connections/,
+};
 const closedDatabase: Reached = {
   status: 503,
   error: /^Database is (not yet initialized|still starting)$/,
@@ -239,4 +243,12 @@ export const catalog: readonly Row[] = [
     reached: { closed: ok, open: ok },
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  // Our additions: the bus, and the commands of libraries.
+  row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
+  row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/control/commands/{group}/{command}', local,  false, false, {
+    sent: '/core/control/commands/audit/list',
+    body: '{}',
+    reached: { open: { status: 404, error: /^Command "audit list" / } },
+  }),
 ];

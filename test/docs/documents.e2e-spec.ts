@@ -19,6 +19,7 @@ const DOCUMENTS = [
   'libs/cli/README.md',
   'libs/dqlite/README.md',
   'libs/microcluster/README.md',
+  'libs/services/README.md',
   'libs/testing/README.md',
   ...(await readdir(join(REPOSITORY, 'docs'), { recursive: true }))
     .filter((file) => file.endsWith('.md'))

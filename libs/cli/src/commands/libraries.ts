@@ -67,7 +67,7 @@ export async function runLibraryCommand(
   const { message, rows } = parseResponse(commandResultSchema, `${group} ${name}`, response);
   if (message !== undefined) settings.terminal.out(`${visible(message)}\n`);
   if (rows === undefined) return;
-  const keys = columns ?? Object.keys(rows[0] ?? {});
+  const keys = columns?.length ? columns : Object.keys(rows[0] ?? {});
   const listing = {
     header: keys.map((key) => key.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ').toUpperCase()),
     rows: rows.map((row) => keys.map((key) => cellOf(row[key]))),

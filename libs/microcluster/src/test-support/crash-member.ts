@@ -1,5 +1,6 @@
 /** Simulates a power failure, as far as that is possible for a member that shares its process with others. */
 import type { INestApplicationContext } from '@nestjs/common';
+import { BusTransport } from '../cluster/bus/bus-transport.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { isSystemError } from '../errors/system-error.js';
@@ -18,6 +19,7 @@ export function databaseProcessOf(app: INestApplicationContext): number | undefi
 export async function crashMember(app: INestApplicationContext): Promise<void> {
   const id = databaseProcessOf(app);
   if (id !== undefined) kill(id);
+  app.get(BusTransport, { strict: false }).destroy();
   const listeners = app.get(ListenerSet, { strict: false });
   const daemon = app.get(Daemon, { strict: false });
   await Promise.all([listeners.closeAll({ drainMs: 0 }), daemon.stop({ handover: false })]);

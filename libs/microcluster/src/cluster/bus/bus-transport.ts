@@ -74,6 +74,11 @@ export class BusTransport implements OnApplicationShutdown {
     this.outbound.get(peer.name)?.retryNow();
   }
 
+  /** Breaks the outgoing connections for good, as a crash would. */
+  destroy(): void {
+    for (const link of this.outbound.values()) link.destroy();
+  }
+
   async onApplicationShutdown(): Promise<void> {
     this.isMember = false;
     this.followTrust();

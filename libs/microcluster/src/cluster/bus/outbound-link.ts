@@ -84,6 +84,13 @@ export class OutboundLink {
     await this.running;
   }
 
+  /** Breaks the connection, as a crash would. */
+  destroy(): void {
+    this.closing.abort();
+    this.pause.abort();
+    this.socket?.terminate();
+  }
+
   private async run(): Promise<void> {
     for (let retryMs = FIRST_RETRY_MS; !this.closing.signal.aborted;) {
       this.pause = new AbortController();

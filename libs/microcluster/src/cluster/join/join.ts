@@ -104,7 +104,7 @@ function joinSteps(
       done: 'join:schema-passed',
       run: () =>
         schema
-          .pass(name, signal, (blockedBy) => daemon.transition({ type: 'wait', blockedBy }))
+          .passAsJoiner(name, signal, (blockedBy) => daemon.transition({ type: 'wait', blockedBy }))
           .catch(failedWith('Failed to join cluster')),
     },
     { done: 'join:pre-join-hook-run', run: () => hooks.run('preJoin', { signal }, config) },

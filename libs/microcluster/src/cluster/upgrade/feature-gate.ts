@@ -1,10 +1,6 @@
 /** The features' part of the upgrade protocol (protocol.md, "Features"). Each method runs in the caller's transaction. */
 import { checkFeatures, pendingFeatures } from '../../database/schema/check-features.js';
-import {
-  isHalfJoined,
-  type MemberRelease,
-  type VersionCheck,
-} from '../../database/schema/check-versions.js';
+import type { MemberRelease, VersionCheck } from '../../database/schema/check-versions.js';
 import { FeaturesTable } from '../../database/tables/features-table.js';
 import { specificError } from '../../errors/specific-error.js';
 import type { FeatureVersions } from '../../settings/features.js';
@@ -16,19 +12,18 @@ export class FeatureRolledBackError extends Error {}
 export class FeatureGate {
   constructor(readonly versions: FeatureVersions) {}
 
-  /**
-   * Stores this member's features, and compares them with the database's and with the other members'.
-   *
-   * @throws MicroclusterError if a joining member would have to wait, because its join would then block
-   */
+  /** Stores this member's features, and compares them with the database's and with the other members'. */
   async exchange(executor: SqlExecutor, self: MemberRelease): Promise<VersionCheck> {
     await new FeaturesTable(executor).announce(self.id, this.versions);
-    const check = await this.check(executor, self.name);
-    if (check.kind === 'wait' && isHalfJoined(self)) {
-      const message = `The joining member has a newer version of a feature than ${check.blockedBy.join(', ')}`;
-      throw specificError('RELEASE_DIFFERS', message);
-    }
-    return check;
+    return this.check(executor, self.name);
+  }
+
+  /** @throws MicroclusterError if a joining member would have to wait for the others, which would block its join */
+  async requireJoinable(executor: SqlExecutor, name: string): Promise<void> {
+    const check = await this.check(executor, name);
+    if (check.kind !== 'wait') return;
+    const message = `The joining member has a newer version of a feature than ${check.blockedBy.join(', ')}`;
+    throw specificError('RELEASE_DIFFERS', message);
   }
 
   /** Compares the features without storing them. @param name this member's name */

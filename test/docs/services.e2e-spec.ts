@@ -1,0 +1,43 @@
+/** Runs the example that each page about a service, and the guide for libraries, starts with. */
+import { copyFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { blocksOf } from './document.js';
+import { Sandbox } from './sandbox.js';
+
+const SERVICES = ['schedule', 'locks', 'queue', 'files', 'throttler', 'cache', 'socket-io'];
+
+it('the examples of the services and of a library work', async () => {
+  await using sandbox = await Sandbox.create();
+  const pages = [
+    ...SERVICES.map((name) => [name, `services/${name}`]),
+    ['library', 'how-to/write-a-library'],
+  ];
+  for (const [name, page] of pages) {
+    for (const source of await blocksOf(`docs/${page}.md`, 'ts'))
+      await sandbox.addSource(source, name);
+  }
+  await copyFile(
+    new URL('services.fixture.mjs', import.meta.url),
+    join(sandbox.directory, 'main.mjs'),
+  );
+  const { code, output } = await sandbox.run('npx tsc && node main.mjs');
+  expect(code, output).toBe(0);
+  expect(
+    output
+      .replace(/\d{4}-[\d:.T-]+Z/, 'TIME')
+      .trimEnd()
+      .split('\n'),
+  ).toEqual([
+    'Generating the report for TIME',
+    'updates: [{"device":"d1"}]',
+    'Welcoming ann@example.org, attempt 1',
+    'logo: 206 image/png PNG',
+    'logins: 20 allowed, then 429',
+    'prices: 1,1,3',
+    'said: hello',
+    'n1 recorded login',
+    'audit list: [{"id":1,"action":"login"}]',
+    'Flushed main for n1',
+  ]);
+});

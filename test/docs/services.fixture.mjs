@@ -1,0 +1,102 @@
+/** Uses each compiled example once, and prints the results. */
+import { once } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
+import { freeAddress } from '@microcluster/dqlite/free-address';
+import { MicroclusterModule } from '@microcluster/nest';
+import { JobQueue } from '@microcluster/services/queue';
+import { ClusterSchedule } from '@microcluster/services/schedule';
+import { inject, Test } from '@microcluster/testing';
+import { io } from 'socket.io-client';
+import { DataSource } from 'typeorm';
+
+async function withApp(metadata, options, use) {
+  const module = await Test.createTestingModule(metadata, {
+    bootstrap: true,
+    ...options,
+  }).compile();
+  const app = module.createNestApplication();
+  try {
+    await app.init();
+    await use(app);
+  } finally {
+    await app.close();
+  }
+}
+
+async function example(name, use, { isPublic = false } = {}) {
+  const exports = await import(`./dist/${name}/app.module.js`);
+  const address = await freeAddress();
+  const options = {
+    ...(exports.configure && { configure: exports.configure }),
+    ...(isPublic && { daemon: { servers: { web: { serverConfig: { address } } } } }),
+  };
+  await withApp({ imports: [exports.AppModule] }, options, (app) =>
+    use(app, exports, `http://${address}`),
+  );
+}
+
+const served = (name, use) => example(name, (_app, _exports, url) => use(url), { isPublic: true });
+
+await example('schedule', (app) => app.get(ClusterSchedule).runNow('Reports.nightly'));
+
+await example('locks', async (app, { Firmware }) => {
+  await app.get(Firmware).update('d1', async () => undefined);
+  console.log(
+    `updates: ${JSON.stringify(await app.get(DataSource).query('SELECT * FROM updates'))}`,
+  );
+});
+
+await example('queue', async (app, { Users }) => {
+  await app.get(Users).register('ann@example.org');
+  const signal = AbortSignal.timeout(60_000);
+  while ((await app.get(JobQueue).summaries())[0].completed === 0)
+    await setTimeout(10, undefined, { signal });
+});
+
+await served('files', async (url) => {
+  await fetch(`${url}/logos/a`, {
+    method: 'PUT',
+    headers: { 'content-type': 'image/png' },
+    body: '.PNG.',
+  });
+  const response = await fetch(`${url}/logos/a`, { headers: { range: 'bytes=1-3' } });
+  console.log(
+    `logo: ${response.status} ${response.headers.get('content-type')} ${await response.text()}`,
+  );
+});
+
+await served('throttler', async (url) => {
+  const statuses = [];
+  for (let at = 0; at < 21; at += 1)
+    statuses.push((await fetch(`${url}/login`, { method: 'POST' })).status);
+  console.log(
+    `logins: ${statuses.filter((status) => status === 201).length} allowed, then ${statuses.at(-1)}`,
+  );
+});
+
+await example('cache', async (app, { Prices }) => {
+  const prices = app.get(Prices);
+  const seen = [await prices.get('a', async () => 1), await prices.get('a', async () => 2)];
+  await prices.changed('a');
+  console.log(`prices: ${[...seen, await prices.get('a', async () => 3)]}`);
+});
+
+await served('socket-io', async (url) => {
+  const client = io(url, { transports: ['websocket'] }).emit('say', 'hello');
+  console.log(`said: ${await once(client, 'said', { signal: AbortSignal.timeout(60_000) })}`);
+  client.close();
+});
+
+const { Audit, AuditModule } = await import('./dist/library/audit.module.js');
+const { AuditBuffer } = await import('./dist/library/audit-buffer.js');
+const imports = [MicroclusterModule.forRoot({ version: '1.0.0' }), AuditModule];
+await withApp({ imports, providers: [AuditBuffer] }, {}, async (app) => {
+  await app.get(Audit).record('login');
+  const response = await inject(app, {
+    method: 'POST',
+    url: '/core/control/commands/audit/list',
+    payload: {},
+  });
+  console.log(`audit list: ${JSON.stringify(response.json().metadata.rows)}`);
+  console.log(await app.get(AuditBuffer).flushOn('n1'));
+});
