@@ -5,6 +5,26 @@ import { classify, classifyAll } from './statement.js';
 
 describe('classify', () => {
   it.each([
+    'SELECT * FROM t',
+    'SELECT DISTINCT * FROM t',
+    'select all/**/* from t',
+    'SELECT a * 2, * FROM t',
+    'SELECT "t".* FROM t',
+    'INSERT INTO t SELECT * FROM u',
+    'DELETE FROM t RETURNING *',
+  ])('does not prepare %s, whose columns follow the schema', (sql) => {
+    expect(classify(sql)).toMatchObject({ followsSchema: true, preparable: false });
+  });
+
+  it.each([
+    'SELECT count(*) FROM t',
+    'UPDATE t SET a = a * 2',
+    'UPDATE t SET a = "all" * 2. * ? * (b + 1) * 3',
+  ])('prepares %s, in which * selects no columns', (sql) => {
+    expect(classify(sql)).toMatchObject({ followsSchema: false, preparable: true });
+  });
+
+  it.each([
     ['SELECT 1', { kind: 'read', useQuery: true, writes: false }],
     ['values (1)', { kind: 'read', useQuery: true, writes: false }],
     ['-- hello\n/* insert */ select 1', { kind: 'read', useQuery: true }],

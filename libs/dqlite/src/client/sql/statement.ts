@@ -46,6 +46,7 @@ export interface Statement {
 const WRITE_VERBS = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 const MAIN_VERBS = new Set([...WRITE_VERBS, 'SELECT', 'VALUES']);
 const SCHEMA_VERBS = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX']);
+const COLUMN_LIST_KEYWORDS = new Set(['SELECT', 'DISTINCT', 'ALL', 'RETURNING']);
 
 /** Pragmas that return rows even when they set a value. */
 const ROW_RETURNING_SETTERS = new Set([
@@ -241,9 +242,14 @@ function isTemporary({ kind, text }: Token): boolean {
   return /^'?temp(?:orary)?'?$/i.test(text);
 }
 
-/** Whether the statement uses `*` to select columns. A multiplication also matches, which is harmless. */
+/** Whether the statement uses `*` to select columns. A multiplication must not match, or it would not be batched. */
 function selectsStar(tokens: readonly Token[]): boolean {
-  return tokens.some((token, i) => isPunctuation(token, '*') && !isPunctuation(tokens[i - 1], '('));
+  return tokens.some((token, i) => isPunctuation(token, '*') && precedesColumn(tokens[i - 1]));
+}
+
+function precedesColumn(token: Token | undefined): boolean {
+  if (token?.kind === 'word') return COLUMN_LIST_KEYWORDS.has(token.text);
+  return isPunctuation(token, ',') || isPunctuation(token, '.');
 }
 
 /** Follows SQLite's numbering: `?` is one more than the largest number so far, `?N` is N, and each name counts once. */
