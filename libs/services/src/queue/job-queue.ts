@@ -1,10 +1,10 @@
 /** Adds, inspects and manages jobs. */
-import { randomUUID } from 'node:crypto';
 import { Inject, Injectable } from '@nestjs/common';
 import { ServiceDatabase } from '../common/service-database.js';
 import { ServiceError } from '../common/service-error.js';
 import { nameSchema, parse } from '../common/validation.js';
 import { serializeData } from './job-data.js';
+import { newJobId } from './job-id.js';
 import { JobRunner } from './job-runner.js';
 import {
   JobTable,
@@ -64,7 +64,7 @@ export class JobQueue {
     );
     const job: NewJob = {
       ...rest,
-      id: randomUUID(),
+      id: newJobId(),
       name: parseName(name),
       data: serializeData(name, data, this.settings.maxDataBytes),
       uniqueKey: uniqueKey ?? null,
