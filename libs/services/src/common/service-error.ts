@@ -34,7 +34,10 @@ export class ServiceError extends HttpException {
     message: string,
     cause?: unknown,
   ) {
-    super({ statusCode: STATUSES[code], code, message }, STATUSES[code], { cause });
+    // The framework copies `errorCode` from the body to the header `X-Microcluster-Error`.
+    super({ statusCode: STATUSES[code], code, errorCode: code, message }, STATUSES[code], {
+      cause,
+    });
   }
 }
 
