@@ -153,6 +153,8 @@ it('clears the caches after lost messages, and tells the doctor', async () => {
         .toSorted(),
     )
     .toEqual(
-      ['cache', 'socket.io', 'throttler'].map((check) => `${check}: Messages do not reach n3`),
+      ['cache', 'socket.io', 'throttler'].map(
+        (check) => `${check}: Messages from n1 do not reach n3`,
+      ),
     );
 });

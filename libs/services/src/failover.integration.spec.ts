@@ -75,6 +75,8 @@ it('loses no tick and no job when the leader dies', async () => {
   expect((await buffer((await survivor.get(FileStore).get('a')).stream)).equals(content)).toBe(
     true,
   );
+  await survivor.get(FileStore).delete('a');
+  expect(await of(survivor).sql('SELECT number FROM cluster_file_chunks')).toEqual([]);
   expect(new Set(ticks).size).toBe(ticks.length);
   // A run that the leader had claimed when it died may never have started.
   const history = await survivor.get(ClusterSchedule).runs('tick');

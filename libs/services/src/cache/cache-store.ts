@@ -7,7 +7,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import type { KeyvStoreAdapter, StoredData } from 'keyv';
 import { LRUCache } from 'lru-cache';
 import type { Counter } from 'prom-client';
-import { busFindings } from '../common/bus-findings.js';
+import { BusFindings } from '../common/bus-findings.js';
 import { ServiceError } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 
@@ -50,6 +50,7 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
   constructor(
     @Inject(CACHE_SETTINGS) private readonly settings: Required<ClusterCacheOptions>,
     private readonly bus: ClusterBus,
+    private readonly findings: BusFindings,
     metrics: ServiceMetrics,
   ) {
     super();
@@ -114,7 +115,7 @@ export class ClusterCacheStore extends EventEmitter implements KeyvStoreAdapter 
   /** @internal */
   @DoctorCheck('cache')
   check(): CheckFinding[] {
-    return busFindings(this.bus, 'cached entries there stay stale until their TTL ends');
+    return this.findings.describe('cached entries there stay stale until their TTL ends');
   }
 
   private find(key: string): Entry | undefined {

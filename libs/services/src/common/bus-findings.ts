@@ -1,17 +1,26 @@
 /** The doctor check of the services that depend only on the bus. */
-import type { CheckFinding, ClusterBus } from '@microcluster/nest';
+import { ClusterBus, ClusterState, type CheckFinding } from '@microcluster/nest';
+import { Injectable } from '@nestjs/common';
 
-/** @param consequence what the service does while it cannot reach a member */
-export function busFindings(
-  { unreachableMembers }: ClusterBus,
-  consequence: string,
-): CheckFinding[] {
-  if (unreachableMembers.length === 0) return [];
-  return [
-    {
-      severity: 'warning',
-      problem: `Messages do not reach ${unreachableMembers.join(', ')}, so ${consequence}`,
-      repair: 'Start those members, or repair the network between the members',
-    },
-  ];
+@Injectable()
+export class BusFindings {
+  constructor(
+    private readonly bus: ClusterBus,
+    private readonly cluster: ClusterState,
+  ) {}
+
+  /** @param consequence what the service does while it cannot reach a member */
+  describe(consequence: string): CheckFinding[] {
+    const { unreachableMembers } = this.bus;
+    if (unreachableMembers.length === 0) return [];
+    return [
+      {
+        severity: 'warning',
+        // All members would report one that is down.
+        scope: 'cluster',
+        problem: `Messages from ${this.cluster.name} do not reach ${unreachableMembers.join(', ')}, so ${consequence}`,
+        repair: 'Start those members, or repair the network between the members',
+      },
+    ];
+  }
 }

@@ -2,11 +2,12 @@
 import { Module } from '@nestjs/common';
 import { DiscoveryModule } from '@nestjs/core';
 import { BackgroundLoops } from './background-loop.js';
+import { BusFindings } from './bus-findings.js';
 import { ServiceDatabase } from './service-database.js';
 import { ServiceMetrics } from './service-metrics.js';
 import { ServiceRuntime } from './service-runtime.js';
 
-const PROVIDERS = [ServiceDatabase, ServiceMetrics, ServiceRuntime, BackgroundLoops];
+const PROVIDERS = [ServiceDatabase, ServiceMetrics, ServiceRuntime, BackgroundLoops, BusFindings];
 
 @Module({
   imports: [DiscoveryModule],

@@ -1,8 +1,9 @@
 /** Registers the metrics of the services with the daemon's. */
 import { ClusterState, Metrics } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
-import { Counter, Gauge } from 'prom-client';
+import { Counter, Gauge, type Metric } from 'prom-client';
 import { ServiceDatabase } from './service-database.js';
+import { ServiceError } from './service-error.js';
 
 /** A scrape must succeed without a quorum, so a value that takes longer than this is omitted. */
 const QUERY_TIMEOUT_MS = 1_000;
@@ -24,7 +25,9 @@ export class ServiceMetrics {
   ) {}
 
   counter<Label extends string = never>(definition: MetricDefinition<Label>): Counter<Label> {
-    return new Counter({ ...definition, registers: [this.metrics.registry] });
+    const counter = new Counter({ ...definition, registers: [] });
+    this.register(definition.name, counter);
+    return counter;
   }
 
   /** Registers a gauge whose values `read` returns at each scrape. */
@@ -43,7 +46,7 @@ export class ServiceMetrics {
         for (const [labels, value] of samples) this.set(labels, value);
       },
     });
-    this.metrics.registry.registerMetric(gauge);
+    this.register(definition.name, gauge);
   }
 
   /** Like {@link gauge}, for values that come from the database. */
@@ -56,5 +59,17 @@ export class ServiceMetrics {
         ? this.database.bounded(read, undefined, QUERY_TIMEOUT_MS).catch(() => [])
         : [],
     );
+  }
+
+  /** Every service has a metric, so this also notices a module that is imported twice. */
+  private register(name: string, metric: Metric): void {
+    const { registry } = this.metrics;
+    if (registry.getSingleMetric(name) !== undefined) {
+      throw new ServiceError(
+        'MISUSE',
+        `The service behind ${name} exists twice. Call forRoot() of its module only once`,
+      );
+    }
+    registry.registerMetric(metric);
   }
 }

@@ -23,6 +23,7 @@ export class Leases implements OnApplicationShutdown {
   private readonly held = new Set<Lease>();
   private readonly releases = new Set<Promise<void>>();
   private readonly renewals: BackgroundLoop;
+  private hasRemovedEarlier = false;
 
   constructor(
     private readonly table: LeaseTable,
@@ -112,6 +113,7 @@ export class Leases implements OnApplicationShutdown {
     const owner = randomUUID();
     let sentAt: number | undefined;
     const attempt = async (): Promise<Lease | undefined> => {
+      await this.removeEarlierLeases();
       const isRetry = sentAt !== undefined;
       sentAt ??= performance.now();
       // Before the bootstrap, the member does not have its name yet.
@@ -190,9 +192,14 @@ export class Leases implements OnApplicationShutdown {
     await waitAtMost(CLEANUP_TIMEOUT_MS, Promise.all(this.releases));
   }
 
-  /** After a crash and a restart, the member's work resumes without waiting for the TTL. */
+  /**
+   * After a crash and a restart, the member's work resumes without waiting for the TTL. A startup hook that times out
+   * waiting for its own earlier lock would otherwise fail at every start.
+   */
   private async removeEarlierLeases(): Promise<void> {
+    if (this.hasRemovedEarlier) return;
     if (await this.table.removeEarlier(this.cluster.name, this.process))
       this.notices.announce({ reason: 'expired' });
+    this.hasRemovedEarlier = true;
   }
 }

@@ -1,5 +1,8 @@
 import { Injectable } from '@nestjs/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { LeaseExpiry } from '../leases/lease-expiry.js';
+import { LeaseTable } from '../leases/lease-table.js';
+import { LeasesModule } from '../leases/leases.module.js';
 import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
 import { ClusterLocksModule, ClusterLockStore, Locks, Singleton } from './index.js';
 
@@ -98,6 +101,36 @@ describe('withLock', () => {
     await expect(command('locks break', 'a')).rejects.toThrow('The lock "a" is not held');
   });
 
+  it('does not hand out a lock that was lost while its response was on the way', async () => {
+    const { locks, get } = await start();
+    const table = get(LeaseTable);
+    const insert = table.insert.bind(table);
+    vi.spyOn(table, 'insert').mockImplementationOnce(async (request) => {
+      const token = await insert(request);
+      await expect
+        .poll(() =>
+          get(LeaseExpiry)
+            .check()
+            .then(() => table.all()),
+        )
+        .toEqual([]);
+      return token;
+    });
+    expect(
+      await locks.withLock('a', { ttlMs: 400 }, ({ fencingToken }) => fencingToken),
+    ).toBeGreaterThan(1);
+  });
+
+  it('keeps a lock that was renewed after a stalled observer read it', async () => {
+    const { locks, get } = await start();
+    const table = get(LeaseTable);
+    await locks.withLock('a', async ({ fencingToken }) => {
+      const [observed] = await table.all();
+      await table.renew([fencingToken]);
+      expect(await table.removeUnrenewed(observed)).toBe(false);
+    });
+  });
+
   it('rejects misuse and invalid arguments', async () => {
     const { locks, db } = await start();
     await expect(db.transaction(() => locks.withLock('a', () => 1))).rejects.toThrow(
@@ -121,13 +154,23 @@ describe('withLock', () => {
     ]);
   });
 
-  it('works in a lifecycle hook that runs before the bootstrap, and is renewed there', async () => {
+  it('works in a lifecycle hook that runs before the bootstrap, even after a crash in that hook', async () => {
     const seen = [];
     @Injectable()
     class Seeder {
-      constructor(private readonly locks: Locks) {}
+      constructor(
+        private readonly locks: Locks,
+        private readonly table: LeaseTable,
+      ) {}
 
       async onModuleInit() {
+        await this.table.insert({
+          key: 'lock:seed',
+          owner: 'a',
+          member: 'n1',
+          process: 'crashed',
+          ttlMs: 60_000,
+        });
         for (const round of [1, 2]) {
           await this.locks.withLock('seed', { waitMs: 0, ttlMs: 900 }, async ({ signal }) => {
             const until = performance.now() + (round === 1 ? 1_000 : 0);
@@ -137,7 +180,10 @@ describe('withLock', () => {
         }
       }
     }
-    await start({}, [Seeder]);
+    await startMember({
+      imports: [ClusterLocksModule.forRoot(), LeasesModule],
+      providers: [Seeder],
+    });
     await expect
       .poll(() => seen)
       .toEqual([
@@ -227,6 +273,13 @@ describe('@Singleton', () => {
     expect(log).toEqual(['The singleton "Poller.poll" failed, and is restarted: no sensor']);
     await close();
     expect(signals[1].aborted).toBe(true);
+  });
+
+  it('keeps an application that imports the module twice from starting', async () => {
+    const imports = [ClusterLocksModule.forRoot(), ClusterLocksModule.forRoot()];
+    await expect(startMember({ imports })).rejects.toThrow(
+      'Call forRoot() of its module only once',
+    );
   });
 
   it('keeps an application without the module from starting', async () => {

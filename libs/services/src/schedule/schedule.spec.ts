@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { captureLog, deferred, startMember, untilAborted } from '../services.fixture.js';
 import { ClusterSchedule, ClusterScheduleModule, OncePerCluster } from './index.js';
 
@@ -140,6 +140,31 @@ describe('@OncePerCluster', () => {
     await expect(command('jobs remove', 'Jobs.tick')).rejects.toThrow('pause it instead');
     await command('jobs remove', 'other');
     await expect(command('jobs history', 'other')).rejects.toThrow('no scheduled job "other"');
+  });
+
+  it('keeps a run that was taken for dead from committing', async () => {
+    captureLog();
+    const { schedule, sql, db, runs, outcomes } = await start(
+      [Cron(YEARLY), OncePerCluster()],
+      ({ signal }) => untilAborted(signal),
+    );
+    await schedule.runNow('Jobs.tick');
+    await sql('DELETE FROM cluster_leases');
+    await expect(db.transaction((manager) => runs[0].assertHeld(manager))).rejects.toMatchObject({
+      code: 'LEASE_LOST',
+    });
+    await schedule.resume('Jobs.tick');
+    await expect.poll(outcomes).toEqual(['interrupted']);
+  });
+
+  it('gives every statement a deadline, so that a stalled one cannot stop the schedule', async () => {
+    const { db, runs } = await start([Interval(30), OncePerCluster()]);
+    const spies = ['run', 'acquire'].map((method) => vi.spyOn(db.driver.engine, method));
+    const count = runs.length;
+    await expect.poll(() => runs.length).toBeGreaterThan(count + 2);
+    const deadlines = spies.flatMap(({ mock }) => mock.calls.map((call) => call.at(-1).deadlineMs));
+    expect(deadlines.length).toBeGreaterThan(5);
+    expect(deadlines.filter((ms) => !(ms <= 20_000))).toEqual([]);
   });
 
   it('neither runs nor misses the times of a pause', async () => {

@@ -3,7 +3,7 @@ import { ClusterBus, DoctorCheck, type CheckFinding } from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
 import type { Namespace, Server } from 'socket.io';
-import { busFindings } from '../common/bus-findings.js';
+import { BusFindings } from '../common/bus-findings.js';
 import { describeFailure } from '../common/service-error.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { BusAdapter } from './bus-adapter.js';
@@ -16,6 +16,7 @@ export class ClusterSocketIo {
   /** @internal */
   constructor(
     private readonly bus: ClusterBus,
+    private readonly findings: BusFindings,
     metrics: ServiceMetrics,
   ) {
     this.messages = metrics.counter({
@@ -52,6 +53,6 @@ export class ClusterSocketIo {
   /** @internal */
   @DoctorCheck('socket.io')
   check(): CheckFinding[] {
-    return busFindings(this.bus, 'their Socket.IO clients miss the broadcasts of this member');
+    return this.findings.describe('Socket.IO clients there miss broadcasts');
   }
 }

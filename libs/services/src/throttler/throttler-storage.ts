@@ -6,7 +6,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import type { ThrottlerStorage } from '@nestjs/throttler';
 import { LRUCache } from 'lru-cache';
 import type { Counter } from 'prom-client';
-import { busFindings } from '../common/bus-findings.js';
+import { BusFindings } from '../common/bus-findings.js';
 import { ServiceMetrics } from '../common/service-metrics.js';
 import { HitWindow, type HitRecord } from './hit-window.js';
 
@@ -36,6 +36,7 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
   constructor(
     @Inject(THROTTLER_SETTINGS) { maxKeys }: Required<ClusterThrottlerOptions>,
     private readonly bus: ClusterBus,
+    private readonly findings: BusFindings,
     metrics: ServiceMetrics,
   ) {
     this.windows = new LRUCache({ maxSize: maxKeys, sizeCalculation: () => 1 });
@@ -81,7 +82,7 @@ export class ClusterThrottlerStorage implements ThrottlerStorage {
   /** @internal */
   @DoctorCheck('throttler')
   check(): CheckFinding[] {
-    return busFindings(this.bus, 'rate limits are counted separately there');
+    return this.findings.describe('rate limits are counted separately there');
   }
 
   private windowOf(key: string): HitWindow {

@@ -1,4 +1,5 @@
 /** The connections on which other members send their messages. Detects lost messages by their numbers. */
+import { setMaxListeners } from 'node:events';
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { RequestPeer } from '../../http/access/request-context.js';
@@ -79,6 +80,8 @@ export class InboundLinks {
       silentIntervals += 1;
       if (silentIntervals > MAX_SILENT_INTERVALS) terminate();
     }, PING_INTERVAL_MS).unref();
+    // Every member adds one listener.
+    setMaxListeners(0, draining);
     draining.addEventListener('abort', terminate);
     socket.on('error', terminate);
     socket.on('message', (bytes: Buffer) => {

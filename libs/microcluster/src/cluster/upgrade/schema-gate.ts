@@ -149,8 +149,12 @@ export class SchemaGate implements Release {
 
   /** Like {@link pass}, for a joining member. Its admission has compared everything but its features. */
   async passAsJoiner(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
-    const check = (manager: EntityManager) => this.featureGate.requireJoinable(executorOf(manager), name);
-    await this.dataSource.retrying(() => this.dataSource.readTransaction(check), { ...RETRY_OPTIONS, signal });
+    const check = (manager: EntityManager) =>
+      this.featureGate.requireJoinable(executorOf(manager), name);
+    await this.dataSource.retrying(() => this.dataSource.readTransaction(check), {
+      ...RETRY_OPTIONS,
+      signal,
+    });
     await this.pass(name, signal, waiting);
   }
 

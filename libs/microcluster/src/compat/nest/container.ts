@@ -1,5 +1,5 @@
 /** Reads Nest's injection container: its `Module` and `InstanceWrapper` objects. */
-import type { DynamicModule, INestApplication, InjectionToken, Type } from '@nestjs/common';
+import type { INestApplication, InjectionToken, Type } from '@nestjs/common';
 import { ModulesContainer, type DiscoveryService } from '@nestjs/core';
 import { TypeOrmModule } from '@nestjs/typeorm';
 import { requireApi, requireMethods } from '../require-api.js';
@@ -78,15 +78,15 @@ export function isProvidedByTypeOrmRoot(modules: ModulesContainer, token: Inject
   );
 }
 
-let probe: DynamicModule | undefined;
+let probes = 0;
 
 /**
  * `@nestjs/typeorm` does not export the module that opens its data sources, but `forRootAsync()` imports it. That method
- * warns if it sees a name twice, so it is called once, with a name that no application uses.
+ * warns if it sees a name twice, so each call has a name of its own.
  */
 function typeOrmCoreModule(): Type | undefined {
-  probe ??= TypeOrmModule.forRootAsync({ name: '@microcluster/nest', useFactory: () => ({}) });
-  const [core] = probe.imports ?? [];
+  const name = `@microcluster/nest probe ${(probes += 1)}`;
+  const [core] = TypeOrmModule.forRootAsync({ name, useFactory: () => ({}) }).imports ?? [];
   return core !== undefined && 'module' in core ? core.module : undefined;
 }
 

@@ -50,12 +50,14 @@ describe('a database that outgrows the available memory', () => {
       sql,
       logger: silent,
       intervalMs: 10,
+      exemptTables: ['Leases'],
       read: () => Promise.resolve({ used: 4 * MIB, available }),
     });
     engine = guardedEngine(sql, { requireSpace: () => undefined }, guard);
     await engine.open();
     await engine.run('CREATE TABLE items (id INTEGER PRIMARY KEY, body BLOB)');
     await engine.run('CREATE TABLE core_token_records (name TEXT)');
+    await engine.run('CREATE TABLE leases (name TEXT)');
     await engine.run('INSERT INTO items (body) VALUES (zeroblob(4000000))');
   });
   afterEach(async () => {
@@ -85,6 +87,7 @@ describe('a database that outgrows the available memory', () => {
     await connection.commit();
     await connection.release();
     await engine.run(`INSERT INTO core_token_records VALUES ('larger')`);
+    await engine.run(`INSERT INTO leases VALUES ('exempt')`);
     expect((await engine.run('SELECT count(*) FROM items')).rows).toEqual([[2]]);
   });
 

@@ -47,7 +47,10 @@ export function upgradeOf(facts: Facts): Upgrade | undefined {
       compare(release, target) < 0 ||
       (awaited.includes(name) && ['serving', 'down'].includes(activity)),
   );
-  const upgraded = members.filter((member) => !behind.includes(member));
+  // A member without that feature keeps serving, and takes no part in the upgrade.
+  const upgraded = members.filter(
+    (member) => !behind.includes(member) && (awaited.length === 0 || member.activity !== 'serving'),
+  );
   // A member serves requests only after its migrations have been applied.
   if (upgraded.some(({ activity }) => activity === 'serving')) return undefined;
   const isInProgress = upgraded.some(({ activity }) =>
