@@ -68,6 +68,7 @@ export async function runLibraryCommand(
   if (message !== undefined) settings.terminal.out(`${visible(message)}\n`);
   if (rows === undefined) return;
   const keys = columns?.length ? columns : Object.keys(rows[0] ?? {});
+  if (keys.length === 0 && format !== 'json' && format !== 'yaml') return;
   const listing = {
     header: keys.map((key) => key.replaceAll(/_|(?<=[a-z])(?=[A-Z])/g, ' ').toUpperCase()),
     rows: rows.map((row) => keys.map((key) => cellOf(row[key]))),

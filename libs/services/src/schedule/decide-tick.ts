@@ -9,7 +9,7 @@ export interface TickFacts {
   /** All planned times up to this one have been dealt with. */
   readonly mark: number;
   readonly now: number;
-  /** Every planned time from this one on is run. Of the earlier ones, only the latest due time can be. */
+  /** If no due time is earlier than this, all of them are run. Otherwise only the latest one can be. */
   readonly catchUpFrom: number;
   readonly maxLateMs: number;
 }
@@ -42,8 +42,8 @@ export function decideTick({
 }: TickFacts): TickDecision {
   const first = timetable.next(mark);
   if (first > now) return { kind: 'wait', until: first };
-  const caughtUp = timetable.next(Math.max(mark, catchUpFrom - 1, now - maxLateMs - 1));
-  const time = caughtUp <= now ? caughtUp : latestTime(timetable, first, now);
+  const canCatchUp = first >= Math.max(catchUpFrom, now - maxLateMs);
+  const time = canCatchUp ? first : latestTime(timetable, first, now);
   const shouldRun = now - time <= maxLateMs;
   if (shouldRun && time === first) return { kind: 'claim', time, shouldRun, missed: undefined };
   const last = shouldRun ? latestTime(timetable, first, time - 1) : time;

@@ -133,7 +133,7 @@ describe('decideTick', () => {
   });
 
   it('runs only the latest time after an outage, and reports the others as one entry', () => {
-    const { time, missed } = decideTick({ ...facts, now: 14_500, catchUpFrom: 14_400 });
+    const { time, missed } = decideTick({ ...facts, now: 14_500, catchUpFrom: 11_500 });
     expect([time, describeMissed(missed)]).toEqual([
       14_000,
       '3 planned times, until 1970-01-01T00:00:13.000Z',
