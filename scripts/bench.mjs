@@ -16,6 +16,7 @@
  *                     i: a heartbeat round to 50 members, compared with plain undici requests
  *                     j: writes to a database of 1 GB, compared with one of 10 MB
  *                     k: backups and restores, compared with copying a file
+ *                     l: the job queue, compared with pg-boss on Debian's PostgreSQL
  *   --output FILE     file for the results (default: bench-results.json)
  *
  * Only the ratios within one run carry over to another machine.
@@ -30,7 +31,7 @@ import { root, setUp } from './setup.mjs';
 import { hasProgram } from './setup/system-packages.mjs';
 import { diskFloor } from './bench/floor.mjs';
 import { goBenchmark } from './bench/go-benchmark.mjs';
-import { memoryLine, table } from './bench/report.mjs';
+import { queueLines, memoryLine, table } from './bench/report.mjs';
 import { measureInRounds } from './bench/rounds.mjs';
 
 const GO = 'dqlite-benchmark';
@@ -39,7 +40,7 @@ const flags = optionsOf(import.meta.filename, {
   rounds: { type: 'string', default: '3' },
   workers: { type: 'string', default: '1,8,64' },
   connections: { type: 'string', default: '20' },
-  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k' },
+  cases: { type: 'string', default: 'a,b,c,d,e,f,g,h,i,j,k,l' },
   output: { type: 'string', default: join(root, 'bench-results.json') },
   setup: { type: 'boolean', default: true },
 });
@@ -74,6 +75,7 @@ const library = await describeLibrary();
 const { directory } = openScratch('bench');
 const results = [];
 let memory;
+let queue;
 
 if (cases.has('f')) {
   const { measureHttp } = await import('./bench/http-cases.mjs');
@@ -95,12 +97,19 @@ if (cases.has('k')) {
   const { measureBackups } = await import('./bench/backups.mjs');
   results.push(...(await measureBackups(directory, { rounds, log })));
 }
+if (cases.has('l')) {
+  const { measureQueue } = await import('./bench/queue-cases.mjs');
+  const { throughput, ...rest } = await measureQueue(directory, { rounds, durationMs, log });
+  results.push(...throughput);
+  queue = rest;
+}
 if (['a', 'b', 'c', 'd', 'e', 'g'].some((name) => cases.has(name))) await measureDatabase();
 console.log(`library: ${library}\n`);
 console.log(table(results));
 if (memory !== undefined) console.log(memoryLine(memory));
+if (queue !== undefined) console.log(queueLines(queue));
 const machine = { node: process.version, cpu: cpus()[0]?.model, cores: cpus().length };
-const report = { machine, library, durationMs, rounds, memory, results };
+const report = { machine, library, durationMs, rounds, memory, queue, results };
 await writeFile(flags.output, `${JSON.stringify(report, null, 2)}\n`);
 
 /** Describes the library that the members load. Some cases run without one. */

@@ -1,6 +1,8 @@
 /** Measures the CPU time of processes, which is largely independent of other load on the machine. */
 import { readFileSync, readdirSync } from 'node:fs';
 
+const MICROS_PER_TICK = 10_000;
+
 /**
  * Starts a measurement.
  *
@@ -23,5 +25,35 @@ function nanoseconds(pid) {
   } catch {
     // The thread or process has exited, or the kernel has no scheduler statistics.
     return 0;
+  }
+}
+
+/**
+ * Like {@link startCounting}, but includes child processes, even those that start or exit during the measurement. The
+ * resolution is 10 ms per process.
+ */
+export function startCountingWithChildren(pids) {
+  const before = ticksWithChildren(pids);
+  return () => (ticksWithChildren(pids) - before) * MICROS_PER_TICK;
+}
+
+function ticksWithChildren(pids) {
+  let ticks = 0;
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const fields = statOf(pid);
+    if (!pids.includes(pid) && !pids.includes(Number(fields[1]))) continue;
+    // User and system time of the process, and of its children that have exited.
+    for (const field of fields.slice(11, 15)) ticks += Number(field);
+  }
+  return ticks;
+}
+
+/** The fields of /proc/PID/stat that follow the name, or none if the process has exited. */
+function statOf(pid) {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  } catch {
+    return [];
   }
 }

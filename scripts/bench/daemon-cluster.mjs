@@ -34,17 +34,8 @@ export async function startDaemonCluster(directory) {
   };
   try {
     await Promise.all(members.map((member) => member.start()));
-    const [first, ...joiners] = members;
-    await first.control('init', first.name, first.address, '--bootstrap');
-    for (const joiner of joiners) {
-      const token = (await first.control('tokens', 'add', joiner.name)).trim();
-      await joiner.join(token);
-    }
-    await waitFor('all three members are voters', ROLES_TIMEOUT_MS, async () => {
-      const table = await first.overSocket('GET', '/core/1.0/cluster');
-      return table.every((row) => row.role === 'voter') ? true : undefined;
-    });
-    const dial = await tunnelAs(first);
+    await formCluster(members);
+    const dial = await tunnelAs(members[0]);
     return {
       client: (poolSize) => clientOf(addresses, dial, poolSize),
       get pids() {
@@ -57,4 +48,18 @@ export async function startDaemonCluster(directory) {
     await close();
     throw error;
   }
+}
+
+/** Bootstraps the first of three running daemons, joins the others, and waits until all are voters. */
+export async function formCluster(members) {
+  const [first, ...joiners] = members;
+  await first.control('init', first.name, first.address, '--bootstrap');
+  for (const joiner of joiners) {
+    const token = (await first.control('tokens', 'add', joiner.name)).trim();
+    await joiner.join(token);
+  }
+  await waitFor('all three members are voters', ROLES_TIMEOUT_MS, async () => {
+    const table = await first.overSocket('GET', '/core/1.0/cluster');
+    return table.every((row) => row.role === 'voter') ? true : undefined;
+  });
 }

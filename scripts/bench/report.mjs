@@ -51,3 +51,16 @@ export function table(results) {
 export function memoryLine({ daemonMiB, databaseMiB }) {
   return `\nidle daemon: ${daemonMiB} MiB, its database process: ${databaseMiB} MiB`;
 }
+
+/** @param queue the result of `measureQueue()`, without the throughput */
+export function queueLines({ versions, startLatencies, idleCommits }) {
+  const { durationMs, heartbeats, others } = idleCommits;
+  return [
+    `\nqueue: ${versions}`,
+    ...startLatencies.map(
+      ({ name, figures: { p50, max, operations } }) =>
+        `add() to handler, ${name}: median ${p50.toFixed(1)} ms, worst ${max.toFixed(1)} ms of ${operations} jobs`,
+    ),
+    `commits in ${durationMs / 1000} s without a lease: ${heartbeats} by heartbeats, ${others} by anything else`,
+  ].join('\n');
+}

@@ -1,0 +1,131 @@
+/** Measures the job queue on three members, compared with pg-boss in three processes on replicated PostgreSQL. */
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runOrThrow } from '../setup/run.mjs';
+import { countIdleCommits, untilNoLease } from './idle-commits.mjs';
+import { installPgBoss } from './pg-boss-package.mjs';
+import { findPostgres } from './postgres.mjs';
+import { addAndComplete, drainBacklog, startLatency } from './queue-runs.mjs';
+import { PROCESSES, startClusterQueue, startPgBoss } from './queue-subjects.mjs';
+import { measureInRounds } from './rounds.mjs';
+import { summarize } from './statistics.mjs';
+
+/** pg-boss polls these, because PostgreSQL commits transactions that send a NOTIFY one at a time. */
+const BUSY_QUEUES = [10, 100].map((concurrency) => ({ name: `busy-${concurrency}`, concurrency }));
+const IDLE_QUEUES = [
+  { name: 'everywhere', concurrency: 10, notify: true, label: 'handler on every member' },
+  {
+    name: 'elsewhere',
+    concurrency: 10,
+    notify: true,
+    label: 'handler on another member',
+    onlyOn: 2,
+  },
+];
+/** The size of the backlog, as a multiple of the jobs in flight. */
+const BACKLOG_FACTOR = 40;
+const WARM_UP_MS = 2_000;
+/** Lets the workers go back to sleep before the next job. */
+const SETTLE_MS = 100;
+
+/**
+ * @param {string} directory the folder from `openScratch()`
+ * @param {{rounds: number, durationMs: number, log: (text: string) => void}} options
+ * @returns `throughput` in the format of `measureInRounds()`, `versions`, `startLatencies` and `idleCommits`
+ */
+export async function measureQueue(directory, { rounds, durationMs, log }) {
+  const folder = join(directory, 'queue');
+  await mkdir(folder);
+  const queues = [...BUSY_QUEUES, ...IDLE_QUEUES];
+  const installed = await findBaseline(log);
+  // Both queues run on the same version of Node.
+  const node = installed?.node ?? process.execPath;
+  const versions = [`Node ${(await runOrThrow(node, ['--version'])).trim()}`];
+  const own = await startClusterQueue(folder, queues, node);
+  let pgBoss;
+  try {
+    if (installed !== undefined) {
+      pgBoss = await startPgBoss(directory, queues, installed);
+      versions.push(`pg-boss ${installed.version}`, `PostgreSQL ${pgBoss.postgresVersion}`);
+    }
+    const throughput = await measureThroughput(own, pgBoss, { rounds, durationMs, log });
+    log('queue: measuring the start of jobs on an idle queue');
+    const startLatencies = await measureStarts(own, pgBoss, rounds);
+    log('queue: counting the commits of an idle cluster');
+    const idleCommits = await countIdleCommits(own.database);
+    return { throughput, versions: versions.join(', '), startLatencies, idleCommits };
+  } finally {
+    await Promise.all([pgBoss?.close(), own.close()]);
+  }
+}
+
+async function findBaseline(log) {
+  const skip = (reason) => log(`${reason}: case l runs without a baseline`);
+  const programs = findPostgres();
+  if (programs === undefined)
+    return skip('PostgreSQL is not installed (apt-get install postgresql)');
+  try {
+    return { programs, ...(await installPgBoss(log)) };
+  } catch (error) {
+    log(error.message);
+    return skip('pg-boss could not be installed');
+  }
+}
+
+async function measureThroughput(own, pgBoss, { rounds, durationMs, log }) {
+  const subjects =
+    pgBoss === undefined
+      ? [{ name: 'queue', subject: own }]
+      : [
+          { name: 'pg-boss', subject: pgBoss },
+          { name: 'queue', comparedWith: 'pg-boss', subject: own },
+        ];
+  const results = [];
+  for (const { name: queue, concurrency } of BUSY_QUEUES) {
+    const workers = PROCESSES * concurrency;
+    const load = { producers: concurrency, durationMs };
+    const runs = {
+      drain: (subject) => drainBacklog(subject, queue, BACKLOG_FACTOR * workers),
+      'add and run': (subject) => addAndComplete(subject, queue, load),
+    };
+    for (const { subject } of subjects) {
+      await addAndComplete(subject, queue, { ...load, durationMs: WARM_UP_MS });
+    }
+    for (const [operation, run] of Object.entries(runs)) {
+      const cases = subjects.map(({ name, comparedWith, subject }) => ({
+        name,
+        comparedWith,
+        operation,
+        run: () => run(subject),
+      }));
+      results.push(...(await measureInRounds(cases, { workers, rounds, log })));
+    }
+  }
+  return results;
+}
+
+/** In each round, every producer adds one job while no member holds a lease, and then one while a worker still does. */
+async function measureStarts(own, pgBoss, rounds) {
+  const samples = new Map();
+  for (const { name: queue, label, onlyOn } of IDLE_QUEUES) {
+    const producers = [...Array(PROCESSES).keys()].filter((at) => at !== onlyOn);
+    const sample = async (title, subject, from) => {
+      await sleep(SETTLE_MS);
+      const name = `${label}, ${title}`;
+      samples.set(name, [...(samples.get(name) ?? []), await startLatency(subject, queue, from)]);
+    };
+    for (let round = 0; round < rounds; round += 1) {
+      for (const from of producers) {
+        await untilNoLease(own.database);
+        await sample('no lease', own, from);
+        await sample('warm', own, from);
+        if (pgBoss !== undefined) await sample('pg-boss', pgBoss, from);
+      }
+    }
+  }
+  return [...samples].map(([name, latencies]) => {
+    const { p50, max, operations } = summarize(latencies, NaN, 0);
+    return { name, figures: { p50, max, operations }, latencies };
+  });
+}

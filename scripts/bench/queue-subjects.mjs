@@ -1,0 +1,96 @@
+/** Starts the two queues under test, each in three processes. */
+import { join } from 'node:path';
+import { DqliteClient } from '@microcluster/dqlite';
+import { tunnelAs } from '../demo/leader.mjs';
+import { Member } from '../demo/member.mjs';
+import { freeAddresses } from '../demo/ports.mjs';
+import { root } from '../setup.mjs';
+import { formCluster } from './daemon-cluster.mjs';
+import { startPostgres } from './postgres.mjs';
+import { startChild } from './remote-calls.mjs';
+
+const MEMBER = new URL('queue-member.mjs', import.meta.url);
+const PG_BOSS = new URL('queue-pg-boss.mjs', import.meta.url);
+export const PROCESSES = 3;
+
+/**
+ * @typedef {object} Queue
+ * @property {string} name
+ * @property {number} concurrency jobs in flight in each process
+ * @property {number} [onlyOn] the index of the only process that has the handler
+ * @property {boolean} [notify] pg-boss only: whether adding a job sends a NOTIFY
+ *
+ * @typedef {object} QueueSubject
+ * @property {ReturnType<typeof startChild>[]} children see queue-load.mjs for their functions
+ * @property {number[]} pids these processes and their children do all the work
+ * @property {() => Promise<void>} close
+ */
+
+/**
+ * @param {string} directory an existing directory
+ * @param {readonly Queue[]} queues
+ * @param {string} node the Node binary
+ * @returns {Promise<QueueSubject & {database: DqliteClient}>} `database` has a single connection
+ */
+export async function startClusterQueue(directory, queues, node) {
+  const addresses = await freeAddresses(PROCESSES);
+  const members = addresses.map((address, at) => {
+    const name = `q${at + 1}`;
+    return new Member({ name, address, root, stateDir: join(directory, name), env: process.env });
+  });
+  const env = { MICROCLUSTER_ENGINE: 'dqlite' };
+  const children = members.map(({ stateDir }, at) =>
+    startChild(MEMBER, { stateDir, handlers: handlersOf(queues, at) }, { node, env }),
+  );
+  let database;
+  const close = async () => {
+    await database?.close();
+    await Promise.all(children.map((child) => child.close()));
+  };
+  try {
+    await Promise.all(children.map(({ started }) => started));
+    await formCluster(members);
+    database = new DqliteClient({
+      dial: await tunnelAs(members[0]),
+      servers: () => addresses.map((address) => ({ address, role: 'voter' })),
+      database: 'db.bin',
+      poolSize: 1,
+    });
+    return { children, pids: children.map(({ pid }) => pid), database, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/**
+ * @param {string} directory the folder from `openScratch()`
+ * @param {readonly Queue[]} queues
+ * @param {{programs: string, folder: string, node: string}} installed PostgreSQL's programs, pg-boss and Node
+ * @returns {Promise<QueueSubject & {postgresVersion: string}>}
+ */
+export async function startPgBoss(directory, queues, { programs, folder, node }) {
+  const postgres = await startPostgres(directory, programs);
+  const env = { DATABASE_URL: postgres.url };
+  const children = [];
+  const close = async () => {
+    await Promise.all(children.map((child) => child.close())).finally(postgres.close);
+  };
+  try {
+    // One at a time, because the first creates the tables.
+    for (let at = 0; at < PROCESSES; at += 1) {
+      const settings = { folder, queues, handlers: handlersOf(queues, at) };
+      children.push(startChild(PG_BOSS, settings, { node, env }));
+      await children[at].started;
+    }
+    const pids = [...children.map(({ pid }) => pid), ...postgres.pids];
+    return { children, pids, postgresVersion: postgres.version, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+function handlersOf(queues, at) {
+  return queues.filter(({ onlyOn = at }) => onlyOn === at);
+}
