@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { currentDate } from '@microcluster/nest/timers';
 
 /**
  * A version 7 UUID, which starts with the time. Jobs that are added or deleted together then share pages of the index on
@@ -6,7 +7,7 @@ import { randomUUID } from 'node:crypto';
  *
  * Nothing else depends on the order, so a wrong clock does no harm.
  */
-export function newJobId(nowMs = Date.now()): string {
+export function newJobId(nowMs = currentDate().getTime()): string {
   const time = nowMs.toString(16).padStart(12, '0');
   return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
 }
