@@ -8,7 +8,6 @@ import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { EntityManager } from 'typeorm';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import {
-  BOOTSTRAP_MEMBER_ID,
   checkRelease,
   isNewer,
   relevantMembers,
@@ -27,18 +26,13 @@ import {
   type AppliedMigrations,
   type SchemaTarget,
 } from '../../database/schema/migrations.js';
-import { localRowMissing } from '../../database/sql/database-errors.js';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
-import { DatabaseEpoch } from '../../database/tables/database-epoch.js';
-import { FeaturesTable } from '../../database/tables/features-table.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { readSchemaVersions, type SchemaVersions } from '../../database/tables/schema-versions.js';
 import { dryRunMigrations } from '../../database/migration-dry-run/dry-run.js';
 import { specificError } from '../../errors/specific-error.js';
 import { Features, type FeatureVersions } from '../../settings/features.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
-import type { SqlExecutor } from '../../settings/schema-update.js';
-import { readRecoveryDigest } from '../../state/recovery-digest.js';
 import { awaitUpgrade } from './await-upgrade.js';
 import { FailedMigrations } from './failed-migrations.js';
 import { FeatureGate, FeatureRolledBackError } from './feature-gate.js';
@@ -78,7 +72,7 @@ export class SchemaGate implements Release {
     private readonly onUpgraded: OnUpgraded = () => undefined,
     private readonly features: Features = new Features(),
   ) {
-    this.featureGate = new FeatureGate(features.versions);
+    this.featureGate = new FeatureGate(features.versions, dataSource, RETRY_OPTIONS);
   }
 
   /** The versions of this release's features. */
@@ -89,7 +83,7 @@ export class SchemaGate implements Release {
   /** Creates the schema of a new database, without comparing releases. */
   async create(): Promise<void> {
     await this.apply();
-    await this.announceFirstMember();
+    await this.featureGate.announceFirstMember();
     await this.application.open();
   }
 
@@ -140,7 +134,7 @@ export class SchemaGate implements Release {
       signal,
       (failure) => waiting([], failure),
     );
-    await this.advanceEpochAfterRecovery();
+    await this.featureGate.advanceEpochAfterRecovery(stateDir);
     await this.application.open();
     if (before !== undefined && isNewer(this.versions, before)) {
       this.onUpgraded(name, before, this.versions);
@@ -149,12 +143,7 @@ export class SchemaGate implements Release {
 
   /** Like {@link pass}, for a joining member. Its admission has compared everything but its features. */
   async passAsJoiner(name: string, signal: AbortSignal, waiting: Waiting): Promise<void> {
-    const check = (manager: EntityManager) =>
-      this.featureGate.requireJoinable(executorOf(manager), name);
-    await this.dataSource.retrying(() => this.dataSource.readTransaction(check), {
-      ...RETRY_OPTIONS,
-      signal,
-    });
+    await this.featureGate.requireJoinable(name, signal);
     await this.pass(name, signal, waiting);
   }
 
@@ -184,24 +173,6 @@ export class SchemaGate implements Release {
         ...(precondition && { precondition }),
       }),
     );
-  }
-
-  /** Stores this release's features for the member that has bootstrapped the cluster, which never calls {@link pass}. */
-  private async announceFirstMember(): Promise<void> {
-    if (this.featureVersions.size === 0) return;
-    const announce = (manager: EntityManager) =>
-      new FeaturesTable(executorOf(manager)).announce(BOOTSTRAP_MEMBER_ID, this.featureVersions);
-    await this.dataSource.retryableTransaction(announce, RETRY_OPTIONS);
-  }
-
-  /** Every member that took part in a recovery does this, because any of them may be the first to start. */
-  private async advanceEpochAfterRecovery(): Promise<void> {
-    if (this.featureVersions.size === 0) return;
-    const recovery = await readRecoveryDigest(this.args.stateDir);
-    if (recovery === undefined) return;
-    const advance = (manager: EntityManager) =>
-      new DatabaseEpoch(executorOf(manager)).advanceForRecovery(recovery, currentDate());
-    await this.dataSource.retryableTransaction(advance, RETRY_OPTIONS);
   }
 
   /** The operator may have emptied all tables, including the one with the schema versions. */
@@ -300,22 +271,12 @@ export class SchemaGate implements Release {
       const schema = await readSchemaVersions(executor);
       const blockedBy = [
         ...this.blockersIn(checkRelease(phase, own, relevantMembers(own, schema, members))),
-        ...(await this.compareFeatures(executor, name, members)),
+        ...this.blockersIn(await this.featureGate.exchange(executor, name, members)),
       ];
       if (before !== undefined && isNewer(before, versions)) await guardSchema(executor);
       return [...new Set(blockedBy)];
     };
     return this.dataSource.retryableTransaction(exchange, RETRY_OPTIONS);
-  }
-
-  private async compareFeatures(
-    executor: SqlExecutor,
-    name: string,
-    members: readonly MemberRelease[],
-  ): Promise<readonly string[]> {
-    const self = members.find((member) => member.name === name);
-    if (self === undefined) throw localRowMissing(name);
-    return this.blockersIn(await this.featureGate.exchange(executor, self));
   }
 
   /** @throws if this member is behind. That rolls back, so that no member waits for the versions that it has stored. */
