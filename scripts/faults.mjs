@@ -12,7 +12,7 @@ try {
   const args = process.argv.slice(2);
   const needsNoNamespaces = args.some((arg) => /^(-h|--help)$|loopback$/.test(arg));
   // Only root can create network namespaces.
-  await setUp({ log, faults: process.getuid?.() === 0 && !needsNoNamespaces });
+  await setUp({ log, faults: process.getuid?.() === 0 && !needsNoNamespaces, clocks: true });
   await build({ log, tests: true });
   const { runnerImport } = await import('vite');
   const { module } = await runnerImport(`${root}/test/faults/main.ts`, { root, logLevel: 'error' });

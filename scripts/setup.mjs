@@ -29,10 +29,11 @@ export const root = resolve(dirname(fileURLToPath(import.meta.url)), '..');
  * Installs whatever is missing.
  *
  * @param {{log?: (text: string) => void, embedded?: boolean, interop?: boolean, faults?: boolean,
- *   pinned?: 'required' | 'preferred' | 'skipped'}} [options]
+ *   clocks?: boolean, pinned?: 'required' | 'preferred' | 'skipped'}} [options]
  *   `embedded` compiles sqlite3 for the embedded engine. `interop` installs Debian's dqlite tools for the
- *   interoperability tests. `faults` installs the tools for network namespaces. `pinned` selects whether to build
- *   the pinned engine; `preferred` falls back to the distribution's library.
+ *   interoperability tests. `faults` installs the tools for network namespaces, and `clocks` the C compiler for
+ *   the clock faults. `pinned` selects whether to build the pinned engine; `preferred` falls back to the
+ *   distribution's library.
  * @returns {Promise<{dqlite: boolean, sqlite: boolean}>} the available engines
  * @throws {Error} if the npm packages or a required engine cannot be installed
  */
@@ -41,10 +42,11 @@ export async function setUp({
   embedded = true,
   interop = process.env['CI'] === 'true',
   faults = false,
+  clocks = false,
   pinned = process.env['MICROCLUSTER_LIBDQLITE'] ? 'skipped' : 'preferred',
 } = {}) {
   assertNodeVersion();
-  const whatIsWanted = () => whatIsMissing({ embedded, interop, faults, pinned });
+  const whatIsWanted = () => whatIsMissing({ embedded, interop, faults, clocks, pinned });
   if (Object.values(await whatIsWanted()).some(Boolean)) {
     await withLock(root, async () => install(await whatIsWanted(), pinned, log), log);
   }
@@ -66,7 +68,7 @@ function assertNodeVersion() {
 }
 
 /** Checks the npm packages, the engine, the compiled sqlite3 and each entry of {@link SYSTEM_NEEDS}. */
-async function whatIsMissing({ embedded, interop, faults, pinned }) {
+async function whatIsMissing({ embedded, interop, faults, clocks, pinned }) {
   const packages = !packagesAreInstalled(root);
   const sqlite3 = embedded && (packages || !(await sqlite3Works(root)));
   // Installing the npm packages empties node_modules, where the engine is.
@@ -77,6 +79,7 @@ async function whatIsMissing({ embedded, interop, faults, pinned }) {
     engine,
     interop: interop && !(await hasProgram('dqlite-demo')),
     namespaces: faults && !((await hasProgram('ip')) && (await hasProgram('nft'))),
+    clockCompiler: clocks && !(await hasProgram('cc')),
     engineCompiler: engine && (await missingTools()).length > 0,
     compiler: sqlite3 && !(await hasCompiler()),
     sqliteLibrary: sqlite3 && !(await hasSqliteLibrary()),

@@ -29,6 +29,12 @@ export const SYSTEM_NEEDS = {
       'Network faults are injected by proxies on the loopback interface instead. To use namespaces:\n' +
       '  sudo apt-get install iproute2 nftables',
   },
+  clockCompiler: {
+    packages: ['gcc', 'libc6-dev'],
+    explain: (obstacle) =>
+      `A C compiler is not installed (${obstacle}).\n` +
+      'The clock faults are skipped. To inject them: sudo apt-get install gcc libc6-dev',
+  },
   engineCompiler: {
     packages: ['gcc', 'libc6-dev', 'make'],
     explain: (obstacle) => `A C compiler and make are not installed (${obstacle}).`,

@@ -8,7 +8,7 @@ import { Clients } from './clients.js';
 import { FaultCluster, type FaultClusterOptions } from './cluster/fault-cluster.js';
 import { cutOff, killed, loseLeader } from './lost-leaders.js';
 import { MembershipLog } from './membership-log.js';
-import { FAULTS, rollingUpgrade } from './nemesis/faults/index.js';
+import { FAULTS, rollingUpgrade, SKEW_CLOCKS } from './nemesis/faults/index.js';
 import type { Fault } from './nemesis/fault.js';
 import { Nemesis } from './nemesis/nemesis.js';
 import { schedule, type FaultStep } from './nemesis/schedule.js';
@@ -166,6 +166,11 @@ async function inject(
 ): Promise<void> {
   const signal = options.signal ?? new AbortController().signal;
   const names = faultsOf(options).map(({ name }) => name);
+  if (!options.steps && names.includes(SKEW_CLOCKS.name)) {
+    // The skew lasts, so all other faults happen while the clocks differ.
+    const step = { faults: [SKEW_CLOCKS.name], durationMs: 0, pauseMs: 0, seed: options.seed };
+    await nemesis.carryOut(step, signal);
+  }
   for (const step of options.steps ?? schedule(random.fork('schedule'), names)) {
     if (signal.aborted || (!options.steps && clock() > options.durationMs)) return;
     await nemesis.carryOut(step, signal);

@@ -44,10 +44,11 @@ beforeAll(async () => {
 afterAll(() => cluster.close(), TIMEOUT_MS);
 
 it(
-  'keeps every guarantee when the leader crashes or is partitioned, and when an application stalls',
+  'keeps every guarantee when the leader crashes or is partitioned, when clocks differ, and when an application stalls',
   async () => {
     const steps = [
-      step(2_000, 'crash-leader'),
+      step(0, 'jump-leader-clock'),
+      step(2_000, 'skew-clocks', 'crash-leader'),
       step(6_000, 'partition-leader'),
       step(0, 'stall-follower'),
       step(0, 'stall-leader'),
@@ -64,6 +65,11 @@ it(
   },
   TIMEOUT_MS,
 );
+
+// Elsewhere, a machine that cannot set clocks only skips the clock faults.
+it.runIf(process.env['CI'] === 'true')('can set the clocks of both processes of a member', () => {
+  expect(cluster.clocks.whyUnavailable).toBeUndefined();
+});
 
 it.runIf(process.getuid?.() === 0)(
   'a follower with a full disk rejects writes, loses none, and accepts them again when space is freed',

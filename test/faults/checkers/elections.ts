@@ -1,6 +1,6 @@
 /**
  * Checks that harmless faults cause no elections. A blocked application causes at most the one of its leadership
- * transfer. CPU load and high latency cause none.
+ * transfer. CPU load, high latency and wrong clocks cause none.
  */
 import { verdict, type Verdict } from './violation.js';
 
@@ -18,6 +18,8 @@ const ALLOWED: Readonly<Record<string, number>> = {
   'stall-leader': 1,
   'busy-processors': 0,
   distance: 0,
+  'skew-clocks': 0,
+  'jump-leader-clock': 0,
 };
 
 /** Checks only faults that were injected alone. */

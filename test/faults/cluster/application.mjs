@@ -160,6 +160,14 @@ class WorkloadController {
     };
   }
 
+  /** The wall clocks of this daemon and of the leader's database process, in milliseconds since 1970. */
+  async clocks() {
+    const [{ database }] = await this.dataSource.query(
+      `SELECT (julianday('now') - 2440587.5) * 86400000 AS "database"`,
+    );
+    return { daemon: Date.now(), database };
+  }
+
   async nodes() {
     const [leader, nodes] = await Promise.all([
       this.state.leaderAddress(),
@@ -172,9 +180,10 @@ class WorkloadController {
 /** Decorators, applied without a compiler. */
 Inject(DqliteDataSource)(WorkloadController, undefined, 0);
 Inject(ClusterState)(WorkloadController, undefined, 1);
-for (const name of ['register', 'lists', 'bank', 'set', 'ballast', 'stall', 'schema', 'nodes']) {
+const QUERIES = ['schema', 'clocks', 'nodes'];
+for (const name of ['register', 'lists', 'bank', 'set', 'ballast', 'stall', ...QUERIES]) {
   const descriptor = Object.getOwnPropertyDescriptor(WorkloadController.prototype, name);
-  if (name === 'schema' || name === 'nodes') {
+  if (QUERIES.includes(name)) {
     Get(name)(WorkloadController.prototype, name, descriptor);
   } else {
     Body()(WorkloadController.prototype, name, 0);

@@ -13,6 +13,7 @@ import {
   type Network,
   type NetworkChoice,
 } from './network/index.js';
+import { WallClocks } from './wall-clocks.js';
 
 const TIMEOUT_MS = 120_000;
 
@@ -41,10 +42,12 @@ export class FaultCluster implements AsyncDisposable {
   private constructor(
     readonly directory: string,
     readonly network: Network,
+    readonly clocks: WallClocks,
     readonly options: FaultClusterOptions,
   ) {
     this.all = network.addresses.map((address, host) => {
       const name = `c${host + 1}`;
+      const { prefix, env } = network.placement(host);
       return new Member({
         host,
         name,
@@ -54,7 +57,8 @@ export class FaultCluster implements AsyncDisposable {
         program: options.program ?? testProgram('test/faults/cluster/application'),
         engine: 'dqlite',
         heartbeat: options.heartbeat ?? '1000ms',
-        ...network.placement(host),
+        prefix,
+        env: { ...env, ...clocks.env(host) },
       });
     });
   }
@@ -63,7 +67,8 @@ export class FaultCluster implements AsyncDisposable {
     const { members, spares, log } = options;
     const network = await createNetwork(options.network, members + spares, log);
     const directory = await mkdtemp(join(tmpdir(), 'microcluster-faults-'));
-    const cluster = new FaultCluster(directory, network, options);
+    const clocks = await WallClocks.create(directory, members + spares);
+    const cluster = new FaultCluster(directory, network, clocks, options);
     try {
       await cluster.mountDisks();
       const founders = cluster.all.slice(0, members);
@@ -72,6 +77,10 @@ export class FaultCluster implements AsyncDisposable {
       if (!first) throw new Error('a cluster needs a member');
       await first.daemon.control('init', first.name, first.address, '--bootstrap');
       cluster.joined.add(first);
+      await eventually('the clocks to be read', TIMEOUT_MS, () => clocks.probe(first));
+      if (clocks.whyUnavailable !== undefined) {
+        log(`cannot set clocks for the clock faults (${clocks.whyUnavailable})`);
+      }
       for (const member of others) await cluster.join(member, await cluster.token(member.name));
       await cluster.settled();
       return cluster;

@@ -42,7 +42,7 @@ export function take(
 }
 
 /** How long to look for the leader before the fault is skipped. */
-const LEADER_TIMEOUT_MS = 15_000;
+export const LEADER_TIMEOUT_MS = 15_000;
 
 export async function takeLeader(context: FaultContext): Promise<Member> {
   return take(context, [await context.cluster.leader(LEADER_TIMEOUT_MS)]);

@@ -1,5 +1,6 @@
 /** All faults. */
 import type { Fault } from '../fault.js';
+import { JUMP_LEADER_CLOCK, SKEW_CLOCKS } from './clocks.js';
 import { FULL_DISK } from './disk.js';
 import { LINK_FAULTS } from './links.js';
 import { BUSY_PROCESSORS } from './machine.js';
@@ -7,11 +8,14 @@ import { JOIN_AND_LEAVE, TOKEN_USED_TWICE } from './membership.js';
 import { PROCESS_FAULTS } from './processes.js';
 import { ROLLING_RESTART } from './rolling.js';
 
+export { SKEW_CLOCKS } from './clocks.js';
 export { ROLLING_UPGRADE, rollingUpgrade } from './rolling.js';
 
 export const FAULTS: readonly Fault[] = [
   ...PROCESS_FAULTS,
   ...LINK_FAULTS,
+  SKEW_CLOCKS,
+  JUMP_LEADER_CLOCK,
   FULL_DISK,
   BUSY_PROCESSORS,
   JOIN_AND_LEAVE,
