@@ -22,6 +22,8 @@ const TEST_PROGRAMS = [
   'test/upgrades/application',
   'test/upgrades/shop',
 ];
+/** The files of the repository that those programs import, other than the libraries. */
+const TEST_PROGRAM_IMPORTS = ['test/faults/cluster/services.mjs'];
 /**
  * The entry points of each bundle, by folder in `dist`. Entry points of one bundle share chunks, so the CLI has a
  * separate bundle to avoid loading daemon code.
@@ -70,7 +72,7 @@ async function fingerprint() {
       ...names.filter((name) => name.endsWith('.tsbuildinfo')).map((n) => `${folder}/${n}`),
     );
   }
-  files.push(...TEST_PROGRAMS.map((name) => `${name}.mjs`));
+  files.push(...TEST_PROGRAMS.map((name) => `${name}.mjs`), ...TEST_PROGRAM_IMPORTS);
   const hash = createHash('sha256');
   for (const file of files) hash.update(await readFile(join(root, file)));
   return hash.digest('hex');

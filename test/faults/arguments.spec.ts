@@ -34,7 +34,7 @@ describe('the command line', () => {
   it.each([
     [['--members', '4'], /odd/],
     [['--members', 'many'], /number from 3 to 5/],
-    [['--workload', 'queue'], /register, lists, bank, set/],
+    [['--workload', 'stack'], /register, lists, bank, set, schedule, locks, queue/],
     [['--faults', 'flood'], /no fault 'flood'/],
     [['--network', 'tokenring'], /namespaces/],
     [['--clients', '0'], /number from 1 to 100/],

@@ -21,7 +21,9 @@ export class Clients {
     perMember = 1,
   ) {
     const places = workloads.flatMap((workload) =>
-      members.flatMap((member) => Array.from({ length: perMember }, () => ({ workload, member }))),
+      members.flatMap((member) =>
+        Array.from({ length: perMember * workload.clientFactor }, () => ({ workload, member })),
+      ),
     );
     this.running = places.map(({ workload, member }, client) =>
       this.work(workload, new Session(client, member), random.fork(`client ${client}`)),
@@ -40,7 +42,7 @@ export class Clients {
       await workload.act(session, random);
       const hasFailed = workload.counts.ok === before;
       const pause = random.integer(PAUSE_MS.least, PAUSE_MS.most);
-      await sleep(hasFailed ? PAUSE_AFTER_FAILURE_MS : pause);
+      await sleep(workload.extraPauseMs + (hasFailed ? PAUSE_AFTER_FAILURE_MS : pause));
     }
   }
 }

@@ -64,7 +64,9 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   const machine = new MachineWatch();
   const began = performance.now();
   const clock = (): number => performance.now() - began;
-  const workloads = options.workloads.map((name) => createWorkload(name, clock));
+  const workloads = options.workloads.map((name) =>
+    createWorkload(name, clock, () => cluster.executions()),
+  );
   const membership = new MembershipLog(cluster);
   const faults = faultsOf(options);
   const founders = [...cluster.members];
@@ -190,9 +192,9 @@ async function finalReads(cluster: FaultCluster, workloads: readonly Workload[])
 
 function reportOf(
   { name, counts }: Pick<Workload, 'name' | 'counts'>,
-  { violations, undecided }: Verdict,
+  verdict: Verdict,
 ): WorkloadReport {
-  return { name, counts, violations, undecided };
+  return { name, counts, ...verdict };
 }
 
 function explain(error: unknown): string {

@@ -8,14 +8,18 @@ export interface Violation {
   readonly evidence: readonly string[];
 }
 
+/** Counts by label. They show how much a history without violations has tested. */
+export type Figures = Readonly<Record<string, number>>;
+
 /** A checker's result for one history. */
 export interface Verdict {
   readonly violations: readonly Violation[];
-  /** The names of the parts of the history that exceeded the search limit. */
+  /** The parts of the history that exceeded the search limit, or the reasons why it could not be checked. */
   readonly undecided: readonly string[];
+  readonly figures?: Figures;
 }
 
 /** A verdict without anything undecided. */
-export function verdict(violations: readonly Violation[]): Verdict {
-  return { violations, undecided: [] };
+export function verdict(violations: readonly Violation[], figures?: Figures): Verdict {
+  return { violations, undecided: [], ...(figures && { figures }) };
 }

@@ -11,6 +11,7 @@ import {
   runDaemon,
 } from '@microcluster/nest';
 import { DqliteDataSource } from '@microcluster/dqlite';
+import { ServicesController, ServicesModule } from './services.mjs';
 
 const ACCOUNTS = 5;
 const BALANCE = 100;
@@ -28,6 +29,11 @@ class CreateWorkloads {
     await runner.query('CREATE TABLE "members_of_set" ("element" INTEGER PRIMARY KEY)');
     await runner.query('CREATE TABLE "ballast" ("id" INTEGER PRIMARY KEY, "content" BLOB)');
     await runner.query('CREATE TABLE "accounts" ("id" INTEGER PRIMARY KEY, "balance" INTEGER)');
+    await runner.query('CREATE TABLE "counters" ("lock" TEXT PRIMARY KEY, "value" INTEGER)');
+    await runner.query(
+      `CREATE TABLE "lock_steps" ("position" INTEGER PRIMARY KEY,
+         "lock" TEXT, "holder" INTEGER, "token" INTEGER, "step" TEXT, "value" INTEGER)`,
+    );
     for (let id = 0; id < ACCOUNTS; id += 1) {
       await runner.query('INSERT INTO "accounts" VALUES (?, ?)', [id, BALANCE]);
     }
@@ -219,9 +225,14 @@ Module({
         postRemove: () => note('postRemove'),
       },
       servers: {
-        workload: { coreApi: true, serveUnix: true, resources: [WorkloadController] },
+        workload: {
+          coreApi: true,
+          serveUnix: true,
+          resources: [WorkloadController, ServicesController],
+        },
       },
     }),
+    ServicesModule,
   ],
   controllers: [WorkloadController],
 })(ApplicationModule);

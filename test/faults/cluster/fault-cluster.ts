@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HookRun } from '../checkers/membership.js';
+import type { Execution } from '../history/execution.js';
 import { eventually } from '../../support/eventually.js';
 import { testProgram } from '../../support/programs.js';
 import { run } from './command.js';
@@ -23,6 +24,8 @@ export interface FaultClusterOptions {
   /** Daemons that may join later. */
   readonly spares: number;
   readonly network: NetworkChoice;
+  /** The application declares scheduled jobs only if this includes `schedule`. */
+  readonly workloads: readonly string[];
   /**
    * Mounts a separate file system of this many MiB for each state directory, so that a fault can fill it. Needs root.
    */
@@ -58,7 +61,7 @@ export class FaultCluster implements AsyncDisposable {
         engine: 'dqlite',
         heartbeat: options.heartbeat ?? '1000ms',
         prefix,
-        env: { ...env, ...clocks.env(host) },
+        env: { ...env, ...clocks.env(host), FAULT_WORKLOADS: options.workloads.join() },
       });
     });
   }
@@ -179,6 +182,11 @@ export class FaultCluster implements AsyncDisposable {
       return lines.map((line): HookRun => ({ member: name, ...JSON.parse(line) }));
     });
     return (await Promise.all(logs)).flat();
+  }
+
+  /** The execution logs of all members, including those that have left. */
+  executions(): Execution[] {
+    return this.all.flatMap((member) => member.executions());
   }
 
   /** Kills all processes, and removes the file systems, namespaces and files. */

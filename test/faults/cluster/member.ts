@@ -1,9 +1,11 @@
 /** One daemon of the cluster under test, with the operations that faults need. */
+import { existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { databaseProcess } from '../../cluster/processes.js';
 import { Daemon, type DaemonOptions } from '../../support/daemon.js';
 import { raftTerm } from '../../support/raft-term.js';
 import { overSocket } from '../../support/requests.js';
+import { executionRecordSchema, type Execution } from '../history/execution.js';
 
 const QUERY_TIMEOUT_MS = 5_000;
 
@@ -22,6 +24,7 @@ export class Member {
   readonly name: string;
   readonly address: string;
   readonly hookLog: string;
+  private readonly executionLog: string;
   private current: Daemon;
 
   constructor(private options: MemberOptions) {
@@ -29,6 +32,7 @@ export class Member {
     this.name = options.name;
     this.address = options.address;
     this.hookLog = `${options.stateDir}.hooks`;
+    this.executionLog = `${options.stateDir}.executions`;
     this.current = this.make();
   }
 
@@ -60,6 +64,17 @@ export class Member {
     return raftTerm(this.daemon.stateDir);
   }
 
+  /** What the scheduled jobs and job handlers of all of this member's processes have recorded. */
+  executions(): Execution[] {
+    if (!existsSync(this.executionLog)) return [];
+    // The text after the last newline is empty, or is still being written.
+    const lines = readFileSync(this.executionLog, 'utf8').split('\n').slice(0, -1);
+    return lines.map((line) => ({
+      ...executionRecordSchema.parse(JSON.parse(line)),
+      member: this.name,
+    }));
+  }
+
   /** Kills only the database process. Throws if there is none. */
   killDatabase(): void {
     process.kill(databaseProcess(this.daemon.pid), 'SIGKILL');
@@ -74,6 +89,7 @@ export class Member {
     const env = {
       ...this.options.env,
       FAULT_HOOK_LOG: this.hookLog,
+      FAULT_EXECUTION_LOG: this.executionLog,
       // Measure the production default, not the lower value that speeds up other tests.
       MICROCLUSTER_NETWORK_LATENCY: '200ms',
     };

@@ -11,6 +11,13 @@ const REPORT: RunReport = {
   durationMs: 61_000,
   workloads: [
     { name: 'set', counts: { ok: 9, failed: 1, unknown: 2 }, violations: [], undecided: [] },
+    {
+      name: 'locks',
+      counts: { ok: 5, failed: 0, unknown: 1 },
+      violations: [],
+      undecided: [],
+      figures: { holders: 6, takeovers: 2 },
+    },
   ],
   injected: [
     {
@@ -37,7 +44,8 @@ describe('a report', () => {
     const text = reportText(REPORT);
     expect(text).toContain('seed 7, 3 members');
     expect(text).toContain('2 x a processor, 4 GiB, Node v20.0.0, load 0.5 to 2.0, median 1.0');
-    expect(text).toContain('set: 9 ok, 1 failed, 2 unknown');
+    expect(text).toContain('set: 9 ok, 1 failed, 2 unknown\n');
+    expect(text).toContain('locks: 5 ok, 0 failed, 1 unknown; 6 holders, 2 takeovers\n');
     expect(text).toContain('faults: kill 1\n');
     expect(text).toContain('p50 2.0 s, p99 3.0 s, longest 3.0 s (3 times)');
     expect(text).toContain(

@@ -34,10 +34,12 @@ function machine({ machine: { processors, memoryGiB, node, load } }: RunReport):
 }
 
 function operations({ workloads }: RunReport): string[] {
-  return workloads.map(({ name, counts, undecided }) => {
+  return workloads.map(({ name, counts, undecided, figures = {} }) => {
     const { ok, failed, unknown } = counts;
     const open = undecided.length === 0 ? '' : `; undecided: ${undecided.join(', ')}`;
-    return `${name}: ${ok} ok, ${failed} failed, ${unknown} unknown${open}`;
+    const all = Object.entries(figures).map(([label, count]) => `${count} ${label}`);
+    const more = all.length === 0 ? '' : `; ${all.join(', ')}`;
+    return `${name}: ${ok} ok, ${failed} failed, ${unknown} unknown${more}${open}`;
   });
 }
 

@@ -1,14 +1,12 @@
 /** The results of a run. */
-import type { Violation } from '../checkers/violation.js';
+import type { Verdict } from '../checkers/violation.js';
 import type { Injected } from '../nemesis/nemesis.js';
 import type { OutcomeCounts } from '../workloads/workload.js';
 import type { Machine } from './machine.js';
 
-export interface WorkloadReport {
+export interface WorkloadReport extends Verdict {
   readonly name: string;
   readonly counts: OutcomeCounts;
-  readonly violations: readonly Violation[];
-  readonly undecided: readonly string[];
 }
 
 /** The time between two consecutive acknowledged writes of the whole cluster under load. */

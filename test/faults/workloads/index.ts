@@ -1,9 +1,12 @@
 /** The workloads by name. */
 import { BankWorkload } from './bank.js';
 import { ListWorkload } from './lists.js';
+import { LocksWorkload } from './locks.js';
+import { QueueWorkload } from './queue.js';
 import { RegisterWorkload } from './register.js';
+import { ScheduleWorkload } from './schedule.js';
 import { SetWorkload } from './set.js';
-import type { Clock, Workload } from './workload.js';
+import type { Clock, ReadExecutions, Workload } from './workload.js';
 
 export { Session, type Reply } from './session.js';
 export type { Clock, Workload } from './workload.js';
@@ -13,6 +16,9 @@ const WORKLOADS = {
   lists: (clock: Clock) => new ListWorkload(clock),
   bank: (clock: Clock) => new BankWorkload(clock),
   set: (clock: Clock) => new SetWorkload(clock),
+  schedule: (clock: Clock, executions: ReadExecutions) => new ScheduleWorkload(clock, executions),
+  locks: (clock: Clock) => new LocksWorkload(clock),
+  queue: (clock: Clock, executions: ReadExecutions) => new QueueWorkload(clock, executions),
 } as const;
 
 export type WorkloadName = keyof typeof WORKLOADS;
@@ -22,6 +28,10 @@ export function isWorkloadName(name: string): name is WorkloadName {
   return name in WORKLOADS;
 }
 
-export function createWorkload(name: WorkloadName, clock: Clock): Workload {
-  return WORKLOADS[name](clock);
+export function createWorkload(
+  name: WorkloadName,
+  clock: Clock,
+  executions: ReadExecutions,
+): Workload {
+  return WORKLOADS[name](clock, executions);
 }

@@ -24,6 +24,8 @@ const NOTHING_WAS_DONE = new Set([
   'NOT_INITIALISED',
   'NOT_READY',
   'SHUTTING_DOWN',
+  'LOCK_TIMEOUT',
+  'LEASE_LOST',
 ]);
 
 export type Reply =

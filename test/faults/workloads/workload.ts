@@ -1,5 +1,6 @@
 /** A workload: the operations that clients run, and their recorded history. */
 import type { Verdict } from '../checkers/violation.js';
+import type { Execution } from '../history/execution.js';
 import type { Operation } from '../history/operation.js';
 import type { Random } from '../random.js';
 import type { Session } from './session.js';
@@ -7,6 +8,10 @@ import type { Session } from './session.js';
 export interface Workload {
   readonly name: string;
   readonly counts: OutcomeCounts;
+  /** Multiplies the number of clients at each member. */
+  readonly clientFactor: number;
+  /** Milliseconds that a client waits after each operation, in addition to the usual pause. */
+  readonly extraPauseMs: number;
   /** One operation of one client. */
   act(session: Session, random: Random): Promise<void>;
   /** A final linearizable read of all data. Throws if the read fails. */
@@ -26,10 +31,15 @@ export type OutcomeCounts = Record<Operation<unknown, unknown>['outcome'], numbe
 /** The clock that all histories of a run share, in milliseconds since its start. */
 export type Clock = () => number;
 
+/** Returns what the jobs of all members have recorded so far. */
+export type ReadExecutions = () => readonly Execution[];
+
 /** Keeps the history of one kind of operation. */
 export abstract class RecordedWorkload<Call, Result> implements Workload {
   abstract readonly name: string;
   readonly counts: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
+  readonly clientFactor: number = 1;
+  readonly extraPauseMs: number = 0;
   protected readonly history: Operation<Call, Result>[] = [];
   private readonly successes = new Map<number, number>();
 

@@ -1,0 +1,11 @@
+/** What a member's scheduled jobs and job handlers record outside the database, whether or not anything commits. */
+import { z } from 'zod';
+
+export const executionRecordSchema = z.union([
+  z.object({ kind: z.literal('run-started'), name: z.string(), scheduledFor: z.number() }),
+  z.object({ kind: z.enum(['job-started', 'job-finished']), job: z.number(), attempt: z.number() }),
+]);
+
+export type ExecutionRecord = z.infer<typeof executionRecordSchema>;
+
+export type Execution = ExecutionRecord & { readonly member: string };
