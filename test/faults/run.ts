@@ -84,11 +84,17 @@ export async function runOn(cluster: FaultCluster, options: RunOptions): Promise
   let failure: string | undefined;
   let membershipVerdict: Verdict | undefined;
   try {
+    for (const workload of workloads) {
+      await eventually(`${workload.name} to be prepared`, RECOVERY_TIMEOUT_MS, async () =>
+        workload.prepare?.(new Session(-1, await cluster.leader())),
+      );
+    }
     const clients = new Clients(founders, workloads, random, options.clients);
     await underLoad(clients, async () => {
       await recovered(clock());
       await inject(nemesis, options, random, clock);
     });
+    await cluster.clocks.synchronize();
     await cluster.settled();
     await finalReads(cluster, workloads);
     for (const { what, lose, count = 0, times } of [

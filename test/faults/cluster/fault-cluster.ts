@@ -24,8 +24,6 @@ export interface FaultClusterOptions {
   /** Daemons that may join later. */
   readonly spares: number;
   readonly network: NetworkChoice;
-  /** The application declares scheduled jobs only if this includes `schedule`. */
-  readonly workloads: readonly string[];
   /**
    * Mounts a separate file system of this many MiB for each state directory, so that a fault can fill it. Needs root.
    */
@@ -61,7 +59,7 @@ export class FaultCluster implements AsyncDisposable {
         engine: 'dqlite',
         heartbeat: options.heartbeat ?? '1000ms',
         prefix,
-        env: { ...env, ...clocks.env(host), FAULT_WORKLOADS: options.workloads.join() },
+        env: { ...env, ...clocks.env(host) },
       });
     });
   }
@@ -80,6 +78,10 @@ export class FaultCluster implements AsyncDisposable {
       if (!first) throw new Error('a cluster needs a member');
       await first.daemon.control('init', first.name, first.address, '--bootstrap');
       cluster.joined.add(first);
+      // Scheduled jobs write without any client. They run only during their workload.
+      await eventually('the schedule to pause', TIMEOUT_MS, () =>
+        first.request('POST', '/1.0/workload/scheduling', { paused: true }),
+      );
       await eventually('the clocks to be read', TIMEOUT_MS, () => clocks.probe(first));
       if (clocks.whyUnavailable !== undefined) {
         log(`cannot set clocks for the clock faults (${clocks.whyUnavailable})`);

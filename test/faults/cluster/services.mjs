@@ -70,6 +70,14 @@ export class ServicesController {
     this.clusterSchedule = clusterSchedule;
   }
 
+  /** Pauses or resumes all scheduled jobs. @param {{paused: boolean}} call */
+  async scheduling({ paused }) {
+    for (const name of ['overlapping', 'exclusive']) {
+      await (paused ? this.clusterSchedule.pause(name) : this.clusterSchedule.resume(name));
+    }
+    return null;
+  }
+
   /** @param {import('../checkers/schedule.js').ScheduleCall} call */
   async schedule({ name }) {
     const runs = await this.clusterSchedule.runs(name);
@@ -190,16 +198,13 @@ decorate(
 for (const [index, type] of [DqliteDataSource, Locks, JobQueue, ClusterSchedule].entries()) {
   Inject(type)(ServicesController, undefined, index);
 }
-for (const name of ['schedule', 'locks', 'queue']) {
+for (const name of ['scheduling', 'schedule', 'locks', 'queue']) {
   Body()(ServicesController.prototype, name, 0);
   decorate(ServicesController, name, Post(name));
 }
 Controller('1.0/workload')(ServicesController);
 CoreApi()(ServicesController);
 ServeUnix()(ServicesController);
-
-/** Scheduled jobs write without any client, which would disturb the measurements of a run without their workload. */
-const hasSchedule = process.env['FAULT_WORKLOADS']?.split(',').includes('schedule') ?? true;
 
 export class ServicesModule {}
 Module({
@@ -209,5 +214,5 @@ Module({
     ClusterQueueModule.forRoot({ leaseTtlMs: TTL_MS, shutdownGraceMs: SHUTDOWN_GRACE_MS }),
   ],
   controllers: [ServicesController],
-  providers: [JobHandlers, ...(hasSchedule ? [ScheduledJobs] : [])],
+  providers: [JobHandlers, ScheduledJobs],
 })(ServicesModule);

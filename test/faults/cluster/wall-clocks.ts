@@ -13,6 +13,7 @@ const readings = z.object({ daemon: z.number(), database: z.number() });
 
 export class WallClocks {
   private readonly offsets = new Map<number, number>();
+  private highestOffset = 0;
 
   private constructor(
     private readonly directory: string,
@@ -57,6 +58,12 @@ export class WallClocks {
     // Truncating the file would crash the processes that have mapped it.
     await writeFile(this.fileOf(host), Int32Array.of(seconds), { flag: 'r+' });
     this.offsets.set(host, seconds);
+    this.highestOffset = Math.max(this.highestOffset, seconds);
+  }
+
+  /** Moves all changed clocks forward to the highest offset so far, so that no delayed job waits for a slow clock. */
+  async synchronize(): Promise<void> {
+    for (const host of this.offsets.keys()) await this.setOffset(host, this.highestOffset);
   }
 
   /**

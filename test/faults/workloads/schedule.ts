@@ -22,11 +22,16 @@ export class ScheduleWorkload extends RecordedWorkload<ScheduleCall, ScheduleRes
     super(clock);
   }
 
+  async prepare(session: Session): Promise<void> {
+    await setPaused(session, false);
+  }
+
   async act(session: Session, random: Random): Promise<void> {
     await this.send(session, { name: random.pick(JOBS) });
   }
 
   async finish(session: Session): Promise<void> {
+    await setPaused(session, true);
     for (const name of JOBS) {
       const operation = await this.send(session, { name });
       if (operation.outcome !== 'ok') throw new Error(operation.reason);
@@ -42,4 +47,9 @@ export class ScheduleWorkload extends RecordedWorkload<ScheduleCall, ScheduleRes
       resultSchema.parse(it),
     );
   }
+}
+
+async function setPaused(session: Session, paused: boolean): Promise<void> {
+  const reply = await session.request('scheduling', { paused });
+  if (reply.outcome !== 'ok') throw new Error(reply.reason);
 }

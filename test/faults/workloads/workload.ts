@@ -12,6 +12,8 @@ export interface Workload {
   readonly clientFactor: number;
   /** Milliseconds that a client waits after each operation, in addition to the usual pause. */
   readonly extraPauseMs: number;
+  /** Prepares the cluster before the clients start. Throws if that fails, and may then be called again. */
+  prepare?(session: Session): Promise<void>;
   /** One operation of one client. */
   act(session: Session, random: Random): Promise<void>;
   /** A final linearizable read of all data. Throws if the read fails. */

@@ -11,7 +11,7 @@ const JUMP_SECONDS = { least: 5, most: 30 };
 const canSetClocks = ({ clocks }: FaultCluster): boolean => clocks.whyUnavailable === undefined;
 
 /**
- * Sets some clocks ahead and the others behind. It is never healed, so every later change of leader also changes the
+ * Sets some clocks ahead and the others behind. It lasts until the load ends, so every later change of leader also changes the
  * cluster's time.
  */
 export const SKEW_CLOCKS: Fault = {
