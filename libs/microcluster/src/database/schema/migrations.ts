@@ -2,6 +2,7 @@
  * Migrates a database to this release's schema: the framework's migrations, then the features', then the application's
  * (protocol.md, "Schema versions").
  */
+import { isDeepStrictEqual } from 'node:util';
 import { createMetadataTable } from '@microcluster/dqlite/internal';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import type { MigrationInterface } from 'typeorm';
@@ -10,7 +11,7 @@ import type { ExternalUpdate } from '../../settings/schema-update.js';
 import { withoutForeignKeys } from '../sql/foreign-keys.js';
 import type { SqlSession } from '../sql/sql-session.js';
 import { DatabaseEpoch } from '../tables/database-epoch.js';
-import { FeaturesTable } from '../tables/features-table.js';
+import { FeaturesTable, type StoredFeature } from '../tables/features-table.js';
 import {
   readSchemaVersions,
   recordSchemaVersion,
@@ -75,10 +76,7 @@ export async function applyMigrations(
     internal: await session.transaction(() => applyMissing(session, 'internal', internal, now)),
     ...(await session.transaction(async () => {
       await target.precondition?.(session);
-      const features = [];
-      for (const feature of target.features ?? []) {
-        features.push(...(await applyFeature(session, feature, guarded)));
-      }
+      const features = await applyFeatures(session, target.features ?? [], guarded);
       return {
         external: await applyMissing(session, 'external', external, now, guarded),
         ...(features.length > 0 && { features }),
@@ -92,14 +90,33 @@ export function hasApplied({ internal, external, features = [] }: AppliedMigrati
   return internal.length + external.length + features.length > 0;
 }
 
+/** Every start runs this while it holds the cluster's write lock, so an unchanged feature costs no statement. */
+async function applyFeatures(
+  session: SqlSession,
+  features: readonly Feature[],
+  guarded: Guard,
+): Promise<NonNullable<AppliedMigrations['features']>> {
+  if (features.length === 0) return [];
+  const schemas = await new FeaturesTable(session).schemas();
+  const applied = [];
+  for (const feature of features) {
+    const stored = schemas.find(({ name }) => name === feature.name);
+    const isUnchanged =
+      stored?.version === feature.migrations.length &&
+      stored.restore === feature.restore &&
+      isDeepStrictEqual(stored.excludeFromBackup, feature.excludeFromBackup);
+    if (!isUnchanged) applied.push(...(await applyFeature(session, feature, stored, guarded)));
+  }
+  return applied;
+}
+
 /** Applies a feature's missing migrations, and records the tables that they create as the feature's. */
 async function applyFeature(
   session: SqlSession,
   { name, migrations, restore, excludeFromBackup }: Feature,
+  stored: StoredFeature | undefined,
   guarded: Guard,
 ): Promise<NonNullable<AppliedMigrations['features']>> {
-  const table = new FeaturesTable(session);
-  const stored = (await table.schemas()).find((feature) => feature.name === name);
   const { version: applied = 0, tables: owned = [] } = stored ?? {};
   const owner = `feature ${name}`;
   if (applied > migrations.length) {
@@ -117,7 +134,7 @@ async function applyFeature(
       throw SchemaUpdateError.failed('external', version, update.label, cause);
     }
   }
-  await table.storeSchema({
+  await new FeaturesTable(session).storeSchema({
     name,
     version: migrations.length,
     tables: (await tableNames(session)).filter((it) => owned.includes(it) || !before.includes(it)),
