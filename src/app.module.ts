@@ -27,8 +27,15 @@ export function configure(app: INestApplication): void {
   app.useWebSocketAdapter(new WsAdapter(app));
 }
 
-/** Creates the root module of a daemon with these options. */
-export function appModule({ metricsAddress, ...options }: AppOptions): Type {
+/**
+ * Creates the root module of a daemon with these options.
+ *
+ * @param optionalModules the modules that flags have enabled
+ */
+export function appModule(
+  { metricsAddress, ...options }: AppOptions,
+  optionalModules: readonly Type[] = [],
+): Type {
   @Module({
     imports: [
       MicroclusterModule.forRoot({
@@ -44,6 +51,7 @@ export function appModule({ metricsAddress, ...options }: AppOptions): Type {
       }),
       ItemsModule,
       ExtendedModule,
+      ...optionalModules,
     ],
   })
   class AppModule {}

@@ -26,6 +26,7 @@ describe('the flags of microd', () => {
       '1m30s',
       '--metrics',
       ':9464',
+      '--services',
       '--log-format',
       'json',
       '--verbose',
@@ -35,6 +36,7 @@ describe('the flags of microd', () => {
       socketGroup: 'adm',
       heartbeatIntervalMs: 90_000,
       metricsAddress: ':9464',
+      services: true,
       logFormat: 'json',
       logLevel: 'verbose',
     });

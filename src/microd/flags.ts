@@ -20,6 +20,8 @@ export interface DaemonFlags {
   readonly logFormat: 'text' | 'json';
   /** The address for metrics over plain HTTP. */
   readonly metricsAddress?: string;
+  /** Enables the documents feature, which uses `@microcluster/services`. */
+  readonly services?: boolean;
   /** Requests a dry run of the migrations, on this member's data (`true`) or on a backup (its path). */
   readonly tryUpdates?: boolean | string;
 }
@@ -46,6 +48,10 @@ export function parseFlags(
     .option(
       '--metrics <address>',
       'serve metrics over plain HTTP at ip:port; :port listens on loopback',
+    )
+    .option(
+      '--services',
+      'add the documents example: uploads, jobs, locks and a live list; set it on all members',
     )
     .addOption(
       new Option(
@@ -84,6 +90,7 @@ export function parseFlags(
     stateDir?: string;
     socketGroup?: string;
     metrics?: string;
+    services?: boolean;
     tryUpdates?: boolean | string;
     logFormat: 'text' | 'json';
     verbose?: boolean;
@@ -98,6 +105,7 @@ export function parseFlags(
     stateDir,
     ...(options.socketGroup === undefined ? {} : { socketGroup: options.socketGroup }),
     ...(options.metrics === undefined ? {} : { metricsAddress: options.metrics }),
+    ...(options.services === undefined ? {} : { services: options.services }),
     ...(options.tryUpdates === undefined ? {} : { tryUpdates: options.tryUpdates }),
     logFormat: options.logFormat,
     ...settingsOf(durations),

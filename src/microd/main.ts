@@ -16,8 +16,11 @@ if ('exitCode' in flags) {
   // to link modules that two imports load at the same time.
   const { runDaemon } = await import('@microcluster/nest');
   const { appModule, configure } = await import('../app.module.js');
-  const { logLevel: level, logFormat: format, tryUpdates, ...options } = flags;
-  await runDaemon(appModule({ ...options, version }), {
+  const { logLevel: level, logFormat: format, tryUpdates, services, ...options } = flags;
+  const optionalModules = services
+    ? [(await import('../documents/documents.module.js')).DocumentsModule]
+    : [];
+  await runDaemon(appModule({ ...options, version }, optionalModules), {
     logs: { level, format },
     configure,
     ...(tryUpdates === undefined ? {} : { tryUpdates }),

@@ -1,0 +1,40 @@
+/** The documents feature of `microd --services`: an upload, a queued job, a lock, a scheduled job and a live list. */
+import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+import { MicroclusterModule } from '@microcluster/nest';
+import { ClusterFilesModule } from '@microcluster/services/files';
+import { ClusterLocksModule } from '@microcluster/services/locks';
+import { ClusterQueueModule } from '@microcluster/services/queue';
+import { ClusterScheduleModule } from '@microcluster/services/schedule';
+import { createDocuments } from './create-documents.migration.js';
+import { DocumentList } from './document-list.js';
+import { Document } from './document.entity.js';
+import { DocumentsController } from './documents.controller.js';
+import { Summaries } from './summaries.js';
+import { Summary } from './summary.entity.js';
+import { Uploads } from './uploads.js';
+import { WordCounter } from './word-counter.js';
+
+/**
+ * Short, so that the demo sees a takeover within seconds. In production, keep the default of 60 s: an election that
+ * outlasts the TTL also interrupts the jobs of healthy members.
+ */
+const LEASE_TTL_MS = 3_000;
+
+@Module({
+  imports: [
+    MicroclusterModule.forFeature({
+      name: 'documents',
+      migrations: [createDocuments],
+      entities: [Document, Summary],
+    }),
+    TypeOrmModule.forFeature([Document]),
+    ClusterFilesModule.forRoot(),
+    ClusterLocksModule.forRoot({ ttlMs: LEASE_TTL_MS }),
+    ClusterQueueModule.forRoot({ leaseTtlMs: LEASE_TTL_MS }),
+    ClusterScheduleModule.forRoot({ leaseTtlMs: LEASE_TTL_MS }),
+  ],
+  controllers: [DocumentsController],
+  providers: [DocumentList, Summaries, Uploads, WordCounter],
+})
+export class DocumentsModule {}
