@@ -1,5 +1,5 @@
 /**
- * Forms a real cluster on this machine and demonstrates replication and failover: `npm run demo`.
+ * Forms a real cluster on this machine and demonstrates replication, failover and jobs: `npm run demo`.
  *
  *   --keep        leave the cluster running, and print example commands
  *   --single      run one member on the embedded engine (the default if libdqlite is missing)
@@ -85,7 +85,7 @@ async function createMembers(directory, single) {
       root,
       stateDir: join(directory, name),
       logFile: join(directory, `${name}.log`),
-      arguments: ['--heartbeat', HEARTBEAT],
+      arguments: ['--heartbeat', HEARTBEAT, '--services'],
       env: { ...process.env, MICROCLUSTER_ENGINE: single ? 'sqlite' : 'dqlite', NO_COLOR: '1' },
     });
   });
@@ -102,6 +102,11 @@ function explainKept(members, directory) {
   reporter.command(`curl --unix-socket ${socket} http://localhost/1.0/items`);
   reporter.command(
     `curl --unix-socket ${socket} --json '{"name":"mine"}' http://localhost/1.0/items`,
+  );
+  reporter.command(`npx microctl --state-dir ${first.stateDir} jobs list`);
+  reporter.command(`curl --unix-socket ${socket} --no-buffer http://localhost/1.0/documents/live`);
+  reporter.command(
+    `curl --unix-socket ${socket} --header 'Content-Type: text/plain' --upload-file README.md http://localhost/1.0/documents/files/`,
   );
   reporter.note('To stop it:');
   for (const { stateDir } of members)

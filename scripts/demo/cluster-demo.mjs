@@ -1,6 +1,7 @@
-/** The three-member demo: bootstrap, joins, replication, failover, restart and shutdown. */
+/** The three-member demo: bootstrap, joins, replication, jobs, failover, restart and shutdown. */
 import { findLeader } from './leader.mjs';
 import { seconds } from './reporter.mjs';
+import { pauseSchedule, showRecovery, showUpload, startSlowJob } from './services.mjs';
 import { waitFor } from './wait.mjs';
 
 const ELECTION_TIMEOUT_MS = 60_000;
@@ -17,7 +18,7 @@ export async function clusterDemo(reporter, members, { keep }) {
   await reporter.step('Start three daemons, each with its own state directory', async () => {
     await Promise.all(members.map((member) => member.start()));
     for (const { name, stateDir } of members) {
-      reporter.command(`microd --state-dir ${stateDir}    # becomes ${name}`);
+      reporter.command(`microd --state-dir ${stateDir} --services    # becomes ${name}`);
     }
     const servers = await Promise.all(members.map((m) => m.overSocket('GET', '/core/1.0')));
     reporter.verify(
@@ -72,7 +73,12 @@ export async function clusterDemo(reporter, members, { keep }) {
     reporter.verify('all three are online voters', true);
   });
 
-  const leader = await findLeader(members, ELECTION_TIMEOUT_MS);
+  await showUpload(reporter, first, joiners[0]);
+
+  const job = await startSlowJob(reporter, 'Start a slow job on the leader', () =>
+    findLeader(members, ELECTION_TIMEOUT_MS),
+  );
+  const leader = job.member;
   const survivors = members.filter((member) => member !== leader);
   await reporter.step(`Kill the leader, ${leader.name}, with SIGKILL`, async () => {
     reporter.command(`kill -KILL ${leader.pid}`);
@@ -93,6 +99,8 @@ export async function clusterDemo(reporter, members, { keep }) {
       reporter.verify(`${member.name} has every acknowledged item`, holdsAll(items, names), items);
     }
   });
+
+  await showRecovery(reporter, job, survivors);
 
   await reporter.step('List the members again', async () => {
     await waitForTable(survivors[0], [leader], (m) => m.status === 'UNREACHABLE');
@@ -137,6 +145,7 @@ export async function clusterDemo(reporter, members, { keep }) {
   );
 
   await reporter.step('Shut down all members gracefully', async () => {
+    await pauseSchedule(reporter, first);
     for (const member of members) await stop(reporter, member);
   });
 }

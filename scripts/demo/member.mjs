@@ -1,15 +1,19 @@
 /** Controls one daemon of the demo: its process, `microctl`, and requests over the control socket or TLS. */
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { text as readText } from 'node:stream/consumers';
 import { run } from '../setup/run.mjs';
 import { groupIsAlive, signalGroup } from './process-group.mjs';
 import { waitFor } from './wait.mjs';
 
 const REQUEST_TIMEOUT_MS = 15_000;
+const STREAM_TIMEOUT_MS = 120_000;
 const EXIT_TIMEOUT_MS = 60_000;
 const START_TIMEOUT_MS = 60_000;
 
@@ -96,6 +100,36 @@ export class Member {
     );
   }
 
+  /** Returns the body of a response that has no envelope. */
+  async download(path) {
+    return readText(await this.#get(path, REQUEST_TIMEOUT_MS));
+  }
+
+  /** Opens a stream of server-sent events. `events` collects their data, parsed as JSON, until `close()`. */
+  async follow(path) {
+    const response = await this.#get(path, STREAM_TIMEOUT_MS);
+    const events = [];
+    createInterface({ input: response })
+      .on('line', (line) => {
+        if (line.startsWith('data: ')) events.push(JSON.parse(line.slice('data: '.length)));
+      })
+      // The caller notices a broken stream when its wait for an event times out.
+      .on('error', () => undefined);
+    return { events, close: () => response.destroy() };
+  }
+
+  async #get(path, timeoutMs) {
+    const socketPath = join(this.stateDir, 'control.socket');
+    const signal = AbortSignal.timeout(timeoutMs);
+    const request = httpRequest({ socketPath, path, signal, agent: false });
+    // After the response has begun, its stream reports the error.
+    request.on('error', () => undefined).end();
+    const [response] = await once(request, 'response');
+    if (response.statusCode === 200) return response;
+    response.destroy();
+    throw new Error(`GET ${path} returned status ${response.statusCode}`);
+  }
+
   /** Sends a request over mutual TLS, with the certificate of the member `caller`. */
   overTls(caller, method, path, body) {
     const pem = (file) => readFileSync(join(caller.stateDir, file), 'utf8');
@@ -167,14 +201,19 @@ function splitAddress(address) {
   return [address.slice(0, at), Number(address.slice(at + 1))];
 }
 
-/** Sends one request and unwraps the response envelope. Rejects with the message of an error envelope. */
+/**
+ * Sends one request and unwraps the response envelope. Rejects with the message of an error envelope.
+ *
+ * @param body a string is sent as plain text, and any other value as JSON
+ */
 function exchange(request, target, method, path, body) {
   return new Promise((resolve, reject) => {
-    const payload = body === undefined ? undefined : JSON.stringify(body);
+    const [type, payload] =
+      typeof body === 'string' ? ['text/plain', body] : ['application/json', JSON.stringify(body)];
     const headers =
       payload === undefined
         ? {}
-        : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) };
+        : { 'content-type': type, 'content-length': Buffer.byteLength(payload) };
     const outgoing = request(
       { ...target, method, path, headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) },
       (incoming) => {

@@ -1,5 +1,6 @@
 /** The demo with one member on the embedded engine, for machines without libdqlite. */
 import { create, itemsOf, same, stop } from './cluster-demo.mjs';
+import { showRecovery, showUpload, startSlowJob } from './services.mjs';
 
 /**
  * @param {import('./reporter.mjs').Narrator} tell
@@ -27,12 +28,17 @@ export async function singleMemberDemo(reporter, member, { keep }) {
     reporter.output(await member.control('cluster', 'list'));
   });
 
+  await showUpload(reporter, member, member);
+  const job = await startSlowJob(reporter, 'Start a slow job', async () => member);
+
   await reporter.step('Kill the daemon with SIGKILL and restart it', async () => {
     await member.killHard();
     await member.start();
     const items = await itemsOf(member.overSocket('GET', '/1.0/items'));
     reporter.verify('every acknowledged item is present', same(items, names), items);
   });
+
+  await showRecovery(reporter, job, [member]);
 
   await reporter.step('Try to add a second member, which needs dqlite', async () => {
     reporter.command('microctl tokens add c2');
