@@ -13,9 +13,40 @@ import { overSocket } from '../support/requests.js';
 const PAGE = 'docs/how-to/bundle.md';
 const START_TIMEOUT_MS = 60_000;
 
-it('a bundle bootstraps a cluster on a machine that has only Node', async () => {
+/** A scheduled job that adds a queued job. The test adds this module to the tutorial's application. */
+const JOBS = `// src/jobs.module.ts
+import { Injectable, Module } from '@nestjs/common';
+import { Cron } from '@nestjs/schedule';
+import { ClusterQueueModule, JobHandler, JobQueue } from '@microcluster/services/queue';
+import { ClusterScheduleModule, OncePerCluster } from '@microcluster/services/schedule';
+
+@Injectable()
+class Jobs {
+  constructor(private readonly queue: JobQueue) {}
+
+  @Cron('* * * * * *')
+  @OncePerCluster()
+  async add() {
+    await this.queue.add('print');
+  }
+
+  @JobHandler('print')
+  print() {
+    console.log('The queued job has run');
+  }
+}
+
+@Module({ imports: [ClusterQueueModule.forRoot(), ClusterScheduleModule.forRoot()], providers: [Jobs] })
+export class JobsModule {}
+`;
+
+it('a bundle bootstraps a cluster and runs jobs on a machine that has only Node', async () => {
   await using project = await Sandbox.create();
   for (const source of await blocksOf(TUTORIAL, 'ts')) await project.addSource(source);
+  await project.addSource(JOBS);
+  const root = join(project.directory, 'src/app.module.ts');
+  const withJobs = (await readFile(root, 'utf8')).replace('imports: [', '$&JobsModule, ');
+  await writeFile(root, `import { JobsModule } from './jobs.module.js';\n${withJobs}`);
   const [config = ''] = await blocksOf(PAGE, 'js');
   await writeFile(join(project.directory, 'rolldown.config.js'), config);
   // Skip the first command: the repository already has Rolldown.
@@ -45,6 +76,9 @@ it('a bundle bootstraps a cluster on a machine that has only Node', async () => 
   expect(await overSocket(socket, 'GET', '/1.0/notes')).toMatchObject({
     metadata: [{ id: 1, ...note }],
   });
+  await expect
+    .poll(() => readFile(join(machine.directory, 'log'), 'utf8'))
+    .toContain('The queued job has run');
   const pid = Number(await readFile(join(machine.directory, 'pid'), 'utf8'));
   const engine = `bundle/node_modules/@microcluster/engine-${process.platform}-${process.arch}/lib`;
   expect(await databaseLibraries(pid)).toEqual(

@@ -1,6 +1,14 @@
 /** The project of Getting started, created by running the page's own commands with real npm installations. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { commandsOf } from '../docs/document.js';
 import { Sandbox, type ScriptResult } from '../docs/sandbox.js';
@@ -112,6 +120,17 @@ export class InstalledProject implements AsyncDisposable {
       manifest.replace(/"version": "[^"]+"/, '"version": "5.0.0"'),
     );
     return { [Symbol.dispose]: () => rmSync(own, { recursive: true }) };
+  }
+
+  /** Hides installed packages until the result is disposed. */
+  without(names: readonly string[]): Disposable {
+    const folders = names.map((name) => join(this.path, 'node_modules', name));
+    for (const folder of folders) renameSync(folder, `${folder}.hidden`);
+    return {
+      [Symbol.dispose]: () => {
+        for (const folder of folders) renameSync(`${folder}.hidden`, folder);
+      },
+    };
   }
 
   /** Type-checks `code` against our declarations, and returns the errors. */

@@ -15,6 +15,7 @@ const FOLDERS = {
   '@microcluster/cli': 'libs/cli',
   '@microcluster/dqlite': 'libs/dqlite',
   '@microcluster/nest': 'libs/microcluster',
+  '@microcluster/services': 'libs/services',
   '@microcluster/testing': 'libs/testing',
 };
 
@@ -70,7 +71,7 @@ describe('a tarball', () => {
 
 it('packing removes earlier packages of any version and platform, and no other file', async () => {
   const { code, output } = await project.inNewFolder(`
-    touch microcluster-{nest,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
+    touch microcluster-{nest,services,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
     npm run --prefix '${REPOSITORY}' pack -- "$PWD" --no-engine > /dev/null
     ls`);
 
@@ -80,6 +81,7 @@ it('packing removes earlier packages of any version and platform, and no other f
     'microcluster-dqlite-0.1.0.tgz',
     'microcluster-nest-0.1.0.tgz',
     'microcluster-notes-1.0.0.tgz',
+    'microcluster-services-0.1.0.tgz',
     'microcluster-testing-0.1.0.tgz',
   ]);
 });
@@ -91,7 +93,9 @@ describe('another project', () => {
     'installs the packages offline for production from its lockfile, without compiling',
     limit,
     async () => {
+      // Without the URLs in the lockfile, `npm ci` needs metadata that `npm install` does not put into the cache.
       const script = `
+      export npm_config_omit_lockfile_registry_resolved=false
       npm init --yes
       npm install --package-lock-only --offline ${project.packages}/*.tgz
       npm install --package-lock-only --save-dev sqlite3
@@ -192,6 +196,10 @@ describe("in the tutorial's project", () => {
     import { timeLimit } from '@microcluster/dqlite/time-limit';
     import { CoreApi, MicroclusterModule, isMicroclusterError } from '@microcluster/nest';
     import { MicroclusterClient, type ClusterMember } from '@microcluster/nest/client';
+    import { isServiceError } from '@microcluster/services';
+    import { ClusterFilesModule } from '@microcluster/services/files';
+    import type { Locks } from '@microcluster/services/locks';
+    import { ClusterQueueModule, JobHandler, type Job } from '@microcluster/services/queue';
     import { Controller, Get, Module } from '@nestjs/common';
 
     @CoreApi()
@@ -200,8 +208,17 @@ describe("in the tutorial's project", () => {
       @Get() list(): string[] { return []; }
     }
 
+    class Mailer {
+      @JobHandler('send') send({ data }: Job<{ to: string }>): string { return data.to; }
+    }
+
     @Module({
-      imports: [MicroclusterModule.forRoot({ stateDir: '/nonexistent', version: '1.0.0' })],
+      imports: [
+        MicroclusterModule.forRoot({ stateDir: '/nonexistent', version: '1.0.0' }),
+        ClusterFilesModule.forRoot(),
+        ClusterQueueModule.forRoot(),
+      ],
+      providers: [Mailer],
       controllers: [ItemsController],
     })
     export class AppModule {}
@@ -219,6 +236,9 @@ describe("in the tutorial's project", () => {
     export async function names(socketPath: string): Promise<string[]> {
       const members: readonly ClusterMember[] = await new MicroclusterClient({ socketPath }).clusterMembers();
       return members.map(({ name }) => name);
+    }
+    export function token(locks: Locks): Promise<number | boolean> {
+      return locks.withLock('a', (lock) => lock.fencingToken).catch((error) => isServiceError(error, 'LOCK_TIMEOUT'));
     }
     export function statusOf(error: unknown): number | undefined {
       return isMicroclusterError(error) ? error.status : undefined;
@@ -261,5 +281,67 @@ describe("in the tutorial's project", () => {
     );
 
     expect(output).toMatch(/^program\.ts\(2,11\): error TS2345/);
+  });
+});
+
+// These tests come last, because they add the optional peers to the project.
+describe('@microcluster/services', () => {
+  /** The optional peers that each entry point may use. Fastify is always installed, as a dependency of Nest's adapter. */
+  const ENTRY_POINTS = [
+    { entry: 'locks', module: 'ClusterLocksModule', peers: [] },
+    { entry: 'queue', module: 'ClusterQueueModule', peers: [] },
+    { entry: 'files', module: 'ClusterFilesModule', peers: [] },
+    { entry: 'schedule', module: 'ClusterScheduleModule', peers: ['@nestjs/schedule'] },
+    { entry: 'throttler', module: 'ClusterThrottlerModule', peers: ['@nestjs/throttler'] },
+    { entry: 'cache', module: 'ClusterCacheModule', peers: ['keyv'] },
+    {
+      entry: 'socket.io',
+      module: 'ClusterSocketIoModule',
+      peers: ['@nestjs/platform-socket.io', 'socket.io', 'socket.io-adapter'],
+    },
+  ];
+  const allPeers = ENTRY_POINTS.flatMap(({ peers }) => peers);
+  let installedBefore: string[];
+
+  beforeAll(() => {
+    installedBefore = allPeers.filter((name) =>
+      existsSync(join(project.path, 'node_modules', name)),
+    );
+    project.npm('install', '--prefer-offline', ...allPeers);
+  }, TIMEOUT_MS);
+
+  it('installs none of its optional peers', () => {
+    expect(installedBefore).toEqual([]);
+  });
+
+  it.each(
+    [
+      ENTRY_POINTS.filter(({ peers }) => peers.length === 0),
+      ...ENTRY_POINTS.filter(({ peers }) => peers.length > 0).map((it) => [it]),
+    ].map((entries) => ({
+      entries,
+      names: entries.map(({ entry }) => entry),
+      peers: entries.flatMap(({ peers }) => peers),
+    })),
+  )('$names can be required and imported with only the peers $peers', ({ entries, peers }) => {
+    using _ = project.without(allPeers.filter((name) => !peers.includes(name)));
+    const output = project.run(`
+      import { createRequire } from 'node:module';
+      for (const { entry, module } of ${JSON.stringify(entries)}) {
+        const required = createRequire(import.meta.url)('@microcluster/services/' + entry);
+        const imported = await import('@microcluster/services/' + entry);
+        if (required[module] === imported[module]) console.log(imported[module].name);
+      }
+    `);
+
+    expect(output.trimEnd().split('\n')).toEqual(entries.map(({ module }) => module));
+  });
+
+  it('has types for every entry point with moduleResolution node10, for CommonJS', () => {
+    const program = ENTRY_POINTS.map(
+      ({ entry, module }) => `export { ${module} } from '@microcluster/services/${entry}';`,
+    ).join('\n');
+
+    expect(project.check(program, { module: 'commonjs', resolution: 'node10' })).toBe('');
   });
 });

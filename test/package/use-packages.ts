@@ -6,16 +6,17 @@ cat > program.mjs <<'END'
   import { DqliteApp } from '@microcluster/dqlite';
   import { runDaemon } from '@microcluster/nest';
   import { MicroclusterClient } from '@microcluster/nest/client';
+  import { JobQueue } from '@microcluster/services/queue';
   import { TestCluster } from '@microcluster/testing';
   import { runCommandLine } from '@microcluster/cli';
-  console.log([DqliteApp, runDaemon, MicroclusterClient, TestCluster, runCommandLine].length, 'are there');
+  console.log([DqliteApp, runDaemon, MicroclusterClient, JobQueue, TestCluster, runCommandLine].length, 'are there');
 END
 node program.mjs
 node_modules/.bin/microctl --version
 `;
 
 /** The output of `USE_PACKAGES`. */
-export const PACKAGES_WORK = '5 are there\n0.1.0\n';
+export const PACKAGES_WORK = '6 are there\n0.1.0\n';
 
 /** Shell commands that start a database in an installed project, and print where its libraries were loaded from. */
 export const USE_ENGINE = `
