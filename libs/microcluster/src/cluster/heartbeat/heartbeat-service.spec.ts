@@ -268,6 +268,16 @@ describe('a round', () => {
     expect((await heartbeats())['m1']?.[0]).toBe('PENDING');
   });
 
+  it('does not block closing while its statement waits for a quorum', async () => {
+    const stuck = (): Promise<never> => new Promise(() => undefined);
+    cluster.join('m1', cluster.member('m1').trusted, { records: { read: stuck, write: stuck } });
+    const { service } = cluster.member('m1');
+    const trigger = { leaderAddress: addressOf('m1'), roles: new Map() };
+    void service.beginRound(trigger, new AbortController().signal);
+
+    await expect(service.close()).resolves.toBeUndefined();
+  });
+
   it('is aborted when the service closes, even if its hook hangs and ignores the signal', async () => {
     let started = (): void => undefined;
     const hooked = new Promise<void>((resolve) => {

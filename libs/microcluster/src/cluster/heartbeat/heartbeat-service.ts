@@ -1,5 +1,6 @@
 /** Sends heartbeats while this member is the leader, and otherwise handles the leader's (protocol.md, "Heartbeats"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { trustedOf, type MembersTable } from '../../database/tables/members-table.js';
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
@@ -79,6 +80,8 @@ export interface RoundTrigger {
 const MISSED_HEARTBEATS = 3;
 /** The hook's timeout, in heartbeat intervals. */
 const HOOK_INTERVALS = 2;
+/** How long a shutdown waits for a round's statement. Without a quorum, the statement runs until its own deadline. */
+const CLOSE_TIMEOUT_MS = 500;
 
 /** The outcome of a trigger. */
 export type RoundOutcome = 'done' | 'no-members' | 'too-early' | 'running';
@@ -157,7 +160,8 @@ export class HeartbeatService {
     this.closing.abort(
       new DOMException('Heartbeats stopped because the database is closing', 'AbortError'),
     );
-    await this.running?.catch(() => undefined);
+    if (this.running === undefined) return;
+    await untilAbort(this.running, timeLimit(CLOSE_TIMEOUT_MS)).catch(() => undefined);
   }
 
   private async round(trigger: RoundTrigger, signal: AbortSignal): Promise<RoundOutcome> {
