@@ -14,6 +14,7 @@ import type { Lease } from '../leases/lease.js';
 import { Leases } from '../leases/leases.js';
 import { JobClaims, type ClaimedJob } from './job-claims.js';
 import { JobRunner, type AttemptResult, type Handler } from './job-runner.js';
+import { JobTable } from './job-table.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 
@@ -39,6 +40,7 @@ export class QueueWorker {
   constructor(
     @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
     private readonly claims: JobClaims,
+    private readonly table: JobTable,
     private readonly runner: JobRunner,
     private readonly leases: Leases,
     private readonly notices: QueueNotices,
@@ -79,7 +81,9 @@ export class QueueWorker {
     await nextTurn();
     const isDelayOver = backlog.nextDelayMs <= 0;
     const hasResults = [...this.attempts].some(({ result }) => result !== undefined);
-    const [, claimed] = await allOrFirstError([
+    const [, , claimed] = await allOrFirstError([
+      // A write that finds no other in progress commits alone. Behind this empty one, the others share a commit.
+      hasResults && this.table.waitForWriters(),
       this.recordResults(),
       this.claim(backlog.ready),
       isDelayOver && this.claims.endDueDelays(),
