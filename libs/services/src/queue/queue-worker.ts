@@ -14,7 +14,6 @@ import type { Lease } from '../leases/lease.js';
 import { Leases } from '../leases/leases.js';
 import { JobClaims, type ClaimedJob } from './job-claims.js';
 import { JobRunner, type AttemptResult, type Handler } from './job-runner.js';
-import { JobTable } from './job-table.js';
 import { QueueNotices } from './queue-notices.js';
 import { QUEUE_SETTINGS, type QueueSettings } from './queue-options.js';
 
@@ -40,7 +39,6 @@ export class QueueWorker {
   constructor(
     @Inject(QUEUE_SETTINGS) private readonly settings: QueueSettings,
     private readonly claims: JobClaims,
-    private readonly table: JobTable,
     private readonly runner: JobRunner,
     private readonly leases: Leases,
     private readonly notices: QueueNotices,
@@ -77,13 +75,11 @@ export class QueueWorker {
       this.claims.backlog(this.runner.names),
       this.startClaimed(),
     ]);
-    // Short jobs finish now, so that their results and the next claim share a commit.
+    // Short jobs finish now, so that this step records their results and claims their successors.
     await nextTurn();
     const isDelayOver = backlog.nextDelayMs <= 0;
     const hasResults = [...this.attempts].some(({ result }) => result !== undefined);
-    const [, , claimed] = await allOrFirstError([
-      // A write that finds no other in progress commits alone. Behind this empty one, the others share a commit.
-      hasResults && this.table.waitForWriters(),
+    const [, claimed] = await allOrFirstError([
       this.recordResults(),
       this.claim(backlog.ready),
       isDelayOver && this.claims.endDueDelays(),
