@@ -14,6 +14,8 @@ export interface BusAdapterDeps {
   readonly bus: ClusterBus;
   /** Distinguishes several Socket.IO servers of one application, whose namespaces may have the same names. */
   readonly server: string;
+  /** An adapter is in this set until it is closed. */
+  readonly open: Set<BusAdapter>;
   readonly onPublished: () => void;
   /** Called if a message cannot be sent. The clients of this member still get it. */
   readonly onRejected: (error: unknown) => void;
@@ -34,6 +36,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
     private readonly deps: BusAdapterDeps,
   ) {
     super(namespace, {});
+    deps.open.add(this);
     // A client can choose the name of a dynamic namespace, and a topic has a length limit.
     this.topic = `${TOPIC}.${createHash('sha256').update(`${deps.server}\n${namespace.name}`).digest('base64url')}`;
     this.unsubscribe = deps.bus.on<Envelope>(this.topic, ({ message, requester = this.uid }) => {
@@ -43,6 +46,7 @@ export class BusAdapter extends ClusterAdapterWithHeartbeat {
 
   override close(): void {
     super.close();
+    this.deps.open.delete(this);
     this.unsubscribe();
   }
 

@@ -1,5 +1,5 @@
 /** Connects Socket.IO servers to the bus. */
-import { ClusterBus, DoctorCheck, type CheckFinding } from '@microcluster/nest';
+import { ClusterBus, DoctorCheck, OnDatabaseOpen, type CheckFinding } from '@microcluster/nest';
 import { Injectable, Logger } from '@nestjs/common';
 import type { Counter } from 'prom-client';
 import type { Namespace, Server } from 'socket.io';
@@ -11,6 +11,7 @@ import { BusAdapter } from './bus-adapter.js';
 @Injectable()
 export class ClusterSocketIo {
   private readonly logger = new Logger('ClusterSocketIo');
+  private readonly adapters = new Set<BusAdapter>();
   private readonly messages: Counter<'outcome'>;
 
   /** @internal */
@@ -35,6 +36,7 @@ export class ClusterSocketIo {
   attach(server: Server, name: string = server.path()): void {
     const deps = {
       bus: this.bus,
+      open: this.adapters,
       server: name,
       onPublished: () => this.messages.inc({ outcome: 'published' }),
       onRejected: (error: unknown) => {
@@ -48,6 +50,17 @@ export class ClusterSocketIo {
     server.adapter(function createAdapter(namespace: Namespace) {
       return new BusAdapter(namespace, deps);
     });
+  }
+
+  /**
+   * Gateways are created before the member can send messages, so their first announcement is lost. Without this one,
+   * `fetchSockets()` would leave members out until the next heartbeat.
+   *
+   * @internal
+   */
+  @OnDatabaseOpen()
+  announce(): void {
+    for (const adapter of this.adapters) adapter.init();
   }
 
   /** @internal */
