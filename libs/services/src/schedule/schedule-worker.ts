@@ -19,11 +19,15 @@ export const SCHEDULE_CHANGED = 'services.schedule-changed';
 
 /** A running member starts every planned time that is at most this late. That covers an election, but not an outage. */
 const CATCH_UP_MS = 30_000;
+/** How long a member that has just started leaves recent planned times to the members that were running. */
+const YIELD_MS = 2_000;
 
 @Injectable()
 export class ScheduleWorker {
   private readonly loop: BackgroundLoop;
   private readonly registered = new Set<string>();
+  /** For each job, the mark that this member is waiting for another member to advance. */
+  private readonly watched = new Map<string, { readonly mark: number; readonly since: number }>();
   /** On the monotonic clock. */
   private startedAt = 0;
 
@@ -45,6 +49,7 @@ export class ScheduleWorker {
   private async work(session: Session): Promise<void> {
     this.startedAt = performance.now();
     this.registered.clear();
+    this.watched.clear();
     // Aborting a claim at the start of a shutdown could lose its run, so the loop only stops making new ones.
     if (this.jobs.byName.size > 0) await this.loop.run(session.closing);
     await this.runner.drain(session);
@@ -87,7 +92,19 @@ export class ScheduleWorker {
     const catchUpFrom = Math.ceil(now - (job.overlap ? Math.min(CATCH_UP_MS, activeMs) : 0));
     const decision = decideTick({ timetable, mark: row.mark, now, catchUpFrom, maxLateMs });
     if (decision.kind === 'wait') return decision.until - now;
+    const othersCouldCatchUp =
+      job.overlap && (decision.missed?.first ?? -Infinity) >= now - CATCH_UP_MS;
+    const yieldMs = othersCouldCatchUp ? this.remainingYieldMs(row, uptimeMs) : 0;
+    if (yieldMs > 0) return yieldMs;
     await this.runner.claim(job, row.mark, decision);
     return 0;
+  }
+
+  /** If the mark stays where it is, no other member is running, and the planned times were missed in an outage. */
+  private remainingYieldMs({ name, mark }: ScheduleRow, uptimeMs: number): number {
+    const known = this.watched.get(name);
+    const since = known?.mark === mark ? known.since : uptimeMs;
+    this.watched.set(name, { mark, since });
+    return since + YIELD_MS - uptimeMs;
   }
 }

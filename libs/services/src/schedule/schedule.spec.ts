@@ -117,6 +117,16 @@ describe('@OncePerCluster', () => {
     expect(times()).toHaveLength(1);
   });
 
+  it('leaves the times from just before its start to other members, unless none claims them', async () => {
+    captureLog();
+    const { schedule, sql, outcomes } = await start([Interval(1_000), OncePerCluster()]);
+    const began = performance.now();
+    await expect.poll(() => sql('UPDATE cluster_schedules SET mark = mark - 10000')).toBe(1);
+    await schedule.resume('Jobs.tick');
+    await expect.poll(outcomes).toContain('missed');
+    expect(performance.now() - began).toBeGreaterThanOrEqual(2_000);
+  });
+
   it('records the run of a dead member as interrupted, and keeps the jobs of other releases', async () => {
     captureLog();
     const { schedule, sql, command } = await start([Cron(YEARLY), OncePerCluster()]);
