@@ -211,7 +211,7 @@ describe('a handler', () => {
     const { queue, seen, until, sql } = await start(
       ({ signal }) => untilAborted(signal),
       { attempts: 2 },
-      { leaseTtlMs: 600 },
+      { leaseTtlMs: 3_000 },
     );
     await queue.pause('work');
     const [fresh, exhausted] = [await queue.add('work', 1), await queue.add('work', 2)];

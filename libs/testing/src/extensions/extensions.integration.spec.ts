@@ -15,7 +15,10 @@ const release = (migrations) =>
   auditApplication(migrations === undefined ? [] : [{ name: 'audit', migrations }]);
 const [V1, V2] = [AUDIT_MIGRATIONS.slice(0, 1), AUDIT_MIGRATIONS];
 const sql = (member, text) => member.get(DqliteDataSource).query(text);
-const diagnose = async (member) => (await new Microcluster(member.stateDir).diagnose()).findings;
+const diagnose = async (member, wanted = 'versions') =>
+  (await new Microcluster(member.stateDir).diagnose()).findings.filter(
+    ({ check }) => check === wanted,
+  );
 
 it('upgrades the tables of a feature only when no member has the old version', async () => {
   const installed = { n1: V1, n2: V1, n3: undefined, n4: V2 };
@@ -113,9 +116,7 @@ it('delivers messages in order, reports every loss, and bounds its queues', asyn
     member.get(Audit).findings = () => [
       { severity: 'info', scope: 'cluster', problem: member.name, repair: '' },
     ];
-  expect((await diagnose(first)).filter(({ check }) => check === 'audit')).toMatchObject([
-    { member: '' },
-  ]);
+  expect(await diagnose(first, 'audit')).toMatchObject([{ member: '' }]);
 
   // Nothing is sent within one turn of the event loop, so these overflow the queue. No later message reveals the loss.
   for (let at = 0; at < 8; at += 1)
@@ -127,8 +128,9 @@ it('delivers messages in order, reports every loss, and bounds its queues', asyn
   );
 
   await cluster.stop(3);
-  bus.emit('audit.entry', 'lost', { to: { member: 'n3' } });
   await expect.poll(() => bus.unreachableMembers).toEqual(['n3']);
+  bus.emit('audit.entry', 'lost', { to: { member: 'n3' } });
+  await expect.poll(() => first.get(Metrics).text()).toContain('{event="dropped"} 4');
   await cluster.start(3);
   await expect.poll(() => third.get(Audit).gaps).toEqual(['n1']);
   expect(received(third)).toEqual([]);
@@ -137,6 +139,9 @@ it('delivers messages in order, reports every loss, and bounds its queues', asyn
   third.get(ClusterBus).emit('audit.entry', 'from n3', { to: 'others' });
   await expect.poll(() => received(first).at(-1)).toBe('from n3');
   await first.client.removeMember('n3');
+  await expect
+    .poll(() => third.get(ClusterState).databaseStatus.text)
+    .toContain('not yet initialized');
   await expect
     .poll(() => first.get(Metrics).text())
     .not.toContain('microcluster_bus_connected{member="n3"}');
