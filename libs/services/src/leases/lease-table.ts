@@ -1,4 +1,4 @@
-/** The table `cluster_leases`. A row is a lease that someone may still hold, and its token identifies it forever. */
+/** The table `cluster_leases`. A row is a lease that a member may still hold, and its token identifies it forever. */
 import { DATABASE_EPOCH_SQL, type SchemaUpdate } from '@microcluster/nest';
 import { Injectable } from '@nestjs/common';
 import type { EntityManager } from 'typeorm';
