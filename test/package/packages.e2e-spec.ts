@@ -78,11 +78,13 @@ it('packing removes earlier packages of any version and platform, and no other f
   expect(code, output).toBe(0);
   expect(output.trimEnd().split('\n')).toEqual([
     'microcluster-cli-0.1.0.tgz',
+    'microcluster-create-0.1.0.tgz',
     'microcluster-dqlite-0.1.0.tgz',
     'microcluster-nest-0.1.0.tgz',
     'microcluster-notes-1.0.0.tgz',
     'microcluster-services-0.1.0.tgz',
     'microcluster-testing-0.1.0.tgz',
+    'microcluster-tools-0.1.0.tgz',
   ]);
 });
 

@@ -58,6 +58,17 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
   });
 });
 
+describe.each(['libs/create', 'libs/tools'])('the executable in %s', (folder) => {
+  it('passes publint', async () => {
+    const { messages } = await publint({ pkgDir: join(REPOSITORY, folder), strict: true });
+    expect(messages).toEqual([]);
+  });
+
+  it('declares what it imports', () => {
+    expect(undeclaredImports(folder)).toEqual([]);
+  });
+});
+
 it("the root manifest lists the packages' dependencies, so that npm can install it from a git URL", () => {
   expect(requirementsOf('.')).toEqual(expect.arrayContaining(LIBRARIES.flatMap(requirementsOf)));
 });

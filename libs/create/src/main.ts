@@ -1,0 +1,3 @@
+#!/usr/bin/env node
+/** The executable that `npm create @microcluster` runs. */
+export {};

@@ -1,0 +1,41 @@
+/** The application that a command works on. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { ToolError } from './tool-error.js';
+
+const manifestSchema = z.looseObject({
+  name: z.string().min(1),
+  version: z.string().optional(),
+  description: z.string().optional(),
+  scripts: z.record(z.string(), z.string()).default({}),
+});
+
+export interface Project {
+  /** The absolute path of the folder that holds `package.json`. */
+  readonly directory: string;
+  /** The package name without its scope. */
+  readonly name: string;
+  readonly manifest: z.infer<typeof manifestSchema>;
+}
+
+/** @throws {ToolError} if the folder has no valid `package.json` */
+export async function readProject(directory: string = process.cwd()): Promise<Project> {
+  const path = join(directory, 'package.json');
+  let json: unknown;
+  try {
+    // npm accepts a byte order mark.
+    json = JSON.parse((await readFile(path, 'utf8')).replace(/^\uFEFF/, ''));
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw new ToolError(
+      code === 'ENOENT'
+        ? `${directory} has no package.json. Run this command in the project's folder.`
+        : `Cannot read ${path}: ${message}`,
+      { cause: error },
+    );
+  }
+  const { data: manifest, error } = manifestSchema.safeParse(json);
+  if (error) throw new ToolError(`${path} is invalid:\n${z.prettifyError(error)}`);
+  return { directory, name: manifest.name.replace(/^@[^/]+\//, ''), manifest };
+}
