@@ -87,10 +87,15 @@ export class PrivateApt {
   /** Downloads binary packages, without their dependencies, and unpacks them into `target`. */
   async unpack(packages, target) {
     await this.#run('apt-get', ['download', ...packages]);
-    await mkdir(target, { recursive: true });
-    for (const file of await this.#files(/\.deb$/)) {
-      await runOrThrow('dpkg-deb', ['--extract', file, target]);
-    }
+    await this.#extract(target);
+  }
+
+  /** Like {@link unpack}, but also unpacks the dependencies that are not installed on this machine. */
+  async unpackWithDependencies(packages, target) {
+    const download = ['--download-only', '--reinstall', '--no-install-recommends', '--yes'];
+    const here = ['-o', `Dir::Cache::Archives=${this.#folder}`, '-o', 'Debug::NoLocking=true'];
+    await this.#run('apt-get', ['install', ...download, ...here, ...packages]);
+    await this.#extract(target);
   }
 
   /** The Debian versions of a source package. */
@@ -106,6 +111,13 @@ export class PrivateApt {
     const [tarball] = await this.#files(/\.orig\.tar\.(?:gz|xz)$/);
     if (tarball === undefined) throw new Error(`${wanted} has no upstream tarball`);
     return tarball;
+  }
+
+  async #extract(target) {
+    await mkdir(target, { recursive: true });
+    for (const file of await this.#files(/\.deb$/)) {
+      await runOrThrow('dpkg-deb', ['--extract', file, target]);
+    }
   }
 
   #run(command, args) {

@@ -1,0 +1,68 @@
+/** Unpacks a tool from conda-forge or Debian into a folder. Every download has the deadline of `runOrThrow`. */
+import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PrivateApt } from '../setup/apt.mjs';
+import { runOrThrow } from '../setup/run.mjs';
+import { hasProgram } from '../setup/system-packages.mjs';
+
+/**
+ * @typedef {object} Tool
+ * @property {string} version
+ * @property {readonly string[]} programs what `install` puts into `bin`
+ * @property {(name: string, folders: {target: string, shared: string}) => Promise<void>} install
+ *   fills `target`, which is renamed afterwards. All tools of one run keep their package lists in `shared`.
+ */
+
+/**
+ * Statically linked programs from conda-forge. Their package's other files and its dependencies are left out.
+ *
+ * @returns {Tool}
+ */
+export function fromConda(version, programs) {
+  const install = async (name, { target, shared }) => {
+    if (!(await hasProgram('micromamba'))) {
+      throw new Error(
+        'micromamba is not on the PATH. Install it, and run this command again: ' +
+          'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html',
+      );
+    }
+    const prefix = join(shared, name);
+    const folders = ['--root-prefix', join(shared, 'micromamba'), '--prefix', prefix];
+    const channel = ['--override-channels', '--channel', 'conda-forge'];
+    const options = ['--yes', '--quiet', '--no-deps', ...folders, ...channel];
+    await runOrThrow('micromamba', ['create', ...options, `${name}==${version}`]);
+    await mkdir(join(target, 'bin'));
+    for (const program of programs) {
+      await rename(join(prefix, 'bin', program), join(target, 'bin', program));
+    }
+  };
+  return { version, programs, install };
+}
+
+/** Runs the unpacked program of the same name, with the unpacked programs, libraries and Perl modules. */
+const LAUNCHER = `#!/bin/sh
+root="$(dirname "$(readlink -f "$0")")/../root"
+libraries="$root/usr/lib/$(uname -m)-linux-gnu"
+export PATH="$PATH:$root/usr/bin:$root/bin"
+export LD_LIBRARY_PATH="$libraries:$root/usr/lib:$root/usr/lib/man-db"
+export PERL5LIB="$root/usr/share/perl5:$libraries/perl5/5.36"
+exec "$root/usr/bin/$(basename "$0")" "$@"
+`;
+
+/**
+ * A package of Debian 12, with the dependencies that this machine lacks.
+ *
+ * @returns {Tool}
+ */
+export function fromDebian(version, programs) {
+  const install = async (name, { target, shared }) => {
+    if (!(await hasProgram('apt-get'))) throw new Error('it needs Debian 12');
+    const apt = await PrivateApt.open(join(shared, name));
+    await apt.unpackWithDependencies([`${name}=${version}*`], join(target, 'root'));
+    await mkdir(join(target, 'bin'));
+    for (const program of programs) {
+      await writeFile(join(target, 'bin', program), LAUNCHER, { mode: 0o755 });
+    }
+  };
+  return { version, programs, install };
+}

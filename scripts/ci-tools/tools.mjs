@@ -1,0 +1,18 @@
+/** The programs that only some end-to-end tests need. `npm test` needs none of them. */
+import { fromConda, fromDebian } from './sources.mjs';
+
+/**
+ * Each key is a package's name. A Debian version omits Debian's revision, because the archive keeps only the latest.
+ *
+ * @type {Readonly<Record<string, import('./sources.mjs').Tool>>}
+ */
+export const CI_TOOLS = {
+  actionlint: fromConda('1.7.12', ['actionlint']),
+  'docker-compose': fromConda('5.5.1', ['docker-compose']),
+  etcd: fromConda('3.4.16', ['etcd']),
+  'kubernetes-client': fromConda('1.34.3', ['kubectl']),
+  'kubernetes-server': fromConda('1.34.3', ['kube-apiserver']),
+  seaweedfs: fromConda('4.18', ['weed']),
+  age: fromDebian('1.1.1', ['age', 'age-keygen']),
+  lintian: fromDebian('2.116.3', ['lintian']),
+};
