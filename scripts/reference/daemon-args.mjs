@@ -12,6 +12,7 @@ const SECTIONS = [
   ['`timeouts`', ['DaemonTimeouts']],
   ['`metrics`', ['MetricsArgs']],
   ['`backups`', ['BackupSettings']],
+  ['`formation`', ['FormationSettings']],
   ['`typeorm`', ['TypeormArgs']],
 ];
 

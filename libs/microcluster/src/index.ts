@@ -96,6 +96,7 @@ export type {
   BackupSettings,
   DaemonTimeouts,
   EngineName,
+  FormationSettings,
   MetricsArgs,
   ServerArgs,
   ServerListenConfig,

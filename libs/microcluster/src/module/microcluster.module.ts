@@ -50,9 +50,9 @@ export class MicroclusterModule {
    * @throws TypeError that lists every invalid option
    */
   static forRoot(args: DaemonArgs): DynamicModule {
-    // The state directory and the environment come from the operator. They are validated at startup, where an error is
-    // reported in one sentence, without a stack trace.
-    parseDaemonArgs({ ...args, stateDir: args.stateDir === '' ? '' : '.' }, {});
+    // The state directory, the formation settings and the environment come from the operator. They are validated at
+    // startup, where an error is reported in one sentence, without a stack trace.
+    parseDaemonArgs({ ...args, stateDir: args.stateDir === '' ? '' : '.', formation: {} }, {});
     return MicroclusterModule.register(
       [],
       [

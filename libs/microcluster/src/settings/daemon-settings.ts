@@ -116,6 +116,28 @@ export interface BackupSettings {
   readonly keep?: number;
 }
 
+/** How machines form a cluster without an operator (`docs/how-to/form-a-cluster.md`). */
+export interface FormationSettings {
+  /** This member's name. Default: the environment variable `MICROCLUSTER_NAME`, or else the short host name. */
+  readonly name?: string;
+  /**
+   * The 1 to 15 machines that form the cluster, as addresses by name or as the text
+   * `n1=10.0.0.1:8443,n2=10.0.0.2:8443`. Give every machine the same list. A machine that is not on the list joins the
+   * founders. Default: the environment variable `MICROCLUSTER_FOUNDERS`, or else none, which disables formation.
+   */
+  readonly founders?: string | Readonly<Record<string, string>>;
+  /**
+   * The file with the cluster's secret, which `microctl secret generate` creates. Required with `founders`. Default:
+   * the environment variable `MICROCLUSTER_SECRET_FILE`.
+   */
+  readonly secretFile?: string;
+  /**
+   * Only joins an existing cluster, and never helps to form a new one. Default: the environment variable
+   * `MICROCLUSTER_JOIN_ONLY`, or else `false`.
+   */
+  readonly joinOnly?: boolean;
+}
+
 /** The type of a TypeORM option. */
 type TypeormOption<Name extends keyof DqliteDataSourceOptions> = NonNullable<
   DqliteDataSourceOptions[Name]
@@ -239,6 +261,11 @@ export interface DynamicSettings {
   readonly poolSize?: number;
   /** Takes [scheduled backups](#backups). Each member with this option takes its own. Default: none. */
   readonly backups?: BackupSettings;
+  /**
+   * [Forms or joins a cluster](#formation) without an operator. Default: none, unless the environment names the
+   * founders.
+   */
+  readonly formation?: FormationSettings;
   /**
    * Only in a `forRootAsync` factory: additional settings for the servers that are declared statically, by name.
    * Default: none.

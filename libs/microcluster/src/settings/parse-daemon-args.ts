@@ -14,6 +14,7 @@ import type {
   StaticDaemonArgs,
   TypeormArgs,
 } from './daemon-settings.js';
+import { formationOptions, parseFormation, type ParsedFormation } from './formation-settings.js';
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
 
@@ -64,6 +65,8 @@ export interface ParsedDaemonArgs {
   readonly backups:
     | { readonly directory: string; readonly intervalMs: number; readonly keep: number }
     | undefined;
+  /** `undefined` if neither the options nor the environment name the founders. */
+  readonly formation: ParsedFormation | undefined;
   readonly typeorm: TypeormArgs;
   /** Hook functions by name. */
   readonly hooks: object;
@@ -177,6 +180,7 @@ const settings = z.object({
       coreApi: z.boolean({ error: 'must be true or false' }).default(false),
     })
     .prefault({}),
+  formation: formationOptions.optional(),
   typeorm: typeormOptions.optional(),
   entities: listOf('entities').optional(),
   migrations: listOf('migration classes or functions').optional(),
@@ -269,6 +273,7 @@ export function parseDaemonArgs(
     preInitListenAddress: canonical(data.preInitListenAddress),
     engine: data.engine,
     backups: data.backups,
+    formation: parseFormation(data.formation, environment),
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
     typeorm: args.typeorm ?? {},

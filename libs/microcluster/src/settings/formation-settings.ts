@@ -1,0 +1,159 @@
+/** Validates the option `formation` and its environment variables. */
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { z } from 'zod';
+import { errorMessage } from '../errors/causes.js';
+import { InvalidValueError } from '../errors/invalid-value-error.js';
+import { parseMemberAddress } from '../protocol/member-address.js';
+import { nameFault } from '../protocol/member-name.js';
+import { parseEnvFlag, quoted, wordFault } from '../protocol/operator-input/typed-word.js';
+
+/** Every machine contacts every founder in each round, and all founders must be up to form the cluster. */
+export const MAX_FOUNDERS = 15;
+
+/** A machine on the list of founders. */
+export interface Founder {
+  readonly name: string;
+  /** In canonical form. */
+  readonly address: string;
+}
+
+/** The option `formation` with all defaults applied. */
+export interface ParsedFormation {
+  readonly name: string;
+  /** Sorted by name, and never empty. */
+  readonly founders: readonly Founder[];
+  /** An absolute path. */
+  readonly secretFile: string;
+  readonly joinOnly: boolean;
+}
+
+const FOUNDERS_TYPE = 'must map names to addresses, or be a text such as n1=10.0.0.1:8443';
+
+/** The types of the option's fields. {@link parseFormation} validates their values. */
+export const formationOptions = z.strictObject(
+  {
+    name: z.string({ error: "must be this member's name" }).optional(),
+    founders: z
+      .union([z.string(), z.record(z.string(), z.string())], { error: FOUNDERS_TYPE })
+      .optional(),
+    secretFile: z.string({ error: 'must be the path of a file' }).optional(),
+    joinOnly: z.boolean({ error: 'must be true or false' }).optional(),
+  },
+  { error: 'must be an object with only name, founders, secretFile and joinOnly' },
+);
+
+/**
+ * Combines the option with the environment, field by field. An empty value counts as not set.
+ *
+ * @returns `undefined` without founders. The daemon then waits for an operator to bootstrap or join it.
+ * @throws InvalidValueError that names the setting and its expected value
+ */
+export function parseFormation(
+  options: z.output<typeof formationOptions> = {},
+  environment: NodeJS.ProcessEnv,
+): ParsedFormation | undefined {
+  const founders = parseFounders(options.founders ?? environment['MICROCLUSTER_FOUNDERS'] ?? '');
+  const joinOnly = options.joinOnly ?? joinOnlyIn(environment);
+  if (founders.length === 0) {
+    if (!joinOnly) return undefined;
+    throw new InvalidValueError(
+      'Join-only mode needs the founders to contact; set formation.founders, MICROCLUSTER_FOUNDERS or --founders',
+    );
+  }
+  return {
+    name: parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? ''),
+    founders,
+    secretFile: parseSecretPath(
+      options.secretFile ?? environment['MICROCLUSTER_SECRET_FILE'] ?? '',
+    ),
+    joinOnly,
+  };
+}
+
+function parseFounders(list: string | Readonly<Record<string, string>>): readonly Founder[] {
+  const entries = typeof list === 'string' ? splitFounders(list) : Object.entries(list);
+  if (entries.length > MAX_FOUNDERS) {
+    throw invalidFounders(
+      `the list has ${entries.length} entries; list at most ${MAX_FOUNDERS}, and let the other machines join them`,
+    );
+  }
+  const founders = entries.map(([name, address]) => parseFounder(name, address));
+  for (const field of ['name', 'address'] as const) {
+    const values = founders.map((founder) => founder[field]);
+    const repeated = values.find((value, index) => values.indexOf(value) !== index);
+    if (repeated !== undefined) {
+      throw invalidFounders(`the ${field} ${repeated} appears twice; list each founder once`);
+    }
+  }
+  // The order decides who bootstraps, so it must not depend on the machine's locale.
+  return founders.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Entries are separated by commas or white space. */
+function splitFounders(text: string): (readonly [name: string, address: string])[] {
+  const fault = wordFault(text.trim());
+  if (fault !== undefined) throw invalidFounders(`the list ${fault}`);
+  return text
+    .split('=')
+    .map((part) => part.trim())
+    .join('=')
+    .split(/[\s,]+/)
+    .filter((entry) => entry !== '')
+    .map((entry) => {
+      const [name = '', address = '', ...rest] = entry.split('=');
+      if (name !== '' && address !== '' && rest.length === 0) return [name, address];
+      throw invalidFounders(
+        `${quoted(entry)} is not NAME=ADDRESS; write a list such as n1=10.0.0.1:8443,n2=10.0.0.2:8443`,
+      );
+    });
+}
+
+function parseFounder(name: string, address: string): Founder {
+  const fault = nameFault(name);
+  if (fault !== undefined) throw invalidFounders(`${quoted(name)} is not a valid name: ${fault}`);
+  try {
+    return { name, address: parseMemberAddress(address).toString() };
+  } catch (error) {
+    throw invalidFounders(`${name}: ${errorMessage(error)}`);
+  }
+}
+
+function invalidFounders(reason: string): Error {
+  return new InvalidValueError(`Invalid founders: ${reason}`);
+}
+
+function parseOwnName(text: string): string {
+  const isSet = text.trim() !== '';
+  const name = isSet ? text.trim() : (hostname().split('.', 1)[0] ?? '');
+  const fault = nameFault(name);
+  if (fault === undefined) return name;
+  throw new InvalidValueError(
+    `The ${isSet ? 'name' : 'host name'} ${quoted(name)} is not a valid member name: ${fault}; set formation.name, MICROCLUSTER_NAME or --name`,
+  );
+}
+
+/** The errors never quote the value, because it may be the secret itself. */
+function parseSecretPath(text: string): string {
+  const file = text.trim();
+  const setting = 'formation.secretFile, MICROCLUSTER_SECRET_FILE or --secret-file';
+  if (file === '') {
+    throw new InvalidValueError(
+      `The founders need a shared secret; create one with "microctl secret generate FILE", copy it to every machine, and set ${setting}`,
+    );
+  }
+  if (/^\W*[0-9a-f]{60,}\W*$/i.test(file)) {
+    throw new InvalidValueError(
+      `The path of the secret file looks like a secret; store the secret in a file, and set ${setting} to that file's path`,
+    );
+  }
+  const fault = wordFault(file);
+  if (fault !== undefined) throw new InvalidValueError(`The path of the secret file ${fault}`);
+  return path.resolve(file);
+}
+
+function joinOnlyIn({ MICROCLUSTER_JOIN_ONLY: text = '' }: NodeJS.ProcessEnv): boolean {
+  const value = parseEnvFlag(text);
+  if (value !== undefined) return value;
+  throw new InvalidValueError(`MICROCLUSTER_JOIN_ONLY is ${quoted(text)}; set it to true or false`);
+}
