@@ -1,7 +1,7 @@
 /** The example application: a cluster member that stores items. */
 import { Module, type INestApplication, type Type } from '@nestjs/common';
 import { WsAdapter } from '@nestjs/platform-ws';
-import { MicroclusterModule, type DaemonTimeouts } from '@microcluster/nest';
+import { MicroclusterModule, type DaemonArgs } from '@microcluster/nest';
 import { ExtendedController } from './extended/extended.controller.js';
 import { ExtendedModule } from './extended/extended.module.js';
 import { CreateItems1700000000000 } from './items/create-items.migration.js';
@@ -9,18 +9,8 @@ import { Item } from './items/item.entity.js';
 import { ItemsController } from './items/items.controller.js';
 import { ItemsModule } from './items/items.module.js';
 
-/** The options that come from the command line. All others are fixed in this file. */
-export interface AppOptions {
-  readonly stateDir: string;
-  readonly version: string;
-  readonly socketGroup?: string;
-  readonly heartbeatIntervalMs?: number;
-  readonly networkLatencyMs?: number;
-  /** The address for metrics over plain HTTP, in addition to the control socket. */
-  readonly metricsAddress?: string;
-  readonly drainConnectionsTimeout?: number;
-  readonly timeouts?: DaemonTimeouts;
-}
+/** The options that the program provides. `runDaemon` adds those from the command line. */
+export type AppOptions = Pick<DaemonArgs, 'version'>;
 
 /** Configures the application before it starts. Its gateways use plain WebSockets. */
 export function configure(app: INestApplication): void {
@@ -32,15 +22,11 @@ export function configure(app: INestApplication): void {
  *
  * @param optionalModules the modules that flags have enabled
  */
-export function appModule(
-  { metricsAddress, ...options }: AppOptions,
-  optionalModules: readonly Type[] = [],
-): Type {
+export function appModule(options: AppOptions, optionalModules: readonly Type[] = []): Type {
   @Module({
     imports: [
       MicroclusterModule.forRoot({
         ...options,
-        ...(metricsAddress === undefined ? {} : { metrics: { address: metricsAddress } }),
         entities: [Item],
         migrations: [CreateItems1700000000000],
         apiExtensions: ['items'],

@@ -6,18 +6,12 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { Global, Module } from '@nestjs/common';
 import { runDaemon } from '@microcluster/nest';
+import { parseDaemonFlags } from '@microcluster/nest/flags';
 import { FAILPOINT_ACTION } from '@microcluster/nest/testing-seam';
 import { appModule, configure } from '../../build/app.module.js';
-import { parseFlags } from '../../build/microd/flags.js';
 
-const flags = parseFlags(process.argv.slice(2), process.env, 'test', {
-  out: (text) => void process.stdout.write(text),
-  err: (text) => void process.stderr.write(text),
-});
-if ('exitCode' in flags) process.exit(flags.exitCode);
-
-const { logLevel: level, logFormat: format, ...options } = flags;
-const file = `${options.stateDir}.failpoint`;
+const flags = parseDaemonFlags();
+const file = `${flags.values.stateDir ?? process.env.STATE_DIR}.failpoint`;
 
 function named() {
   try {
@@ -42,8 +36,6 @@ Module({
 Global()(FailpointsModule);
 
 class FailpointApplicationModule {}
-Module({ imports: [FailpointsModule, appModule({ ...options, version: 'test' })] })(
-  FailpointApplicationModule,
-);
+Module({ imports: [FailpointsModule, appModule({ version: 'test' })] })(FailpointApplicationModule);
 
-await runDaemon(FailpointApplicationModule, { logs: { level, format }, configure });
+await runDaemon(FailpointApplicationModule, { flags, configure });

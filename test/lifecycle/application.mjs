@@ -6,15 +6,11 @@
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { Global, Inject, Injectable, Module } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { MicroclusterAdapter, MicroclusterModule, runDaemon } from '@microcluster/nest';
 import { DataSource } from 'typeorm';
 
-const { values: flags } = parseArgs({
-  options: { 'state-dir': { type: 'string' }, heartbeat: { type: 'string' } },
-});
 const { TEST_QUEUE: queue, TEST_SCENARIO: scenario, TEST_WEB: web } = process.env;
 
 /** Takes files from `waiting` to `active`, then to `done` or `failed`. Like BullMQ, it tries each job once. */
@@ -110,8 +106,6 @@ Module({
     QueueModule,
     MicroclusterModule.forRoot({
       version: '1',
-      stateDir: flags['state-dir'],
-      heartbeatIntervalMs: 500,
       extensionsSchema: [createJobs, ...(scenario === 'next-release' ? [async () => {}] : [])],
       ...(web && {
         servers: { web: { public: true, tls: false, serverConfig: { address: web } } },
@@ -130,7 +124,11 @@ function adapterOfScenario() {
 
 let app;
 const run = () =>
-  runDaemon(Application, { adapter: adapterOfScenario(), configure: (made) => void (app = made) });
+  runDaemon(Application, {
+    flags: true,
+    adapter: adapterOfScenario(),
+    configure: (made) => void (app = made),
+  });
 
 if (scenario === 'hot-reload') {
   await run();

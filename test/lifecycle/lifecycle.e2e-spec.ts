@@ -1,4 +1,5 @@
 /** Startup and shutdown of an application that was written for plain Nest, on real daemons. */
+import { spawnSync } from 'node:child_process';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -32,6 +33,26 @@ const hooksThatWrote = (signal: string) => [
   `beforeApplicationShutdown ${signal} wrote`,
   `onApplicationShutdown ${signal} wrote`,
 ];
+
+describe('a program with the standard flags', () => {
+  const run = (...args) =>
+    spawnSync(process.execPath, [program, ...args], {
+      encoding: 'utf8',
+      env: { ...process.env, STATE_DIR: '' },
+      timeout: 60_000,
+    });
+
+  it("prints the module's version without a state directory", () => {
+    expect(run('--version')).toMatchObject({ status: 0, stdout: '1\n', stderr: '' });
+  });
+
+  it('says how to set the state directory', () => {
+    expect(run()).toMatchObject({
+      status: 1,
+      stderr: 'Error: Missing state directory: pass --state-dir or set STATE_DIR\n',
+    });
+  });
+});
 
 describe('a queue consumer and a timer', () => {
   it.each(['dqlite', 'sqlite'] as const)(

@@ -1,6 +1,6 @@
 /** Helpers that declare commands with a timeout and strict usage checks. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { parseTimeLimit } from './duration.js';
+import { parseTimeLimit } from '@microcluster/nest/operator-input';
 import { describeError } from './errors.js';
 
 /** The longest delay of a Node timer, in milliseconds. A timer with a longer delay fires immediately. */

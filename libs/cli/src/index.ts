@@ -15,4 +15,4 @@ export {
 export type { Settings } from './settings.js';
 export type { Terminal } from './terminal.js';
 export { assertAddress } from './address.js';
-export { parseDuration, parseTimeLimit } from './duration.js';
+export { parseDuration, parseTimeLimit } from '@microcluster/nest/operator-input';

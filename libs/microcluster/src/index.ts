@@ -86,6 +86,7 @@ export {
   type DaemonArgsAsync,
   type DaemonArgsFactory,
 } from './module/microcluster.module.js';
+export type { DaemonFlags, DaemonProgram } from './module/flags/daemon-flags.js';
 export { EXIT_STATUS, runDaemon, type RunDaemonOptions } from './module/process/run-daemon.js';
 export type {
   DaemonArgs,

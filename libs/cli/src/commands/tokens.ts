@@ -1,7 +1,7 @@
 /** `microctl tokens`: creates, lists and revokes join tokens. */
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseDuration } from '../duration.js';
+import { parseDuration } from '@microcluster/nest/operator-input';
 import { parseResponse, withDaemon } from '../connection.js';
 import { describeError } from '../errors.js';
 import { goTime } from '../output/go-time.js';

@@ -3,4 +3,5 @@ export { explainCommandError } from '../errors/hints.js';
 export { decodeText, decodeWithoutLoss } from '../protocol/operator-input/decode-text.js';
 export { decodeKeyFile } from '../protocol/operator-input/key-file-text.js';
 export { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
+export { parseDuration, parseTimeLimit } from '../protocol/operator-input/typed-duration.js';
 export { quoted, shellWord, visible, wordFault } from '../protocol/operator-input/typed-word.js';

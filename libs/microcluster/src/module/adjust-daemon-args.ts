@@ -1,4 +1,4 @@
-/** Lets a testing module or a migration dry run change the application's options before they are validated. */
+/** Lets flags, a testing module or a migration dry run change the application's options before they are validated. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { ValueProvider } from '@nestjs/common';
 import type { Routes } from '../settings/network-routes.js';
@@ -25,7 +25,18 @@ export const DEFAULT_ADJUSTMENT: ValueProvider<DaemonArgsAdjustment> = {
   useValue: (args) => adjustments.getStore()?.(args) ?? args,
 };
 
+let activeCalls = 0;
+
 /** Applies `adjustment` to the options of every application that `work` creates. */
-export function withAdjustment<T>(adjustment: DaemonArgsAdjustment, work: () => T): T {
-  return adjustments.run(adjustment, work);
+export async function withAdjustment<T>(
+  adjustment: DaemonArgsAdjustment,
+  work: () => Promise<T>,
+): Promise<T> {
+  activeCalls += 1;
+  try {
+    return await adjustments.run(adjustment, work);
+  } finally {
+    // Before Node 24, an enabled storage slows down every promise in the process.
+    if (--activeCalls === 0) adjustments.disable();
+  }
 }

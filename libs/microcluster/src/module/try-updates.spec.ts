@@ -79,17 +79,19 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }));
 
 it('reports the pending migrations and how long they take', async () => {
-  expect(await tryUpdates(application([createNotes, addAuthors]), backup, signal)).toMatch(
+  expect(
+    await tryUpdates(application([createNotes, addAuthors]), (args) => args, backup, signal),
+  ).toMatch(
     /^The pending migrations can be applied: 2\. They took \d+\.\d s on a copy of the data$/,
   );
-  expect(await tryUpdates(application([createNotes]), backup, signal)).toBe(
+  expect(await tryUpdates(application([createNotes]), (args) => args, backup, signal)).toBe(
     'No migrations are pending for this release',
   );
 });
 
 it("fails with the database's error, without touching the state directory or running a hook", async () => {
   const release = application([createNotes, addAuthors, uniqueNotes]);
-  await expect(tryUpdates(release, backup, signal)).rejects.toThrow(
+  await expect(tryUpdates(release, (args) => args, backup, signal)).rejects.toThrow(
     /^Failed to apply update 3: .*UNIQUE constraint failed: notes.text/,
   );
   expect(await readdir(directory)).toEqual(['backup']);

@@ -17,7 +17,7 @@ import { backupContents } from '../operations/backup/backup-contents.js';
 import { verifyBackup } from '../operations/backup/verify-backup.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
-import { withAdjustment } from './adjust-daemon-args.js';
+import { withAdjustment, type DaemonArgsAdjustment } from './adjust-daemon-args.js';
 
 /** The result is the only output of a dry run, so the daemon's log is discarded. */
 const SILENT = { log: () => undefined, warn: () => undefined, error: () => undefined };
@@ -25,6 +25,7 @@ const SILENT = { log: () => undefined, warn: () => undefined, error: () => undef
 /**
  * Creates the application without starting it. Its providers exist, but no hook runs and no listener opens.
  *
+ * @param adjust applies the daemon's flags
  * @param backup the backup file to use. Default: a new backup of the member in the application's state directory.
  * @returns the result, in one sentence
  * @throws SchemaUpdateError if a migration fails
@@ -32,12 +33,13 @@ const SILENT = { log: () => undefined, warn: () => undefined, error: () => undef
  */
 export async function tryUpdates(
   module: Type,
+  adjust: DaemonArgsAdjustment,
   backup: string | undefined,
   signal: AbortSignal,
 ): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), 'updates-'));
   try {
-    return await dryRunIn(directory, module, backup, signal);
+    return await dryRunIn(directory, module, adjust, backup, signal);
   } finally {
     await rm(directory, { recursive: true, force: true, maxRetries: 3 });
   }
@@ -46,10 +48,11 @@ export async function tryUpdates(
 async function dryRunIn(
   directory: string,
   module: Type,
+  adjust: DaemonArgsAdjustment,
   backup: string | undefined,
   signal: AbortSignal,
 ): Promise<string> {
-  const { app, stateDir } = await createApplication(module, path.join(directory, 'state'));
+  const { app, stateDir } = await createApplication(module, adjust, path.join(directory, 'state'));
   try {
     let file = backup;
     if (file === undefined) {
@@ -89,11 +92,13 @@ async function backUp(stateDir: string, file: string, signal: AbortSignal): Prom
 /** Creates the application with a scratch state directory. Also returns the directory that it would normally use. */
 async function createApplication(
   module: Type,
+  adjust: DaemonArgsAdjustment,
   scratch: string,
 ): Promise<{ readonly app: NestFastifyApplication; readonly stateDir: string }> {
   let stateDir = process.env['STATE_DIR'] ?? '';
   const app = await withAdjustment(
-    (args) => {
+    async (inCode) => {
+      const args = await adjust(inCode);
       stateDir = args.stateDir ?? stateDir;
       return { ...args, stateDir: scratch, logger: SILENT };
     },

@@ -18,6 +18,9 @@ import { parseEnvFlag, visible } from '../../protocol/operator-input/typed-word.
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
+import { withAdjustment } from '../adjust-daemon-args.js';
+import type { DaemonFlags, DaemonProgram } from '../flags/daemon-flags.js';
+import { applyFlags, versionOf } from './apply-flags.js';
 import { DaemonLogger, type DaemonLoggerOptions } from './daemon-logger.js';
 import { ServiceManager } from './service-manager.js';
 import { superviseDaemon } from './supervision.js';
@@ -43,6 +46,11 @@ export type CreationOptions = Omit<
 
 /** The options of {@link runDaemon}. */
 export interface RunDaemonOptions {
+  /**
+   * Gives the program the standard flags and environment variables of a daemon, such as `--state-dir` and `--help`.
+   * Pass `true`, a description of the program, or the result of `parseDaemonFlags`. Default `false`.
+   */
+  readonly flags?: boolean | DaemonProgram | DaemonFlags;
   /**
    * The logger for Nest and the daemon, or `false` for no logs. Default: a `DaemonLogger` configured by {@link logs}.
    */
@@ -82,12 +90,16 @@ export interface RunDaemonOptions {
  * If `NOTIFY_SOCKET` is set, it notifies the service manager of readiness, status and shutdown, and sends watchdog
  * keep-alives if the service manager expects them.
  */
-export async function runDaemon(module: Type, options: RunDaemonOptions = {}): Promise<void> {
+export async function runDaemon(module: Type, inCode: RunDaemonOptions = {}): Promise<void> {
   markDaemonProcess();
+  const { options, adjust, printsVersion } = await applyFlags(inCode);
+  if (printsVersion) process.exit(await print(() => versionOf(module)));
   const { tryUpdates = fromEnvironment(process.env['MICROCLUSTER_TRY_UPDATES']) } = options;
   if (tryUpdates !== false) {
     const backup = tryUpdates === true ? undefined : tryUpdates;
-    process.exit(await printDryRun(module, backup, options.signals ?? STOP_SIGNALS));
+    const signal = abortOn(options.signals ?? STOP_SIGNALS);
+    const dryRun = await import('../try-updates.js');
+    process.exit(await print(() => dryRun.tryUpdates(module, adjust, backup, signal)));
   }
   const { logger = new DaemonLogger(options.logs) } = options;
   const manager = ServiceManager.fromEnvironment(logger === false ? SILENT : logger);
@@ -101,11 +113,13 @@ export async function runDaemon(module: Type, options: RunDaemonOptions = {}): P
   });
   try {
     const adapter = adapterFrom(options);
-    app = await NestFactory.create<NestFastifyApplication>(module, adapter, {
-      ...options.nest,
-      abortOnError: false,
-      logger: logger === false ? false : withoutStartFailures(logger),
-    });
+    app = await withAdjustment(adjust, () =>
+      NestFactory.create<NestFastifyApplication>(module, adapter, {
+        ...options.nest,
+        abortOnError: false,
+        logger: logger === false ? false : withoutStartFailures(logger),
+      }),
+    );
     const daemon = app.get(Daemon);
     const hookGate = app.get(LifecycleHookGate);
     hookGate.ownsProcess = true;
@@ -181,23 +195,22 @@ function fromEnvironment(text = ''): boolean | string {
   return parseEnvFlag(text) ?? text;
 }
 
-/**
- * Prints whether the pending migrations can be applied.
- *
- * @returns the exit status
- */
-async function printDryRun(
-  module: Type,
-  backup: string | undefined,
-  signals: readonly NodeJS.Signals[],
-): Promise<number> {
+function abortOn(signals: readonly NodeJS.Signals[]): AbortSignal {
   const stopping = new AbortController();
   for (const signal of signals) {
     process.once(signal, () => stopping.abort(new Error(`Interrupted by ${signal}`)));
   }
+  return stopping.signal;
+}
+
+/**
+ * Prints the result of `work`, or its error.
+ *
+ * @returns the exit status
+ */
+async function print(work: () => Promise<string>): Promise<number> {
   try {
-    const { tryUpdates } = await import('../try-updates.js');
-    process.stdout.write(`${await tryUpdates(module, backup, stopping.signal)}\n`);
+    process.stdout.write(`${await work()}\n`);
     return EXIT_STATUS.stopped;
   } catch (error) {
     report(withFileHint(error));

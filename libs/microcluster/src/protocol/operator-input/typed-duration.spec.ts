@@ -1,6 +1,6 @@
 import { assert as check, nat, property } from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseDuration, parseTimeLimit } from './duration.js';
+import { parseDuration, parseTimeLimit } from './typed-duration.js';
 
 describe('parseDuration', () => {
   it.each([

@@ -1,5 +1,5 @@
 /** Parses durations as operators type them: `10s`, `1h30m`, `500ms`, `2 min`. */
-import { quoted, wordFault } from '@microcluster/nest/operator-input';
+import { quoted, wordFault } from './typed-word.js';
 
 /** The units, by their names in Go and in systemd. */
 const NANOSECONDS = new Map<string, bigint>(
