@@ -376,7 +376,9 @@ describe('a call to a member', () => {
 
   it('rejects invalid addresses and certificates', () => {
     const trusted = cluster.certificate;
-    expect(() => new MicroclusterClient({ address: 'host:1', trusted })).toThrow('Invalid address');
+    expect(() => new MicroclusterClient({ address: 'host/x:1', trusted })).toThrow(
+      'Invalid address',
+    );
     expect(() => new MicroclusterClient({ address: '[::1]:1', trusted: 'x' })).toThrow(
       'Failed to decode certificate',
     );
@@ -554,7 +556,7 @@ describe('fetchPeerCertificate', () => {
   it('fails if the server does not speak TLS', async () => {
     const address = await rawServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
     await expect(fetchPeerCertificate(address)).rejects.toMatchObject({ code: 'UNREACHABLE' });
-    await expect(fetchPeerCertificate('host:1')).rejects.toThrow('Invalid address');
+    await expect(fetchPeerCertificate('host/x:1')).rejects.toThrow('Invalid address');
   });
 });
 

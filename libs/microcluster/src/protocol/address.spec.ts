@@ -9,6 +9,8 @@ describe('Address', () => {
     ['10.0.0.1:8443', '10.0.0.1:8443'],
     ['127.0.0.1:08443', '127.0.0.1:8443'],
     ['[::1]:1', '[::1]:1'],
+    ['N1.Example.com:8443', 'n1.example.com:8443'],
+    ['notes_1.svc.:8443', 'notes_1.svc.:8443'],
     ['[FE80:0::1%eth0]:8443', '[fe80::1%eth0]:8443'],
     ['[2001:DB8:0:0:1:0:0:1]:80', '[2001:db8::1:0:0:1]:80'],
     ['[1:0:2:3:4:5:6:7]:80', '[1:0:2:3:4:5:6:7]:80'],
@@ -34,7 +36,15 @@ describe('Address', () => {
 
   it.each([
     '',
-    'localhost:8443',
+    '10.1:80',
+    '0x7f:80',
+    '300.0.0.1:80',
+    '-n1:80',
+    'n1..example:80',
+    'n1/x:80',
+    '[n1]:80',
+    '\u212A:80',
+    `${'a'.repeat(64)}:80`,
     '10.0.0.1',
     '10.0.0.1:',
     '10.0.0.1:65536',
@@ -51,6 +61,15 @@ describe('Address', () => {
     ':8443',
   ])('rejects %j', (text) => {
     expect(() => Address.parse(text)).toThrow(`Invalid address "${text}"`);
+  });
+
+  it('limits a host name to 253 characters', () => {
+    expect(Address.tryParse(`${'a.'.repeat(126)}a:80`)?.isHostName).toBe(true);
+    expect(Address.tryParse(`${'a.'.repeat(126)}ab:80`)).toBeUndefined();
+  });
+
+  it('rejects a host name where an IP is required', () => {
+    expect(() => Address.parse('n1:80', { literal: true })).toThrow('must be a literal IP');
   });
 
   it('uses a default port only if one is given', () => {

@@ -87,7 +87,7 @@ describe('join tokens', () => {
     [textOf({ ...token, secret: 'short' }), /secret must be 64 hexadecimal digits/],
     [textOf({ secret: token.secret, fingerprint: token.fingerprint }), /must be a list/],
     [textOf({ ...token, join_addresses: [] }), /at least one member/],
-    [textOf({ ...token, join_addresses: ['host:1'] }), /Invalid address "host:1"/],
+    [textOf({ ...token, join_addresses: ['-host:1'] }), /Invalid address "-host:1"/],
     [textOf({ ...token, join_addresses: [''] }), /join_addresses.0/],
   ])('reject invalid input %#', (text, message) => {
     expect(() => decodeJoinToken(text)).toThrow(message);

@@ -2,7 +2,7 @@
 import { BlockList } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
-import { Address } from './address.js';
+import { Address, hasHostName } from './address.js';
 
 /** Multicast and broadcast addresses. */
 const MULTICAST_OR_BROADCAST = new BlockList();
@@ -23,17 +23,22 @@ LOOPBACK.addAddress('::1', 'ipv6');
  */
 export function parseMemberAddress(text: string, examples: readonly string[] = []): Address {
   const address = Address.parse(text);
-  const isMulticast = MULTICAST_OR_BROADCAST.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
+  const isMulticast = isIn(MULTICAST_OR_BROADCAST, address);
   if (!address.isWildcard && !isMulticast) return address;
   throw new InvalidValueError(
     `Invalid address "${text}": it is a ${isMulticast ? 'multicast or broadcast' : 'wildcard'} address; use an address at which the other members can reach this machine${suchAs(examples, address)}.`,
   );
 }
 
-/** Whether the text is a loopback address. */
+/** Whether the text has a loopback IP, or a name that always resolves to one (RFC 6761). */
 export function isLoopback(text: string): boolean {
   const address = Address.tryParse(text);
-  return address !== undefined && LOOPBACK.check(address.ip, address.isIpv6 ? 'ipv6' : 'ipv4');
+  if (address === undefined) return false;
+  return isIn(LOOPBACK, address) || /(?:^|\.)localhost\.?$/.test(address.hostname);
+}
+
+function isIn(list: BlockList, address: Address): boolean {
+  return !address.isHostName && list.check(address.hostname, address.isIpv6 ? 'ipv6' : 'ipv4');
 }
 
 /**
@@ -50,9 +55,9 @@ export function requireReachable(
   own: readonly string[],
 ): void {
   if (!isLoopback(address.toString())) return;
-  const isHere = (text: string) =>
-    isLoopback(text) || own.includes(Address.tryParse(text)?.ip ?? '');
-  if (others.length === 0 || others.some(isHere)) return;
+  const mayBeHere = (text: string) =>
+    isLoopback(text) || hasHostName(text) || own.includes(Address.tryParse(text)?.hostname ?? '');
+  if (others.length === 0 || others.some(mayBeHere)) return;
   throw new InvalidValueError(
     `Invalid address "${address.toString()}": it is a loopback address, but the cluster is on other machines; use an address at which they can reach this machine${suchAs(own, address)}.`,
   );

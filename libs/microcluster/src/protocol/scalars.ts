@@ -43,7 +43,7 @@ export const timeSchema = z.codec(text, z.date(), {
   encode: formatTime,
 });
 
-/** An `ip:port` address in canonical form, or the empty string. */
+/** An `ip:port` or `host:port` address in canonical form, or the empty string. */
 export const addressSchema = z
   .codec(text, text, {
     decode: (value, context) =>
@@ -52,14 +52,14 @@ export const addressSchema = z
   })
   .default('');
 
-/** Like {@link addressSchema}, for a listener: a missing port is 8443 (protocol.md, "Listeners"). */
+/** Like {@link addressSchema}, for a listener: the host is an IP, and a missing port is 8443 (protocol.md, "Listeners"). */
 export const listenAddressSchema = z
   .codec(text, text, {
     decode: (value, context) =>
       value === ''
         ? ''
         : (parseOrAddIssue(context, value, () =>
-            Address.parse(value, { defaultPort: DEFAULT_PORT }).toString(),
+            Address.parse(value, { defaultPort: DEFAULT_PORT, literal: true }).toString(),
           ) ?? z.NEVER),
     encode: (address) => address,
   })

@@ -66,7 +66,7 @@ describe('ClusterMember', () => {
     [{ ...local, extensions: 1 }, /extensions must be/],
     [{ ...local, extensions: [1] }, /extensions/],
     [{ ...local, extensions: [], certificate: '' }, /Failed to decode certificate/],
-    [{ ...local, extensions: [], address: 'host:1' }, /Invalid address "host:1"/],
+    [{ ...local, extensions: [], address: '-host:1' }, /Invalid address "-host:1"/],
     [{ ...local, extensions: [], role: 7 }, /role must be a string/],
     [{ ...local, extensions: [], schema_internal_version: -1 }, /schema_internal_version must be/],
     [{ ...local, extensions: [], last_heartbeat: 'soon' }, /Invalid time "soon"/],

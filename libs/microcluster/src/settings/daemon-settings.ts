@@ -196,6 +196,17 @@ export interface DynamicSettings {
    * variable `SOCKET_GROUP`, or else the group of the process.
    */
   readonly socketGroup?: string;
+  /**
+   * The address at which the other members reach this one: `ip:port` or `host:port`. The port defaults to 8443. Default:
+   * the environment variable `MICROCLUSTER_ADDRESS`, or else the address that the member was initialized with.
+   */
+  readonly address?: string;
+  /**
+   * The IP and port on which this member listens for the other members, if they differ from its address, as behind NAT.
+   * The port defaults to the port of the member's address. Default: the environment variable
+   * `MICROCLUSTER_LISTEN_ADDRESS`, or else the member's address if it is an IP, or all interfaces if it is a host name.
+   */
+  readonly listenAddress?: string;
   /** A literal `ip:port` to listen on until the member is bootstrapped or joined. Default: none. */
   readonly preInitListenAddress?: string;
   /**

@@ -15,6 +15,7 @@ import type {
   TypeormArgs,
 } from './daemon-settings.js';
 import { formationOptions, parseFormation, type ParsedFormation } from './formation-settings.js';
+import { parseMemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
 
@@ -37,6 +38,10 @@ export interface ParsedDaemonArgs {
   readonly stateDir: string;
   readonly version: string;
   readonly socketGroup: string | undefined;
+  /** The canonical address that this member advertises. */
+  readonly address: string | undefined;
+  /** An IP with or without a port. `coreListenAddress` applies the defaults. */
+  readonly listenAddress: string | undefined;
   readonly preInitListenAddress: string | undefined;
   readonly allowPreInitCertificateChanges: boolean;
   readonly heartbeatIntervalMs: number;
@@ -96,9 +101,12 @@ const listOf = (what: string) => z.array(z.unknown(), { error: `must be an array
 
 const listenAddress = z
   .string({ error: 'must be a literal IP address and port such as 10.0.0.1:8443' })
-  .refine((text) => Address.tryParse(text, { defaultPort: DEFAULT_PORT }) !== undefined, {
-    error: 'must be a literal IP address and port such as 10.0.0.1:8443',
-  });
+  .refine(
+    (text) => Address.tryParse(text, { defaultPort: DEFAULT_PORT, literal: true }) !== undefined,
+    {
+      error: 'must be a literal IP address and port such as 10.0.0.1:8443',
+    },
+  );
 
 /** The path of a unix socket. `declareServers` checks whether the server may use one. */
 const socketPath = z.string().refine(isSocketPath);
@@ -118,6 +126,8 @@ const settings = z.object({
     .string({ error: 'must be the name of a group' })
     .min(1, { error: 'must be the name of a group' })
     .optional(),
+  address: z.string({ error: 'must be ip:port or host:port' }).optional(),
+  listenAddress: z.string({ error: 'must be ip or ip:port' }).optional(),
   preInitListenAddress: listenAddress.optional(),
   allowPreInitCertificateChanges: flag.default(false),
   servers: z
@@ -173,7 +183,7 @@ const settings = z.object({
       address: z
         .string({ error: 'must be ip:port, or :port for loopback' })
         .transform((text) => (text.startsWith(':') ? `127.0.0.1${text}` : text))
-        .refine((text) => Address.tryParse(text) !== undefined, {
+        .refine((text) => Address.tryParse(text, { literal: true }) !== undefined, {
           error: 'must be ip:port, or :port for loopback',
         })
         .optional(),
@@ -238,9 +248,9 @@ function isLogger(value: unknown): boolean {
 /**
  * Validates the application's options and applies defaults.
  *
- * @param environment the source of `STATE_DIR`, `SOCKET_GROUP` and `MICROCLUSTER_ENGINE`
+ * @param environment the source of `STATE_DIR`, `SOCKET_GROUP` and the `MICROCLUSTER_` variables
  * @throws TypeError that lists every invalid field with its expected value
- * @throws InvalidValueError if the path of the state directory is evidently a mistake
+ * @throws InvalidValueError if the path of the state directory is evidently a mistake, or an address is invalid
  */
 export function parseDaemonArgs(
   args: UnparsedDaemonArgs,
@@ -270,6 +280,7 @@ export function parseDaemonArgs(
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
     socketGroup: data.socketGroup,
+    ...parseMemberAddresses(data, environment),
     preInitListenAddress: canonical(data.preInitListenAddress),
     engine: data.engine,
     backups: data.backups,

@@ -13,6 +13,7 @@ import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { Features } from '../../settings/features.js';
+import { coreListenAddress } from '../../settings/member-addresses.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -87,7 +88,7 @@ export class MemberRuntime {
     const { cluster } = this.deps.identity;
     await this.deps.listeners.openTls({
       name: CORE_LISTENER,
-      address: this.deps.identity.address,
+      address: coreListenAddress(this.deps.identity.address, this.deps.args),
       keyPair: cluster,
       drainTimeoutMs: this.deps.args.drainConnectionsTimeout,
     });

@@ -12,7 +12,7 @@ const PROBE_TIMEOUT_MS = 2_000;
 /** @throws MicroclusterError `INVALID_LISTEN_ADDRESS` */
 export function parseAddress(text: string): Address {
   try {
-    return Address.parse(text, { defaultPort: DEFAULT_PORT });
+    return Address.parse(text, { defaultPort: DEFAULT_PORT, literal: true });
   } catch (cause) {
     throw new MicroclusterError('INVALID_LISTEN_ADDRESS', { address: text }, { cause });
   }
@@ -27,7 +27,7 @@ export async function requireNotAccepting(address: Address): Promise<void> {
     if (isSystemError(cause, 'EADDRNOTAVAIL')) throw listenFailed(cause);
   });
   if (address.port !== 0 && (await isAccepting({ host: address.host, port: address.port }))) {
-    const network = address.ip === '0.0.0.0' ? 'tcp4' : 'tcp';
+    const network = address.hostname === '0.0.0.0' ? 'tcp4' : 'tcp';
     throw new MicroclusterError('LISTENER_ALREADY_RUNNING', {
       network,
       address: address.toString(),

@@ -65,5 +65,5 @@ export function listenAddress(text: string | undefined): string | undefined {
   if (text === undefined || text === '') return undefined;
   return isSocketPath(text)
     ? path.normalize(text)
-    : Address.parse(text, { defaultPort: DEFAULT_PORT }).toString();
+    : Address.parse(text, { defaultPort: DEFAULT_PORT, literal: true }).toString();
 }

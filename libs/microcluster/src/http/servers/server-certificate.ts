@@ -68,6 +68,6 @@ export async function chooseCertificate(
 
 /** The IPs at which a listener is reachable: its own, or all of this machine's if it listens on a wildcard address. */
 function reachableAt(address: string): readonly string[] {
-  const { ip, isWildcard } = Address.parse(address);
+  const { hostname: ip, isWildcard } = Address.parse(address);
   return isWildcard ? ownIps() : [ip];
 }

@@ -39,7 +39,7 @@ describe('an edited member list', () => {
     ['ID or name changed for member c2', [c1, { ...c1, name: 'c2' }]],
     ['ID or name changed for member c1', [{ ...c1, id: 3_297_041_220_608_547_000n }, c2]],
     ['ID or name changed for member c3', [{ ...c1, id: ROUNDED, name: 'c3' }, c2]],
-    ['Invalid address "host:1": ', [c1, { ...c2, address: 'host:1' }]],
+    ['Invalid address "host/x:1": ', [c1, { ...c2, address: 'host/x:1' }]],
     ['it is a wildcard address', [c1, { ...c2, address: '0.0.0.0:9000' }]],
     ['Invalid address "": ', [c1, { ...c2, address: '' }]],
     ['Duplicate address "10.0.0.1:9000"', [c1, { ...c2, address: c1.address }]],

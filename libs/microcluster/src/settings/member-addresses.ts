@@ -1,0 +1,74 @@
+/** The address that a member advertises, and the one that it listens on. */
+import { existsSync } from 'node:fs';
+import { InvalidValueError, isInvalidValueError } from '../errors/invalid-value-error.js';
+import { Address, DEFAULT_PORT } from '../protocol/address.js';
+import { isLoopback, ownIps, parseMemberAddress } from '../protocol/member-address.js';
+import { quoted } from '../protocol/operator-input/typed-word.js';
+
+export interface MemberAddresses {
+  readonly address: string | undefined;
+  readonly listenAddress: string | undefined;
+}
+
+/**
+ * Reads each address from its option, or else from its environment variable.
+ *
+ * @throws InvalidValueError that names the option or the variable
+ */
+export function parseMemberAddresses(
+  options: { readonly [Name in keyof MemberAddresses]?: string | undefined },
+  environment: NodeJS.ProcessEnv,
+): MemberAddresses {
+  const read = (option: keyof MemberAddresses, variable: string, parse: typeof parseAdvertised) => {
+    const text = options[option] ?? (environment[variable]?.trim() || undefined);
+    try {
+      return text === undefined ? undefined : parse(text);
+    } catch (error) {
+      if (!isInvalidValueError(error)) throw error;
+      const source = options[option] === undefined ? variable : `The option ${option}`;
+      throw new InvalidValueError(`${source}: ${error.message}`);
+    }
+  };
+  return {
+    address: read('address', 'MICROCLUSTER_ADDRESS', parseAdvertised),
+    listenAddress: read('listenAddress', 'MICROCLUSTER_LISTEN_ADDRESS', checkListenAddress),
+  };
+}
+
+/**
+ * The `ip:port` that the Core API of a member listens on.
+ *
+ * A member with a host name listens on all interfaces, because the name's IP may change while it runs, and because the
+ * name may resolve to a loopback IP on its own machine.
+ *
+ * @param address the address that the member advertises
+ */
+export function coreListenAddress(
+  address: string,
+  { listenAddress }: { readonly listenAddress?: string | undefined },
+): string {
+  const { port, isHostName } = Address.parse(address);
+  if (listenAddress !== undefined) {
+    return Address.parse(listenAddress, { defaultPort: port }).toString();
+  }
+  if (!isHostName) return address;
+  if (isLoopback(address)) return `127.0.0.1:${port}`;
+  // `[::]` also accepts IPv4 connections, but cannot be bound if the kernel has no IPv6.
+  return existsSync('/proc/net/if_inet6') ? `[::]:${port}` : `0.0.0.0:${port}`;
+}
+
+function parseAdvertised(text: string): string {
+  const address = withFixedPort(text, Address.parse(text, { defaultPort: DEFAULT_PORT }));
+  return parseMemberAddress(address.toString(), ownIps()).toString();
+}
+
+/** Returns the text unchanged, because its default port is known only when the member starts. */
+function checkListenAddress(text: string): string {
+  withFixedPort(text, Address.parse(text, { defaultPort: DEFAULT_PORT, literal: true }));
+  return text;
+}
+
+function withFixedPort(text: string, address: Address): Address {
+  if (address.port !== 0) return address;
+  throw new InvalidValueError(`Invalid address ${quoted(text)}: use a port from 1 to 65535.`);
+}
