@@ -86,7 +86,7 @@ async function send(
   );
 }
 
-function toParsedResponse(status: number, text: string, code: string): ParsedResponse {
+export function toParsedResponse(status: number, text: string, code: string): ParsedResponse {
   let json: unknown;
   try {
     json = JSON.parse(text);
