@@ -7,6 +7,8 @@ const STATUSES = {
   INVALID_ARGUMENT: 400,
   /** The job, lock or file does not exist. */
   NOT_FOUND: 404,
+  /** The stream of an upload has delivered no data for `idleTimeoutMs`. */
+  UPLOAD_TIMEOUT: 408,
   /** The current state does not allow the operation. */
   CONFLICT: 409,
   /** Another holder kept the lock for longer than `waitMs`. */

@@ -8,6 +8,8 @@ export interface ClusterFilesOptions {
   readonly maxFileBytes?: number;
   /** The size limit of all files together, in bytes. Every voter keeps them in memory. Default 512 MiB. */
   readonly maxTotalBytes?: number;
+  /** How long a stream may deliver no data before its upload fails, in milliseconds. Default 60,000. */
+  readonly idleTimeoutMs?: number;
 }
 
 export interface PutFileOptions {
@@ -52,6 +54,7 @@ export const keySchema = nameSchema(MAX_KEY_LENGTH);
 export const filesSettingsSchema = z.strictObject({
   maxFileBytes: integer(1, 128 * MIB).default(16 * MIB),
   maxTotalBytes: integer(1, Number.MAX_SAFE_INTEGER).default(512 * MIB),
+  idleTimeoutMs: integer(1, 86_400_000).default(60_000),
 });
 
 export const putOptionsSchema = z.strictObject({

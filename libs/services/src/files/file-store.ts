@@ -46,7 +46,8 @@ export class FileStore {
   /**
    * Creates or replaces a file atomically. Inside a transaction, the change takes effect only if that commits.
    *
-   * @throws ServiceError `TOO_LARGE`, `STORAGE_FULL` or `INVALID_ARGUMENT`; the error of the stream or the database
+   * @throws ServiceError `TOO_LARGE`, `STORAGE_FULL`, `UPLOAD_TIMEOUT` or `INVALID_ARGUMENT`
+   * @throws the error of the stream or the database
    */
   async put(key: string, content: FileContent, options: PutFileOptions = {}): Promise<FileInfo> {
     // A stream may fail before it is read. Reading it then reports that error, which must not be an uncaught one now.
@@ -61,7 +62,11 @@ export class FileStore {
       parseKey(key);
       const requireRoom = await this.roomCheck(key, manager);
       requireRoom(expected ?? 0);
-      const { chunks, size, sha256 } = await readUpload(content, requireRoom, signal);
+      const { chunks, size, sha256 } = await readUpload(content, {
+        requireRoom,
+        idleTimeoutMs: this.settings.idleTimeoutMs,
+        signal,
+      });
       if (size !== (expected ?? size)) {
         throw new ServiceError(
           'INVALID_ARGUMENT',

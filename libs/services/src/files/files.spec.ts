@@ -104,6 +104,18 @@ describe('FileStore', () => {
     expect(String(await read('a'))).toBe('old');
   });
 
+  it('rejects a stream that stalls, and closes it', async () => {
+    const { files } = await start({ idleTimeoutMs: 20 });
+    const stalled = new PassThrough();
+    stalled.write('first part');
+    await expect(files.put('a', stalled)).rejects.toMatchObject({
+      code: 'UPLOAD_TIMEOUT',
+      status: 408,
+    });
+    expect(stalled.destroyed).toBe(true);
+    expect(await files.stat('a')).toBeUndefined();
+  });
+
   it('stops reading at the size limits', async () => {
     const { files, findings } = await start({ maxFileBytes: 100, maxTotalBytes: 150 });
     const endless = new Readable({ read: () => endless.push('x') });

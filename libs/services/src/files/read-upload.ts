@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
+import { clearTimeout, setTimeout } from '@microcluster/nest/timers';
 import { ServiceError } from '../common/service-error.js';
 import { CHUNK_BYTES } from './file-table.js';
 
@@ -15,18 +16,30 @@ export interface Upload {
   readonly sha256: string;
 }
 
-/** @param requireRoom is called with the size so far, and throws to stop the upload */
+export interface UploadLimits {
+  /** Called with the size so far. Throws to stop the upload. */
+  readonly requireRoom: (size: number) => void;
+  readonly idleTimeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
 export async function readUpload(
   content: FileContent,
-  requireRoom: (size: number) => void,
-  signal: AbortSignal | undefined,
+  { requireRoom, idleTimeoutMs, signal: caller }: UploadLimits,
 ): Promise<Upload> {
+  const idle = new AbortController();
+  const signal = caller === undefined ? idle.signal : AbortSignal.any([caller, idle.signal]);
+  const timer = setTimeout(() => {
+    const message = `The upload sent no data for ${idleTimeoutMs} ms; upload the file again`;
+    idle.abort(new ServiceError('UPLOAD_TIMEOUT', message));
+  }, idleTimeoutMs);
   const hash = createHash('sha256');
   const chunks: Buffer[] = [];
   let size = 0;
   const read = async (): Promise<void> => {
     for await (const piece of piecesOf(content)) {
-      signal?.throwIfAborted();
+      signal.throwIfAborted();
+      timer.refresh();
       const bytes = toBytes(piece);
       requireRoom(size + bytes.length);
       hash.update(bytes);
@@ -38,8 +51,11 @@ export async function readUpload(
       }
     }
   };
-  if (signal === undefined) await read();
-  else if (!(await untilAbort(read(), signal))) throw signal.reason;
+  try {
+    if (!(await untilAbort(read(), signal))) throw signal.reason;
+  } finally {
+    clearTimeout(timer);
+  }
   // @fastify/multipart ends a file's stream normally when the file exceeds that plugin's limit.
   if (Object(content).truncated === true) {
     throw new ServiceError(
