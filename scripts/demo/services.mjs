@@ -49,8 +49,10 @@ export async function startSlowJob(reporter, title, findMember) {
   return reporter.step(title, async () => {
     let uploads = 0;
     // Any member may claim a job, so this can take several uploads.
-    const { job, locks, jobs } = await waitFor('the job runs on that member', TIMEOUT_MS, () =>
-      trySlowJob(findMember, `slow-${(uploads += 1)}.txt`),
+    const { job, lock, locks, jobs } = await waitFor(
+      'the job runs on that member',
+      TIMEOUT_MS,
+      () => trySlowJob(findMember, `slow-${(uploads += 1)}.txt`),
     );
     const { name, member } = job;
     reporter.command(`curl --upload-file ${name} '${DOCUMENTS}/files/${name}?stallMs=${STALL_MS}'`);
@@ -58,7 +60,11 @@ export async function startSlowJob(reporter, title, findMember) {
     reporter.output(jobs);
     reporter.command('microctl locks list --format compact');
     reporter.output(locks);
-    reporter.verify(`the job is running on ${member.name}, and holds the document's lock`, true);
+    reporter.verify(
+      `the job is running on ${member.name}, and holds the document's lock`,
+      lock.member === member.name,
+      JSON.stringify(lock),
+    );
     return job;
   });
 }
@@ -92,7 +98,7 @@ async function trySlowJob(findMember, name) {
   if ((await findMember()) !== member) return undefined;
   const { state, attempts } = await findJob(member, id);
   if (state !== 'active' || attempts !== 1) return undefined;
-  return { job: { id, name, member, summarizedAt }, locks, jobs };
+  return { job: { id, name, member, summarizedAt }, lock, locks, jobs };
 }
 
 /**
