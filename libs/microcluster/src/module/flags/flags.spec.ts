@@ -30,6 +30,17 @@ describe('the standard flags', () => {
     });
   });
 
+  it('configure addresses and unattended formation', () => {
+    const { options } = read(
+      '--address n1:8443 --listen-address 0.0.0.0:443 --name n1 --founders n1=n1:8443 --secret-file /s --join-only',
+    );
+    expect(options).toEqual({
+      address: 'n1:8443',
+      listenAddress: '0.0.0.0:443',
+      formation: { name: 'n1', founders: 'n1=n1:8443', secretFile: '/s', joinOnly: true },
+    });
+  });
+
   it('set every timeout, and take precedence over the environment', () => {
     const { options } = read(
       '--network-latency 20ms --ready-timeout 5m --request-timeout 1m --probe-timeout 500ms --handover-timeout 0s --stall-timeout 2s --drain-timeout 10s',

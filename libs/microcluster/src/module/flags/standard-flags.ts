@@ -33,6 +33,44 @@ export const STANDARD_FLAGS: Readonly<Record<string, readonly StandardFlag[]>> =
       variable: 'SOCKET_GROUP',
       option: 'socketGroup',
     },
+    {
+      syntax: '--address <address>',
+      description: 'ip:port or host:port at which the other members reach this one',
+      variable: 'MICROCLUSTER_ADDRESS',
+      option: 'address',
+    },
+    {
+      syntax: '--listen-address <address>',
+      description: 'ip:port to listen on, if it differs from --address',
+      variable: 'MICROCLUSTER_LISTEN_ADDRESS',
+      option: 'listenAddress',
+    },
+  ],
+  'Unattended formation:': [
+    {
+      syntax: '--founders <list>',
+      description: 'the machines that form the cluster, as name=address,name=address',
+      variable: 'MICROCLUSTER_FOUNDERS',
+      option: 'formation.founders',
+    },
+    {
+      syntax: '--secret-file <file>',
+      description: "file with the cluster's shared secret",
+      variable: 'MICROCLUSTER_SECRET_FILE',
+      option: 'formation.secretFile',
+    },
+    {
+      syntax: '--name <name>',
+      description: "this member's name (default: the short host name)",
+      variable: 'MICROCLUSTER_NAME',
+      option: 'formation.name',
+    },
+    {
+      syntax: '--join-only',
+      description: 'join an existing cluster, but never form a new one',
+      variable: 'MICROCLUSTER_JOIN_ONLY',
+      option: 'formation.joinOnly',
+    },
   ],
   'Monitoring:': [
     {
