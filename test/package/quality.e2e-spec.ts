@@ -1,6 +1,6 @@
 /** Checks the packages with publint and attw, and checks their imports and public types. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { publint } from 'publint';
 import { describe, expect, it } from 'vitest';
@@ -90,4 +90,19 @@ it('the search for any finds one', () => {
   expect(() => anysIn(['libs/nothing/dist/index.d.ts'])).toThrow('not built');
   const [found = ''] = anysIn(['node_modules/typescript/lib/typescript.d.ts']);
   expect(found).toContain('any');
+});
+
+it('all packages share the version, the license and the Node range of the repository', () => {
+  const read = (...path) => readFileSync(join(REPOSITORY, ...path), 'utf8');
+  const { version, license, engines } = JSON.parse(read('package.json'));
+  for (const name of readdirSync(join(REPOSITORY, 'libs'))) {
+    const manifest = JSON.parse(read('libs', name, 'package.json'));
+    expect(manifest, name).toMatchObject({ version, license, engines });
+    expect(read('libs', name, 'LICENSE'), name).toBe(read('LICENSE'));
+    const required = Object.entries({ ...manifest.dependencies, ...manifest.peerDependencies });
+    const mismatched = required.filter(
+      ([it, range]) => it.startsWith('@microcluster/') && range !== version,
+    );
+    expect(mismatched, name).toEqual([]);
+  }
 });
