@@ -228,6 +228,14 @@ export const catalog: readonly Row[] = [
       stopping: notReady(/daemon: the daemon is shutting down/),
     },
   }),
+  row('GET',    '/core/1.0/rolloutz',                     all,      true,  true,  {
+    duringShutdown: true,
+    reached: {
+      closed: { status: 503, error: /^A rollout must wait: .*database: Database is / },
+      open: ok,
+      stopping: { status: 503, error: /^A rollout must wait: daemon: the daemon is shutting down/ },
+    },
+  }),
   row('GET',    '/core/1.0/metrics',                      local,    true,  false, {
     duringShutdown: true,
     reached: { closed: ok, open: ok, stopping: ok },

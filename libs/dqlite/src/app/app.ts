@@ -20,7 +20,7 @@ import { Readiness } from './readiness.js';
 import { resumeAdoption } from './recovery/index.js';
 import { removeMember } from './removal.js';
 import { restartNode } from './restart-node.js';
-import { mayStopVoting } from './roles/index.js';
+import { isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
 
@@ -164,6 +164,14 @@ export class DqliteApp {
   /** The leader's current member list. */
   async members(signal?: AbortSignal): Promise<NodeInfo[]> {
     return this.#request(signal, async (session) => [...((await session.view())?.members ?? [])]);
+  }
+
+  /** Probes the leader's current members, and returns those that are offline or about to stop. */
+  async unavailableMembers(signal?: AbortSignal): Promise<NodeInfo[]> {
+    const { members } = await this.#request(signal, (session) => session.states());
+    return members
+      .filter((member) => !member.online || isLeaving(member))
+      .map(({ id, address, role }) => ({ id, address, role }));
   }
 
   /** Whether this node considers itself the leader. A partitioned leader still does for one election timeout. */

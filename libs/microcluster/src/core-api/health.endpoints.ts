@@ -1,5 +1,6 @@
 /**
- * `GET /core/1.0/livez` and `/core/1.0/readyz`, for probes and load balancers. Go Microcluster has no such endpoints.
+ * `GET /core/1.0/livez`, `readyz` and `rolloutz`, for orchestrators and load balancers. Go Microcluster has no such
+ * endpoints.
  */
 import { Injectable } from '@nestjs/common';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
@@ -35,6 +36,17 @@ export class HealthEndpoints {
   })
   async ready({ context }: CoreRequest): Promise<unknown> {
     return probeReply('The daemon is not ready', await this.health.ready(), context.trusted);
+  }
+
+  @CoreRoute('GET', '/core/1.0/rolloutz', {
+    ...PROBE,
+    doc: {
+      summary: 'Report whether a rolling update may replace the next member',
+      reply: healthReportSchema,
+    },
+  })
+  async rollout({ context }: CoreRequest): Promise<unknown> {
+    return probeReply('A rollout must wait', await this.health.rollout(), context.trusted);
   }
 }
 

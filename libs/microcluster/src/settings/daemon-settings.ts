@@ -95,8 +95,8 @@ export interface DaemonTimeouts {
 /** Where to serve metrics in addition to the control socket (`docs/how-to/monitor.md`). */
 export interface MetricsArgs {
   /**
-   * Serves `/metrics` at this `ip:port` over plain HTTP, without authentication. If you omit the IP address, as in
-   * `:9464`, it listens on `127.0.0.1`. Default: none.
+   * Serves `/metrics` and the probes at this `ip:port` over plain HTTP, without authentication. If you omit the IP
+   * address, as in `:9464`, it listens on `127.0.0.1`. Default: none.
    */
   readonly address?: string;
   /** Serves `/core/1.0/metrics` to trusted clients on the Core API listener. Default `false`. */

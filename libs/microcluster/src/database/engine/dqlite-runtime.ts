@@ -107,6 +107,7 @@ export async function openDqlite(
       return { leader: view?.leader.address, members: view?.members ?? [] };
     },
     members: (signal) => app.members(signal),
+    unavailableMembers: (signal) => app.unavailableMembers(signal),
     removeMember: (id, signal) => app.remove(id, signal),
     transferLeadership: (signal) => transferLeadership(app, signal),
     refreshRoles: () => app.refresh(),

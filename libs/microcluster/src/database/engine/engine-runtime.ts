@@ -74,6 +74,8 @@ export interface OpenEngine {
   view(signal: AbortSignal): Promise<EngineView>;
   /** The nodes with their roles. */
   members(signal: AbortSignal): Promise<readonly NodeInfo[]>;
+  /** Probes the nodes, and returns those that are offline or about to stop. */
+  unavailableMembers(signal: AbortSignal): Promise<readonly NodeInfo[]>;
   /** Removes a node from the Raft configuration. Idempotent. */
   removeMember(id: bigint, signal: AbortSignal): Promise<void>;
   /**

@@ -65,6 +65,7 @@ export function openSqlite(
     leader: () => Promise.resolve(self.address),
     view: () => Promise.resolve({ leader: self.address, members: [self] }),
     members: () => Promise.resolve([self]),
+    unavailableMembers: () => Promise.resolve([]),
     removeMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     transferLeadership: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     refreshRoles: () => undefined,

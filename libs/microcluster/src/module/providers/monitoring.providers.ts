@@ -106,8 +106,19 @@ export const MONITORING_PROVIDERS: Provider[] = [
   },
   {
     provide: MetricsListener,
-    inject: [DAEMON_ARGS, Metrics, InheritedSockets],
-    useFactory: (args: ParsedDaemonArgs, metrics: Metrics, inherited: InheritedSockets) =>
-      new MetricsListener(args.metrics.address, metrics, inherited, args.logger),
+    inject: [DAEMON_ARGS, Metrics, Health, InheritedSockets],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      metrics: Metrics,
+      health: Health,
+      inherited: InheritedSockets,
+    ) => {
+      const probes = new Map([
+        ['/livez', async () => health.live()],
+        ['/readyz', () => health.ready()],
+        ['/rolloutz', () => health.rollout()],
+      ]);
+      return new MetricsListener(args.metrics.address, metrics, probes, inherited, args.logger);
+    },
   },
 ];

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { decideLive, decideReady, type ReadyFacts } from './decide-health.js';
+import {
+  decideLive,
+  decideReady,
+  decideWaiting,
+  type ReadyFacts,
+  type WaitingFacts,
+} from './decide-health.js';
 import { failuresOf, healthReport } from './health-report.js';
 
 const NOW = new Date('2030-01-01T00:00:00Z');
@@ -111,5 +117,36 @@ describe('liveness', () => {
     expect(failuresOf(report)).toBe(
       'event-loop: it was blocked for 5.0 s, longer than 5 s; check for long computations and synchronous calls',
     );
+  });
+});
+
+describe('a member that is waiting for an upgrade', () => {
+  const waiting: WaitingFacts = {
+    database: { text: 'Database is waiting' },
+    unavailable: { kind: 'succeeded', value: [] },
+  };
+
+  it('lets a rollout continue while all members are online', () => {
+    expect(healthReport(decideWaiting(waiting)).status).toBe('ok');
+  });
+
+  it.each<[string, Partial<WaitingFacts>, string]>([
+    [
+      'its migrations have failed',
+      { database: { text: 'update 2 cannot be applied', hasFailedUpdate: true } },
+      'upgrade: update 2 cannot be applied',
+    ],
+    [
+      'another member is unavailable',
+      { unavailable: { kind: 'succeeded', value: ['10.0.0.2:8443'] } },
+      'members: offline or stopping: 10.0.0.2:8443',
+    ],
+    [
+      'it cannot reach a leader',
+      { unavailable: { kind: 'failed', reason: 'no response within 2000 ms' } },
+      'members: no response within 2000 ms',
+    ],
+  ])('halts a rollout if %s', (_, change, failures) => {
+    expect(failuresOf(healthReport(decideWaiting({ ...waiting, ...change })))).toBe(failures);
   });
 });

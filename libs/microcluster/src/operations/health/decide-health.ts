@@ -1,4 +1,4 @@
-/** The liveness and readiness checks, as pure functions of the collected facts. */
+/** The liveness, readiness and rollout checks, as pure functions of the collected facts. */
 import type { NodeStatus, StallReport } from '@microcluster/dqlite';
 import type { HealthCheck } from './health-report.js';
 
@@ -34,6 +34,13 @@ export interface ReadyFacts {
   readonly now: Date;
 }
 
+/** The input of the rollout checks of a member that is waiting for an upgrade. */
+export interface WaitingFacts {
+  readonly database: { readonly text: string; readonly hasFailedUpdate?: true };
+  /** The addresses of the members that are offline or about to stop. */
+  readonly unavailable: Outcome<readonly string[]>;
+}
+
 /**
  * Decides whether the daemon works or should be restarted. A restart would not fix a lost leader, a lost quorum, or a
  * database process that its supervisor is already restarting, so these do not fail.
@@ -60,6 +67,30 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('listener', "the Core API is not listening at the member's address"),
     certificatesCheck(facts),
   ];
+}
+
+/**
+ * Decides whether a rollout may replace the next member while this one is waiting for an upgrade. Each further step
+ * leaves fewer members that serve, so the rollout may continue only if the upgrade can complete.
+ */
+export function decideWaiting({ database, unavailable }: WaitingFacts): HealthCheck[] {
+  return [
+    database.hasFailedUpdate ? failed('upgrade', database.text) : ok('upgrade', database.text),
+    membersCheck(unavailable),
+  ];
+}
+
+function membersCheck(unavailable: WaitingFacts['unavailable']): HealthCheck {
+  switch (unavailable.kind) {
+    case 'skipped':
+      return failed('members', 'not checked, because the database is not open');
+    case 'failed':
+      return failed('members', unavailable.reason);
+    case 'succeeded':
+      return unavailable.value.length === 0
+        ? ok('members', 'all members are online')
+        : failed('members', `offline or stopping: ${unavailable.value.join(', ')}`);
+  }
 }
 
 /**

@@ -1,20 +1,23 @@
-/** Checks the daemon's health for `livez`, `readyz`, the service manager and applications. */
+/** Checks the daemon's health for `livez`, `readyz`, `rolloutz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
-import { decideLive, decideReady, type Outcome } from './decide-health.js';
+import { decideLive, decideReady, decideWaiting, type Outcome } from './decide-health.js';
 import { healthReport, type HealthCheck, type HealthReport } from './health-report.js';
 
-/** How long a readiness report is reused. The endpoint is unauthenticated, so its cost must be bounded. */
+/** How long a report is reused. The endpoints are unauthenticated, so their cost must be bounded. */
 const CACHE_TTL_MS = 500;
 
 export interface HealthDeps {
   readonly daemon: Pick<Daemon, 'isReady' | 'isShuttingDown' | 'databaseStatus'>;
   readonly runtime: {
     readonly isOpen: boolean;
-    readonly opened: Pick<MemberRuntime['opened'], 'nodeStatus' | 'stalls' | 'leader' | 'sql'>;
+    readonly opened: Pick<
+      MemberRuntime['opened'],
+      'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql'
+    >;
   };
   readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
   readonly isListening: () => boolean;
@@ -28,9 +31,12 @@ export interface HealthDeps {
   readonly timeoutMs: number;
 }
 
+type EngineCall<T> = (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>;
+
 /** Injectable. With `@nestjs/terminus`, use `MicroclusterHealthIndicator` from `@microcluster/nest/terminus`. */
 export class Health {
-  private cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
+  private readonly readiness = cacheReport(() => this.checkReadiness());
+  private readonly waiting = cacheReport(() => this.checkWaiting());
 
   constructor(private readonly deps: HealthDeps) {}
 
@@ -51,11 +57,25 @@ export class Health {
    * rejects.
    */
   ready(): Promise<HealthReport> {
-    const now = performance.now();
-    if (this.cached === undefined || now - this.cached.at > CACHE_TTL_MS) {
-      this.cached = { at: now, report: this.checkReadiness() };
-    }
-    return this.cached.report;
+    return this.readiness();
+  }
+
+  /**
+   * Reports whether a rolling update may replace the next member. It is the same as {@link ready}, except that a member
+   * that is waiting for the others to be upgraded passes while all members are online. Never rejects.
+   */
+  rollout(): Promise<HealthReport> {
+    const isWaiting = this.deps.daemon.databaseStatus().reason === 'UPGRADE_IN_PROGRESS';
+    return isWaiting ? this.waiting() : this.ready();
+  }
+
+  private async checkWaiting(): Promise<HealthReport> {
+    const unavailable = await this.withinTimeout(async (engine, signal) =>
+      (await engine.unavailableMembers(signal)).map(({ address }) => address),
+    );
+    return healthReport(
+      decideWaiting({ database: this.deps.daemon.databaseStatus(), unavailable }),
+    );
   }
 
   private async checkReadiness(): Promise<HealthReport> {
@@ -93,17 +113,31 @@ export class Health {
     });
   }
 
-  private async probe<T>(
-    call: (engine: HealthDeps['runtime']['opened'], signal: AbortSignal) => Promise<T>,
-  ): Promise<Outcome<T>> {
-    const { daemon, runtime, timeoutMs } = this.deps;
-    if (!runtime.isOpen || !daemon.databaseStatus().open) return { kind: 'skipped' };
+  /** Runs `call` if the application may use the database. */
+  private async probe<T>(call: EngineCall<T>): Promise<Outcome<T>> {
+    return this.deps.daemon.databaseStatus().open ? this.withinTimeout(call) : { kind: 'skipped' };
+  }
+
+  private async withinTimeout<T>(call: EngineCall<T>): Promise<Outcome<T>> {
+    const { runtime, timeoutMs } = this.deps;
+    if (!runtime.isOpen) return { kind: 'skipped' };
     const deadline = timeLimit(timeoutMs);
     const outcome = await outcomeOf(call(runtime.opened, deadline));
     return deadline.aborted && outcome.kind === 'failed'
       ? { kind: 'failed', reason: `no response within ${timeoutMs} ms` }
       : outcome;
   }
+}
+
+function cacheReport(check: () => Promise<HealthReport>): () => Promise<HealthReport> {
+  let cached: { readonly at: number; readonly report: Promise<HealthReport> } | undefined;
+  return () => {
+    const now = performance.now();
+    if (cached === undefined || now - cached.at > CACHE_TTL_MS) {
+      cached = { at: now, report: check() };
+    }
+    return cached.report;
+  };
 }
 
 async function outcomeOf<T>(cached: Promise<T>): Promise<Outcome<T>> {

@@ -1,4 +1,4 @@
-/** A plain HTTP listener that serves only the metrics, without authentication. */
+/** A plain HTTP listener that serves only the metrics and the probes, without authentication. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import type { LoggerService, OnApplicationShutdown, OnModuleInit } from '@nestjs/common';
@@ -16,17 +16,22 @@ const PATH = '/metrics';
 const MAX_CONNECTIONS = 64;
 const REQUEST_TIMEOUT_MS = 10_000;
 
+/** A health check, which must not reject. */
+export type Probe = () => Promise<{ readonly status: 'ok' | 'failed' }>;
+
 /** Opens before the daemon starts, so that startup can be monitored, and closes last. */
 export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
   private server: Server | undefined;
 
   /**
    * @param address `ip:port`, or `undefined` to disable the listener
+   * @param probes the health checks by path
    * @param inherited existing listening sockets, one of which may already be bound to the address
    */
   constructor(
     private readonly address: string | undefined,
     private readonly metrics: Metrics,
+    private readonly probes: ReadonlyMap<string, Probe>,
     private readonly inherited: Pick<InheritedSockets, 'descriptorFor'>,
     private readonly logger: LoggerService,
   ) {}
@@ -91,11 +96,16 @@ export class MetricsListener implements OnModuleInit, OnApplicationShutdown {
   }
 
   private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [path] = (request.url ?? '').split('?');
-    if (path !== PATH) return end(response, 404, 'not found\n');
+    const [path = ''] = (request.url ?? '').split('?');
+    const probe = this.probes.get(path);
+    if (path !== PATH && probe === undefined) return end(response, 404, 'not found\n');
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('Allow', 'GET, HEAD');
       return end(response, 405, 'method not allowed\n');
+    }
+    if (probe !== undefined) {
+      const { status } = await probe();
+      return end(response, status === 'ok' ? 200 : 503, `${status}\n`);
     }
     try {
       end(response, 200, await this.metrics.text(), this.metrics.contentType);

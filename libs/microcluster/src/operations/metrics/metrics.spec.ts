@@ -124,7 +124,7 @@ it.each([
 );
 
 describe('the metrics listener', () => {
-  it('serves only the metrics', async () => {
+  it('serves only the metrics and the probes', async () => {
     const address = await freeAddress();
     const port = address.slice(address.indexOf(':'));
     await using started = await TestApplication.start({ metrics: { address: port } });
@@ -141,6 +141,11 @@ describe('the metrics listener', () => {
       status: 200,
       body: expect.stringContaining('microcluster_database_open 0'),
     });
+    expect(await get('/livez')).toEqual({ status: 200, body: 'ok\n' });
+    expect(await get('/readyz')).toEqual({ status: 503, body: 'failed\n' });
+    expect(await get('/rolloutz')).toEqual({ status: 503, body: 'failed\n' });
+    await started.bootstrap();
+    await expect.poll(() => get('/rolloutz')).toEqual({ status: 200, body: 'ok\n' });
     expect((await get('/metrics', 'POST')).status).toBe(405);
     expect((await get('/core/1.0')).status).toBe(404);
     expect((await get('/')).status).toBe(404);
