@@ -1,0 +1,31 @@
+import { MicroclusterModule } from '@microcluster/nest';
+import { ClusterScheduleModule } from '@microcluster/services/schedule';
+import { Module, StandardSchemaValidationPipe } from '@nestjs/common';
+import { APP_PIPE } from '@nestjs/core';
+import { migrations } from './migrations/index.js';
+import { Note } from './notes/note.entity.js';
+import { NotesModule } from './notes/notes.module.js';
+import { version } from './version.js';
+
+@Module({
+  imports: [
+    // Replaces TypeOrmModule.forRoot(). Every member has a copy of the database.
+    MicroclusterModule.forRoot({
+      version,
+      entities: [Note],
+      migrations,
+      servers: {
+        // Serves the controllers to any client, over plain HTTP and without authentication.
+        web: {
+          public: true,
+          tls: false,
+          serverConfig: { address: process.env['HTTP_ADDRESS'] || '0.0.0.0:3000' },
+        },
+      },
+    }),
+    ClusterScheduleModule.forRoot(),
+    NotesModule,
+  ],
+  providers: [{ provide: APP_PIPE, useValue: new StandardSchemaValidationPipe() }],
+})
+export class AppModule {}
