@@ -49,6 +49,9 @@ export PERL5LIB="$root/usr/share/perl5:$libraries/perl5/5.36"
 exec "$root/usr/bin/$(basename "$0")" "$@"
 `;
 
+/** One apt for each run, because it takes seconds to fetch the package lists. */
+const apts = new Map();
+
 /**
  * A package of Debian 12, with the dependencies that this machine lacks.
  *
@@ -57,7 +60,8 @@ exec "$root/usr/bin/$(basename "$0")" "$@"
 export function fromDebian(version, programs) {
   const install = async (name, { target, shared }) => {
     if (!(await hasProgram('apt-get'))) throw new Error('it needs Debian 12');
-    const apt = await PrivateApt.open(join(shared, name));
+    if (!apts.has(shared)) apts.set(shared, await PrivateApt.open(join(shared, 'apt')));
+    const apt = apts.get(shared);
     await apt.unpackWithDependencies([`${name}=${version}*`], join(target, 'root'));
     await mkdir(join(target, 'bin'));
     for (const program of programs) {

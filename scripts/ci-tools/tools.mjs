@@ -1,4 +1,5 @@
 /** The programs that only some end-to-end tests need. `npm test` needs none of them. */
+import { withBaseImage } from './base-image.mjs';
 import { fromConda, fromDebian } from './sources.mjs';
 
 /**
@@ -11,8 +12,9 @@ export const CI_TOOLS = {
   'docker-compose': fromConda('5.5.1', ['docker-compose']),
   etcd: fromConda('3.4.16', ['etcd']),
   'kubernetes-client': fromConda('1.34.3', ['kubectl']),
-  'kubernetes-server': fromConda('1.34.3', ['kube-apiserver']),
+  'kubernetes-server': fromConda('1.34.3', ['kube-apiserver', 'kube-controller-manager']),
   seaweedfs: fromConda('4.18', ['weed']),
   age: fromDebian('1.1.1', ['age', 'age-keygen']),
+  buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
   lintian: fromDebian('2.116.3', ['lintian']),
 };

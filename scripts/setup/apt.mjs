@@ -1,6 +1,6 @@
 /** Downloads files with apt into a private folder. This needs no root and changes nothing on the machine. */
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run, runOrThrow } from './run.mjs';
 
@@ -117,6 +117,7 @@ export class PrivateApt {
     await mkdir(target, { recursive: true });
     for (const file of await this.#files(/\.deb$/)) {
       await runOrThrow('dpkg-deb', ['--extract', file, target]);
+      await rm(file);
     }
   }
 

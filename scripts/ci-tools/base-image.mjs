@@ -1,0 +1,66 @@
+/** Builds a substitute for Docker Hub's Node image from Debian's and npm's packages, so that tests need no registry. */
+import { appendFile, copyFile, mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { debianArchive } from '../setup/apt.mjs';
+import { runOrThrow } from '../setup/run.mjs';
+import { fromDebian } from './sources.mjs';
+
+const IMAGE = 'docker.io/library/node:24-bookworm-slim';
+const NODE = `node-linux-${process.arch}`;
+const NODE_VERSION = '24.23.0';
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+/** Debian's slim images omit these too. */
+const OMITTED = ['doc', 'info', 'locale', 'man'].map(
+  (folder) => `--dpkgopt=path-exclude=/usr/share/${folder}/*`,
+);
+
+/**
+ * Adds the folder `images` to Buildah's cache entry. It is an image store with a minimal Debian 12 and Node, but without
+ * npm.
+ *
+ * @param {import('./sources.mjs').Tool} buildah
+ * @returns {import('./sources.mjs').Tool}
+ */
+export function withBaseImage(buildah) {
+  const install = async (name, { target, shared }) => {
+    if (process.getuid() !== 0) throw new Error('building its base image needs root');
+    await buildah.install(name, { target, shared });
+    const folder = join(shared, 'base-image');
+    const root = join(folder, 'debian');
+    await mkdir(folder);
+    await bootstrapDebian(root, { target: folder, shared });
+    await addNode(root, folder);
+    await importImage(root, target, folder);
+  };
+  return { ...buildah, install };
+}
+
+async function bootstrapDebian(root, folders) {
+  await fromDebian('1.3.5', ['mmdebstrap']).install('mmdebstrap', folders);
+  const mmdebstrap = join(folders.target, 'bin/mmdebstrap');
+  const options = ['--mode=root', '--variant=apt', '--quiet', ...OMITTED];
+  await runWithOwnMounts(mmdebstrap, [...options, 'bookworm', root, await debianArchive()]);
+}
+
+async function addNode(root, folder) {
+  const options = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund'];
+  await runOrThrow('npm', ['install', ...options, `${NODE}@${NODE_VERSION}`]);
+  await copyFile(join(folder, 'node_modules', NODE, 'bin/node'), join(root, 'usr/local/bin/node'));
+  await appendFile(join(root, 'etc/passwd'), 'node:x:1000:1000::/home/node:/bin/bash\n');
+  await appendFile(join(root, 'etc/group'), 'node:x:1000:\n');
+}
+
+async function importImage(root, target, folder) {
+  const file = join(folder, 'Dockerfile');
+  await writeFile(file, `FROM scratch\nCOPY . /\nENV PATH=${PATH}\n`);
+  const storage = ['--root', join(target, 'images'), '--runroot', join(folder, 'run')];
+  const policy = ['--signature-policy', join(target, 'root/etc/containers/policy.json')];
+  const build = ['build', ...policy, '--format=docker', '--file', file, '--tag', IMAGE, root];
+  const program = join(target, 'bin/buildah');
+  await runWithOwnMounts(program, [...storage, '--storage-driver=overlay', ...build]);
+}
+
+/** Even a killed program then leaves no mount behind. */
+function runWithOwnMounts(program, args) {
+  return runOrThrow('unshare', ['--mount', program, ...args]);
+}
