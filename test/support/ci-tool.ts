@@ -7,8 +7,8 @@ import { REPOSITORY } from './programs.js';
  * fails, so it never skips a test unnoticed.
  *
  * @example
- * const lintian = await ciTool('lintian');
- * it.skipIf(lintian === undefined)('passes lintian', () => runFile(lintian!, [file]));
+ * const lintian = (await ciTool('lintian')) ?? '';
+ * it.skipIf(!lintian)('passes lintian', () => runFile(lintian, [file]));
  */
 export function ciTool(program: string): Promise<string | undefined> {
   return findProgram(REPOSITORY, program);
