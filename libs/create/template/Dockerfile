@@ -1,0 +1,36 @@
+# The vendored engine needs a glibc that is at least as new as the one that it was built with.
+ARG BASE_IMAGE=node:24-bookworm-slim
+
+FROM ${BASE_IMAGE} AS build
+WORKDIR /project
+COPY . .
+RUN --mount=type=cache,target=/root/.npm npm ci --no-audit --no-fund
+RUN npm run bundle
+
+FROM ${BASE_IMAGE}
+# Kubernetes can verify runAsNonRoot only for a numeric user. Keep the ID in sync with kubernetes/statefulset.yaml.
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends tini \
+    && rm -rf /var/lib/apt/lists/* \
+    && echo '__name__:x:10001:10001::/var/lib/__name__:/usr/sbin/nologin' >> /etc/passwd \
+    && echo '__name__:x:10001:' >> /etc/group \
+    && install --directory --owner=10001 --group=10001 --mode=0700 /var/lib/__name__ /etc/__name__
+COPY --from=build /project/bundle /opt/__name__
+
+# The state is in a subdirectory, because the root of a volume may be writable by others.
+ENV PATH=/opt/__name__/bin:$PATH \
+    NODE_ENV=production \
+    STATE_DIR=/var/lib/__name__/state \
+    MICROCLUSTER_METRICS=0.0.0.0:9464
+USER 10001:10001
+VOLUME /var/lib/__name__
+# The API, the port between members, and the metrics and probes.
+EXPOSE 3000 8443 9464
+
+# livez also passes while the member waits for the other founders or for an upgrade.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=6 \
+    CMD ["node", "--eval", "fetch('http://127.0.0.1:9464/livez').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+
+# tini reaps orphaned processes. It passes SIGTERM only to the daemon, which needs its database process to hand over.
+ENTRYPOINT ["/usr/bin/tini", "--"]
+CMD ["/opt/__name__/bin/__name__"]
