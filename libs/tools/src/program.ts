@@ -13,5 +13,13 @@ export function createProgram(): Command {
   // For example:
   // program.command('name').action(async (options) => (await import('./commands/name.js')).run(options));
 
+  program
+    .command('bundle')
+    .description('Build a folder with the daemon, its command line and the engine')
+    .option('--out <folder>', 'the output folder', 'bundle')
+    .option('--node', 'include the running Node')
+    .option('--no-build', 'do not run "npm run build" first')
+    .action(async (flags) => (await import('./commands/bundle.js')).run(flags));
+
   return program;
 }

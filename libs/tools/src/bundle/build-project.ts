@@ -1,0 +1,18 @@
+/** Compiles the project before it is bundled, so that a bundle never has stale code. */
+import { spawnSync } from 'node:child_process';
+import type { Project } from '../project.js';
+import { ToolError } from '../tool-error.js';
+
+/** Runs the script `build`, unless the project has none or that script has started this command. */
+export function buildProject({ directory, manifest }: Project): void {
+  if (manifest.scripts['build'] === undefined) return;
+  if (/^(post)?build$/.test(process.env['npm_lifecycle_event'] ?? '')) return;
+  const { status, error } = spawnSync('npm', ['run', '--silent', 'build'], {
+    cwd: directory,
+    stdio: 'inherit',
+  });
+  if (status === 0) return;
+  throw new ToolError(
+    `"npm run build" failed${error ? `: ${error.message}` : ''}. Fix the build, or build the project yourself and pass --no-build.`,
+  );
+}
