@@ -1,6 +1,6 @@
 /** The commands and their options. Each action imports its file in `commands`, so a command loads only its own code. */
 import { createRequire } from 'node:module';
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { version: string };
 
@@ -10,8 +10,21 @@ export function createProgram(): Command {
     .version(version)
     .showHelpAfterError('Run with --help for usage.');
 
-  // For example:
-  // program.command('name').action(async (options) => (await import('./commands/name.js')).run(options));
+  program
+    .command('dev')
+    .description('Run a cluster on this machine, and restart it when the code changes')
+    .option(
+      '--members <count>',
+      'the number of members (default: 3, or as many as last time)',
+      integer(1, 9),
+    )
+    .option(
+      '--port <port>',
+      "the first member's HTTP port, or 0 for any (default: the first free one from 3000)",
+      integer(0, 65_500),
+    )
+    .option('--reset', "delete the cluster's data first")
+    .action(async (flags) => (await import('./commands/dev.js')).run(flags));
 
   program
     .command('bundle')
@@ -22,4 +35,12 @@ export function createProgram(): Command {
     .action(async (flags) => (await import('./commands/bundle.js')).run(flags));
 
   return program;
+}
+
+function integer(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (/^\d+$/.test(text) && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+  };
 }

@@ -2,6 +2,7 @@
  * Migrates an open database to this release's schema, after waiting for all members to be upgraded (protocol.md,
  * "Schema versions").
  */
+import { channel } from 'node:diagnostics_channel';
 import path from 'node:path';
 import type { DqliteDataSource, SqlEngine } from '@microcluster/dqlite';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
@@ -48,6 +49,8 @@ const MIGRATION_TIMEOUT_MS = 60 * 60_000;
 const RETRY_OPTIONS = { deadlineMs: MIGRATION_TIMEOUT_MS, idempotent: true };
 /** A file of statements that run once at the next start (protocol.md, "State directory"). */
 const PATCH_FILE = 'patch.global.sql';
+/** Publishes the application's migrations whenever the database has all of them. `microcluster dev` detects edits with it. */
+const MIGRATED = channel('microcluster:migrated');
 
 /** Called when a member has started with newer versions than it had stored. */
 export type OnUpgraded = (member: string, from: SchemaVersions, to: SchemaVersions) => void;
@@ -94,6 +97,7 @@ export class SchemaGate implements Release {
     if (hasApplied(applied)) {
       this.args.logger.log({ event: 'schema-updated', ...applied });
     }
+    MIGRATED.publish({ migrations: this.args.migrations });
   }
 
   /**

@@ -1,0 +1,78 @@
+/** A child process that cannot outlive this process, and whose output is read by line. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import type { Writable } from 'node:stream';
+
+/** Kills a process group when its input closes. The kernel closes it even if this process gets SIGKILL. */
+const WATCHDOG = 'read -r _; kill -s KILL -- "-$0"';
+
+export interface ChildOptions {
+  readonly cwd: string;
+  readonly env?: NodeJS.ProcessEnv;
+  readonly onLine: (line: string) => void;
+  /** Opens an IPC channel to a Node process. */
+  readonly onMessage?: (message: unknown) => void;
+}
+
+export interface Exit {
+  readonly isSuccess: boolean;
+  /** Completes a sentence, such as `exited with status 1`. */
+  readonly description: string;
+}
+
+export class Child {
+  /** Resolves after the last line of output. */
+  readonly exited: Promise<Exit>;
+  private readonly process: ChildProcess;
+  private readonly watchdog: Writable | undefined;
+
+  constructor(program: string, args: readonly string[], options: ChildOptions) {
+    const { cwd, env, onLine, onMessage } = options;
+    // In its own process group, the child does not get the terminal's Ctrl-C.
+    this.process = spawn(program, args, {
+      cwd,
+      env,
+      detached: true,
+      stdio: ['ignore', 'pipe', 'pipe', ...(onMessage ? (['ipc'] as const) : [])],
+    });
+    this.watchdog = this.pid === undefined ? undefined : startWatchdog(this.pid);
+    for (const input of [this.process.stdout, this.process.stderr]) {
+      if (input) createInterface({ input }).on('line', onLine);
+    }
+    if (onMessage) this.process.on('message', onMessage);
+    // The child's own children would keep its output open.
+    this.process.once('exit', () => this.kill());
+    this.exited = new Promise((resolve) => {
+      this.process.on('error', ({ message }) => {
+        resolve({ isSuccess: false, description: `could not be started: ${message}` });
+      });
+      this.process.once('close', (status, signal) => {
+        const description = signal ? `was killed by ${signal}` : `exited with status ${status}`;
+        resolve({ isSuccess: status === 0, description });
+      });
+    });
+  }
+
+  get pid(): number | undefined {
+    return this.process.pid;
+  }
+
+  /** Sends SIGTERM, and kills the process if it is still running after `graceMs`. */
+  async stop(graceMs: number): Promise<Exit> {
+    this.process.kill('SIGTERM');
+    const timer = setTimeout(() => this.kill(), graceMs);
+    return this.exited.finally(() => clearTimeout(timer));
+  }
+
+  /** Kills the process and its children. */
+  kill(): void {
+    this.watchdog?.destroy();
+  }
+}
+
+function startWatchdog(group: number): Writable {
+  return spawn('/bin/sh', ['-c', WATCHDOG, String(group)], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  }).stdin;
+}

@@ -1,0 +1,129 @@
+/** The processes of the development cluster. */
+import { z } from 'zod';
+import {
+  editedMigrations,
+  migrationsSchema,
+  withNewMigrations,
+  type Migrations,
+} from './applied-migrations.js';
+import { Child } from './child.js';
+import type { DevState } from './dev-state.js';
+import { formCluster } from './form-cluster.js';
+import { printMemberLine, printProblem } from './output.js';
+import type { MemberPlan } from './plan-members.js';
+
+export const DAEMON = 'dist/main.js';
+const PRELOAD = new URL('report-migrations.js', import.meta.url).href;
+const STOP_GRACE_MS = 10_000;
+
+/** Settings of a single deployed member, which several members on one machine cannot share. */
+const IGNORED_VARIABLES = [
+  'MICROCLUSTER_ADDRESS',
+  'MICROCLUSTER_FOUNDERS',
+  'MICROCLUSTER_JOIN_ONLY',
+  'MICROCLUSTER_LISTEN_ADDRESS',
+  'MICROCLUSTER_METRICS',
+  'MICROCLUSTER_NAME',
+  'MICROCLUSTER_SECRET_FILE',
+  'NOTIFY_SOCKET',
+];
+
+const reportSchema = z.object({ migrations: migrationsSchema });
+
+export class DevCluster {
+  private readonly running = new Map<MemberPlan, Child>();
+  /** The migrations of the running code, once a member has opened the database. */
+  private migrations: Migrations = [];
+
+  constructor(
+    private readonly project: string,
+    private readonly state: DevState,
+    readonly members: readonly MemberPlan[],
+  ) {}
+
+  get isRunning(): boolean {
+    return this.running.size > 0;
+  }
+
+  get editedMigrations(): string[] {
+    return editedMigrations(this.state.record.migrations, this.migrations);
+  }
+
+  pidOf(member: MemberPlan): number | undefined {
+    return this.running.get(member)?.pid;
+  }
+
+  /**
+   * Starts all members, and resolves when they form a cluster.
+   *
+   * @param superseded aborts when the code has changed again
+   * @param stop aborts when the tool exits
+   */
+  async start(superseded: AbortSignal, stop: AbortSignal): Promise<void> {
+    this.migrations = [];
+    const crash = new AbortController();
+    for (const member of this.members) {
+      const child = this.spawn(member);
+      this.running.set(member, child);
+      void this.reportCrash(member, child, crash);
+    }
+    const failed = AbortSignal.any([stop, crash.signal]);
+    try {
+      await formCluster(this.members, AbortSignal.any([failed, superseded]), failed);
+    } catch (error) {
+      throw crash.signal.reason ?? error;
+    }
+  }
+
+  /** Stops all members together. A member with a new migration would wait for the others anyway. */
+  async stop(): Promise<void> {
+    const children = [...this.running];
+    this.running.clear();
+    await Promise.all(
+      children.map(async ([{ name }, child]) => {
+        const began = performance.now();
+        await child.stop(STOP_GRACE_MS);
+        if (performance.now() - began < STOP_GRACE_MS) return;
+        printProblem(
+          `${name} did not shut down within ${STOP_GRACE_MS / 1_000} s, and was killed.`,
+        );
+      }),
+    );
+  }
+
+  private async reportCrash(
+    member: MemberPlan,
+    child: Child,
+    crash: AbortController,
+  ): Promise<void> {
+    const { description } = await child.exited;
+    // `stop` has removed a child whose exit is expected.
+    if (this.running.get(member) !== child) return;
+    this.running.delete(member);
+    printProblem(`${member.name} ${description}. The next change restarts it.`);
+    crash.abort(new Error(`${member.name} ${description}`));
+  }
+
+  private spawn(member: MemberPlan): Child {
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !IGNORED_VARIABLES.includes(name),
+    );
+    return new Child(process.execPath, ['--enable-source-maps', '--import', PRELOAD, DAEMON], {
+      cwd: this.project,
+      env: {
+        ...Object.fromEntries(inherited),
+        STATE_DIR: member.stateDir,
+        HTTP_ADDRESS: member.httpAddress,
+      },
+      onLine: (line) => printMemberLine(member, line),
+      onMessage: (message) => {
+        // The application may send its own messages.
+        const { data } = reportSchema.safeParse(message);
+        if (data === undefined) return;
+        this.migrations = data.migrations;
+        const migrations = withNewMigrations(this.state.record.migrations, data.migrations);
+        this.state.update({ migrations });
+      },
+    });
+  }
+}

@@ -1,0 +1,71 @@
+/** The folder `.microcluster`, which holds the members' state directories and what the tool remembers between runs. */
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { ToolError } from '../tool-error.js';
+import { migrationsSchema } from './applied-migrations.js';
+
+export const STATE_FOLDER = '.microcluster';
+export const RESET_COMMAND = 'npm run dev -- --reset';
+const RECORD_FILE = 'dev.json';
+/** The kernel's limit for the path of a Unix socket. */
+const MAX_SOCKET_PATH_BYTES = 107;
+
+const recordSchema = z.object({
+  /** For each member, the port at which the others reach it. The cluster stores these addresses too. */
+  ports: z.array(z.int().min(1).max(65_535)),
+  migrations: migrationsSchema,
+});
+type DevRecord = z.infer<typeof recordSchema>;
+
+export class DevState {
+  private constructor(
+    /** The folder, or a link to it. The path is short enough for the control sockets. */
+    readonly path: string,
+    private readonly temporary: string | undefined,
+    public record: DevRecord,
+  ) {}
+
+  /** The caller must hold the project's lock. */
+  static async open(project: string, { reset }: { readonly reset: boolean }): Promise<DevState> {
+    const folder = join(project, STATE_FOLDER);
+    if (reset) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    // The folder holds private keys, and the project may have no .gitignore that names it.
+    writeFileSync(join(folder, '.gitignore'), '*\n');
+    const record = readRecord(join(folder, RECORD_FILE));
+    if (Buffer.byteLength(join(folder, 'n1/control.socket')) <= MAX_SOCKET_PATH_BYTES) {
+      return new DevState(folder, undefined, record);
+    }
+    // Not in TMPDIR, which may be long too.
+    const temporary = await mkdtemp('/tmp/microcluster-dev-');
+    const link = join(temporary, 'state');
+    await symlink(folder, link);
+    return new DevState(link, temporary, record);
+  }
+
+  /** Synchronous, because all members report their migrations at the same time. */
+  update(changes: Partial<DevRecord>): void {
+    this.record = { ...this.record, ...changes };
+    const file = join(this.path, RECORD_FILE);
+    writeFileSync(`${file}.new`, `${JSON.stringify(this.record, undefined, 2)}\n`, { flush: true });
+    renameSync(`${file}.new`, file);
+  }
+
+  async close(): Promise<void> {
+    if (this.temporary !== undefined) await rm(this.temporary, { recursive: true, force: true });
+  }
+}
+
+function readRecord(file: string): DevRecord {
+  try {
+    return recordSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { ports: [], migrations: [] };
+    throw new ToolError(
+      `Cannot read ${file}. To delete the development data and start again, run "${RESET_COMMAND}".`,
+      { cause },
+    );
+  }
+}

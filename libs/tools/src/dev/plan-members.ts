@@ -1,0 +1,80 @@
+/** Assigns each member its name, its state directory and its ports. */
+import { join } from 'node:path';
+import { ToolError } from '../tool-error.js';
+import { RESET_COMMAND, type DevState } from './dev-state.js';
+import { printStatus } from './output.js';
+import { freePorts, HOST, whyUnavailable } from './ports.js';
+
+const DEFAULT_MEMBERS = 3;
+const DEFAULT_HTTP_PORT = 3_000;
+
+export interface MemberPlan {
+  readonly index: number;
+  readonly name: string;
+  readonly stateDir: string;
+  /** Where the other members reach it. */
+  readonly address: string;
+  /** The address of its public server. */
+  readonly httpAddress: string;
+}
+
+export interface PlanOptions {
+  /** Default: as many as the cluster has, or three for a new cluster. */
+  readonly members?: number;
+  /** The HTTP port of the first member, or 0 for any. Default: the first free ports from 3000 on. */
+  readonly port?: number;
+}
+
+/** Also records the ports of new members in `state`. */
+export async function planMembers(state: DevState, options: PlanOptions): Promise<MemberPlan[]> {
+  const existing = state.record.ports;
+  const count = options.members ?? (existing.length || DEFAULT_MEMBERS);
+  if (count < existing.length) {
+    throw new ToolError(
+      `The development cluster has ${existing.length} members. To delete its data and start with ${count}, run ` +
+        `"${RESET_COMMAND} --members ${count}".`,
+    );
+  }
+  for (const [index, port] of existing.entries()) {
+    if ((await whyUnavailable(port)) === undefined) continue;
+    throw new ToolError(
+      `Port ${port}, at which the other members reach n${index + 1}, is in use. Stop the program that uses it, or ` +
+        `run "${RESET_COMMAND}" to delete the data and choose other ports.`,
+    );
+  }
+  const http = await httpPorts(count, options.port, existing);
+  const added = await freePorts(count - existing.length, [...existing, ...http]);
+  state.update({ ports: [...existing, ...added] });
+  return state.record.ports.map((port, index) => ({
+    index,
+    name: `n${index + 1}`,
+    stateDir: join(state.path, `n${index + 1}`),
+    address: `${HOST}:${port}`,
+    httpAddress: `${HOST}:${http[index]}`,
+  }));
+}
+
+async function httpPorts(
+  count: number,
+  first: number | undefined,
+  taken: readonly number[],
+): Promise<number[]> {
+  if (first === 0) return freePorts(count, taken);
+  const wanted = Array.from({ length: count }, (_, index) => (first ?? DEFAULT_HTTP_PORT) + index);
+  if (first === undefined) {
+    const ports = await freePorts(count, taken, DEFAULT_HTTP_PORT);
+    const busy = wanted.find((port) => !ports.includes(port));
+    if (busy !== undefined) {
+      printStatus(`Port ${busy} is in use, so the members listen on ${ports.join(', ')}.`);
+    }
+    return ports;
+  }
+  for (const port of wanted) {
+    const reason = taken.includes(port) ? 'EADDRINUSE' : await whyUnavailable(port);
+    if (reason === undefined) continue;
+    throw new ToolError(
+      `Cannot listen on port ${port}: ${reason === 'EADDRINUSE' ? 'it is in use' : reason}. Pass another --port.`,
+    );
+  }
+  return wanted;
+}
