@@ -112,6 +112,15 @@ export const WARNING_EVENTS = {
     description: 'The file system did not report its free space.',
     hint: 'Check the disk and its mount.',
   },
+  'formation-problem': {
+    description:
+      'A member has found a second cluster, a founder with a different secret, or an unusable secret file.',
+    hint: 'Do what the line says. See [Form a cluster](how-to/form-a-cluster.md).',
+  },
+  'formation-round-failed': {
+    description: 'A round of formation failed unexpectedly.',
+    hint: 'Fix the cause that the line names. The daemon retries within a minute.',
+  },
   'handover-failed': {
     description: 'The leader shut down without transferring leadership.',
     hint: 'No action needed: the other members elect a leader. If it happens on every restart, check that a quorum of voters is running.',

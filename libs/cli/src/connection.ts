@@ -74,6 +74,9 @@ export async function withDaemon<T>(
           }
           if (isSent && signal.aborted && method !== 'GET') throw new InterruptedError(error);
           if (!isClientError(error)) throw error;
+          if (error.reason === 'NOT_IN_CLUSTER') {
+            throw await withFormationStatus(error, () => client.ready({ timeoutMs, signal }));
+          }
           throw withHint(error);
         }
       },
@@ -85,6 +88,22 @@ export async function withDaemon<T>(
   } finally {
     await client.close();
   }
+}
+
+/**
+ * Says what a daemon with formation settings is waiting for. The protocol fixes the message of `rejection`, and its usual
+ * hint to run `init` would be wrong.
+ *
+ * @param ready checks the daemon's readiness, and rejects with the status
+ */
+async function withFormationStatus(
+  rejection: MicroclusterClientError,
+  ready: () => Promise<void>,
+): Promise<Error> {
+  const { isClientError } = await import('@microcluster/nest/client');
+  const status: unknown = await ready().catch((failure: unknown) => failure);
+  if (!isClientError(status) || status.reason !== 'CLUSTER_FORMING') return withHint(rejection);
+  return new Error(`${rejection.message}. ${status.message}`, { cause: status });
 }
 
 /** Adds CLI-specific details to the error of a request. */

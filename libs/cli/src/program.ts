@@ -9,6 +9,7 @@ import { defineCluster, defineInit } from './definitions/cluster.js';
 import { defineMaintenance, defineDescribe, defineEvents } from './definitions/daemon.js';
 import { defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
+import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
 import { InterruptedError } from './errors.js';
@@ -106,6 +107,8 @@ function defineCommands(
   if (!isAdded('describe')) defineDescribe(program, definitions);
   defineEvents(program, definitions);
   defineTokens(program, definitions);
+  if (!isAdded('secret')) defineSecret(program, terminal);
+  if (!isAdded('formation')) defineFormation(program, definitions);
   defineCertificates(program, definitions);
   defineData(program, definitions);
   if (!isAdded('import')) defineImport(program, definitions);

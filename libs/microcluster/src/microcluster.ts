@@ -111,7 +111,7 @@ export class Microcluster {
 
   /**
    * Waits until the daemon has finished starting, even if its process does not exist yet. An uninitialized daemon
-   * counts as ready.
+   * counts as ready, unless it has formation settings: it is then ready once its cluster has formed.
    *
    * @param options.timeoutMs the timeout of the whole wait. The default, 0, waits forever.
    */

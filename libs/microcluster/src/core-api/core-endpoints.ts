@@ -8,6 +8,7 @@ import { DaemonEndpoints } from './daemon.endpoints.js';
 import { DatabaseEndpoints } from './database.endpoints.js';
 import { EventsEndpoints } from './events.endpoints.js';
 import { ExtensionEndpoints } from './extension.endpoints.js';
+import { FormationEndpoints } from './formation.endpoints.js';
 import { HealthEndpoints } from './health.endpoints.js';
 import { HeartbeatEndpoints } from './heartbeat.endpoints.js';
 import { HooksEndpoints } from './hooks.endpoints.js';
@@ -24,6 +25,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ControlEndpoints,
   ClusterEndpoints,
   TokensEndpoints,
+  FormationEndpoints,
   TruststoreEndpoints,
   HeartbeatEndpoints,
   EventsEndpoints,

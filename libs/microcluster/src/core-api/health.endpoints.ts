@@ -3,6 +3,12 @@
  * endpoints.
  */
 import { Injectable } from '@nestjs/common';
+import {
+  CORE_LISTENER,
+  FORMATION_LISTENER,
+  PRE_INIT_LISTENER,
+  UNIX_LISTENER,
+} from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import {
   failuresOf,
@@ -13,7 +19,12 @@ import { Health } from '../operations/health/health.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../protocol/envelope.js';
 
 /** Probes also respond during shutdown, when the daemon is live but not ready. */
-const PROBE = { allowedBeforeInit: true, allowedDuringShutdown: true, allowUntrusted: true };
+const PROBE = {
+  listeners: [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER, FORMATION_LISTENER],
+  allowedBeforeInit: true,
+  allowedDuringShutdown: true,
+  allowUntrusted: true,
+};
 
 @Injectable()
 export class HealthEndpoints {

@@ -1,5 +1,6 @@
 /** `GET /core/internal/report`, for `microctl doctor`. Go Microcluster has no such endpoint. */
 import { Inject, Injectable } from '@nestjs/common';
+import { FormationStatus } from '../cluster/formation/formation-status.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
@@ -29,6 +30,7 @@ export class ReportEndpoints {
     schema: SchemaGate,
     records: ClusterRecords,
     checks: ExtensionChecks,
+    private readonly formation: FormationStatus,
   ) {
     this.writer = new ReportBuilder(
       args,
@@ -51,6 +53,11 @@ export class ReportEndpoints {
     },
   })
   async report({ signal }: CoreRequest): Promise<unknown> {
-    return encodeValue(memberReportSchema, await this.writer.build(signal));
+    const report = await this.writer.build(signal);
+    const formation = [...this.formation.findings];
+    return encodeValue(memberReportSchema, {
+      ...report,
+      ...(formation.length > 0 && { formation }),
+    });
   }
 }

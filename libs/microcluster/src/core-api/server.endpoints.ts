@@ -1,9 +1,12 @@
 /** The daemon's status: `GET /core/1.0` and `/core/1.0/ready` (protocol.md, "Endpoints"). */
 import { Inject, Injectable } from '@nestjs/common';
+import { FormationStatus } from '../cluster/formation/formation-status.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { CoreRoute } from '../http/core-routes/core-route.js';
+import { specificError } from '../errors/specific-error.js';
+import { UNIX_LISTENER } from '../http/access/listener-names.js';
+import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { serverSchema } from '../protocol/schemas.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
@@ -16,6 +19,7 @@ export class ServerEndpoints {
     private readonly daemon: Daemon,
     private readonly identity: MemberIdentity,
     private readonly schema: SchemaGate,
+    private readonly formation: FormationStatus,
   ) {}
 
   @CoreRoute('GET', '/core/1.0', {
@@ -40,7 +44,12 @@ export class ServerEndpoints {
     allowedBeforeInit: true,
     doc: { summary: 'Respond with 200 once this member has finished starting' },
   })
-  ready(): void {
+  ready({ context }: CoreRequest): void {
+    const { waiting } = this.formation;
+    // Other members use this endpoint to find out whether this one is online, which it is.
+    if (waiting !== undefined && context.listener === UNIX_LISTENER) {
+      throw specificError('CLUSTER_FORMING', waiting, { verbatim: true });
+    }
     if (!this.daemon.isReady) {
       throw new MicroclusterError('NOT_READY', {});
     }

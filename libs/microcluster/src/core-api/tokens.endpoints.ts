@@ -4,18 +4,18 @@
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
+import { encodeTokenOf } from '../cluster/join/encode-token.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
 import { ConsistencyCheck } from '../cluster/records/consistency-check.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { millisecondsOf } from '../protocol/duration.js';
-import { encodeJoinToken, generateTokenSecret } from '../protocol/join-token.js';
+import { generateTokenSecret } from '../protocol/join-token.js';
 import { parseTokenName } from '../protocol/member-name.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { tokenRecordsSchema, tokenRequestSchema } from '../protocol/schemas.js';
 import { zeroTime } from '../protocol/time.js';
-import { fingerprintOf } from '../state/certificates/inspect.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { TrustStore } from '../state/trust/trust-store.js';
 
@@ -85,16 +85,8 @@ export class TokensEndpoints {
     await this.records.write(({ tokens }) => tokens.revoke(params['name'] ?? ''));
   }
 
-  /**
-   * The token is built from its secret each time, so that it has the current cluster certificate and member addresses.
-   */
   private tokenFor(secret: string): string {
-    const addresses = this.trust.list().map((member) => member.address);
-    return encodeJoinToken({
-      secret,
-      fingerprint: fingerprintOf(this.identity.cluster.certificate),
-      joinAddresses: addresses.length === 0 ? [this.identity.address] : addresses,
-    });
+    return encodeTokenOf({ identity: this.identity, trust: this.trust }, secret);
   }
 }
 

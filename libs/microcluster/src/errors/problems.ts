@@ -189,6 +189,20 @@ export const REASONS = {
     hint: 'stop a service through its service manager, for example with "systemctl stop", because the manager may restart it after "microctl shutdown"',
     fixedMessage: /Daemon is running \(socket path exists|; please shut down all cluster members$/,
   },
+  /**
+   * The daemon has formation settings. It is not in a cluster yet, or its new cluster lacks voters.
+   *
+   * @message Waiting to form or join a cluster: ...
+   * @message The new cluster has 1 of 3 members: ...
+   * @remedy The message names each machine that the daemon waits for, and why. See
+   * [Find out why a machine waits](how-to/form-a-cluster.md#find-out-why-a-machine-waits).
+   */
+  CLUSTER_FORMING: {
+    refines: 'UNAVAILABLE',
+    description: 'The daemon is waiting for other machines to form a cluster',
+    hint: 'run "microctl doctor" to see which ones, and why',
+    isLocal: true,
+  },
 } as const satisfies Record<string, Reason>;
 
 /** All problems. Only the names in {@link REASONS} are public. */

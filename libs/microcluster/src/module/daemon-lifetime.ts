@@ -1,10 +1,13 @@
 /** Starts and stops the daemon with the Nest application. */
 import {
+  Inject,
   Injectable,
   type BeforeApplicationShutdown,
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
+import { FORMATION } from '../cluster/formation/formation-status.js';
+import type { Formation } from '../cluster/formation/formation.js';
 import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
@@ -21,16 +24,19 @@ export class DaemonLifetime
     private readonly daemon: Daemon,
     private readonly heartbeats: HeartbeatService,
     private readonly schemaUpdates: SchemaAutoUpdate,
+    @Inject(FORMATION) private readonly formation: Formation | null,
   ) {}
 
   async onApplicationBootstrap(): Promise<void> {
     await this.daemon.start();
+    this.formation?.start();
   }
 
   async beforeApplicationShutdown(): Promise<void> {
     await this.schemaUpdates.close();
     await this.heartbeats.close();
     await this.daemon.drain();
+    await this.formation?.stopped();
   }
 
   async onApplicationShutdown(): Promise<void> {

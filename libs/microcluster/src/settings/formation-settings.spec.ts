@@ -27,23 +27,33 @@ describe('the formation settings', () => {
       MICROCLUSTER_SECRET_FILE: '/etc/notes/secret\r',
       MICROCLUSTER_JOIN_ONLY: 'Yes',
     };
-    const expected = { name: 'n2', founders, secretFile: '/etc/notes/secret', joinOnly: true };
+    const expected = {
+      name: 'n2',
+      address: '[fd00::2]:8443',
+      founders,
+      secretFile: '/etc/notes/secret',
+      joinOnly: true,
+    };
     expect(parse({}, environment)).toEqual(expected);
     expect(parse({ name: 'n1', joinOnly: false }, environment)).toEqual({
       ...expected,
       name: 'n1',
+      address: '10.0.0.1:8443',
       joinOnly: false,
     });
   });
 
   // A container's host name can be a number, which is not a valid member name.
   it.skipIf(nameFault(hostname()) !== undefined)('use the short host name by default', () => {
-    expect(parse({ ...good, name: '' })?.name).toBe(hostname().split('.')[0]);
+    expect(parse({ ...good, name: '' }, { MICROCLUSTER_ADDRESS: '10.0.0.4' })?.name).toBe(
+      hostname().split('.')[0],
+    );
   });
 
   it.each([
     'n2=[FD00:0::2]:8443,n1=10.0.0.1:8443',
     ' n1 = 10.0.0.1:8443 , n2=[fd00::2]:8443,',
+    'n1=10.0.0.1,n2=[fd00::2]',
     'n1=10.0.0.1:8443\nn2=[fd00::2]:8443\n',
     { n2: '[fd00::2]:8443', n1: '10.0.0.1:8443' },
   ])('read %j as the same list', (list) => {
@@ -53,7 +63,8 @@ describe('the formation settings', () => {
   it.each<[FormationSettings, string]>([
     [{ founders: '10.0.0.1:8443' }, '"10.0.0.1:8443" is not NAME=ADDRESS'],
     [{ founders: '"n1=10.0.0.1:8443"' }, 'has quotes'],
-    [{ founders: 'n1=10.0.0.1' }, 'n1: Invalid address "10.0.0.1": the port is missing'],
+    [{ founders: 'n1=10.0.0.1:0' }, 'n1: Invalid address "10.0.0.1:0"'],
+    [{ name: 'n4' }, 'This machine is named n4, and the founders are n1'],
     [{ founders: 'n1=0.0.0.0:8443' }, 'wildcard'],
     [{ founders: 'n_1=10.0.0.1:8443' }, '"n_1" is not a valid name'],
     [{ founders: 'n1=10.0.0.1:8443,n1=10.0.0.2:8443' }, 'the name n1 appears twice'],
@@ -64,6 +75,17 @@ describe('the formation settings', () => {
     [{ secretFile: '' }, 'microctl secret generate'],
   ])('reject %j', (wrong, message) => {
     expect(() => parse({ ...good, ...wrong })).toThrow(message);
+  });
+
+  it('give a founder the address of its entry, unless it has its own', () => {
+    const args = { stateDir: '/s', version: '1', formation: { ...good, founders: 'n1=N1.lan' } };
+    expect(parseDaemonArgs(args, {}).address).toBe('n1.lan:8443');
+    expect(parseDaemonArgs({ ...args, address: '10.0.0.9' }, {}).address).toBe('10.0.0.9:8443');
+  });
+
+  it('reject several members on the embedded engine', () => {
+    const two = { ...good, founders: 'n1=10.0.0.1,n2=10.0.0.2' };
+    expect(() => parse(two, { MICROCLUSTER_ENGINE: 'sqlite' })).toThrow('only one member');
   });
 
   it('do not repeat a secret that was given in place of its file', () => {

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { z } from 'zod';
 import { errorMessage } from '../errors/causes.js';
 import { InvalidValueError } from '../errors/invalid-value-error.js';
-import { parseMemberAddress } from '../protocol/member-address.js';
 import { nameFault } from '../protocol/member-name.js';
 import { parseEnvFlag, quoted, wordFault } from '../protocol/operator-input/typed-word.js';
+import { parseAdvertised } from './member-addresses.js';
 
 /** Every machine contacts every founder in each round, and all founders must be up to form the cluster. */
 export const MAX_FOUNDERS = 15;
@@ -21,6 +21,8 @@ export interface Founder {
 /** The option `formation` with all defaults applied. */
 export interface ParsedFormation {
   readonly name: string;
+  /** The address that this member advertises: the option `address`, or else its entry in the list. */
+  readonly address: string;
   /** Sorted by name, and never empty. */
   readonly founders: readonly Founder[];
   /** An absolute path. */
@@ -46,12 +48,14 @@ export const formationOptions = z.strictObject(
 /**
  * Combines the option with the environment, field by field. An empty value counts as not set.
  *
+ * @param daemon the daemon's other settings
  * @returns `undefined` without founders. The daemon then waits for an operator to bootstrap or join it.
  * @throws InvalidValueError that names the setting and its expected value
  */
 export function parseFormation(
   options: z.output<typeof formationOptions> = {},
   environment: NodeJS.ProcessEnv,
+  daemon: { readonly address: string | undefined; readonly engine: string | undefined },
 ): ParsedFormation | undefined {
   const founders = parseFounders(options.founders ?? environment['MICROCLUSTER_FOUNDERS'] ?? '');
   const joinOnly = options.joinOnly ?? joinOnlyIn(environment);
@@ -61,14 +65,21 @@ export function parseFormation(
       'Join-only mode needs the founders to contact; set formation.founders, MICROCLUSTER_FOUNDERS or --founders',
     );
   }
-  return {
-    name: parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? ''),
-    founders,
-    secretFile: parseSecretPath(
-      options.secretFile ?? environment['MICROCLUSTER_SECRET_FILE'] ?? '',
-    ),
-    joinOnly,
-  };
+  const name = parseOwnName(options.name ?? environment['MICROCLUSTER_NAME'] ?? '');
+  const secretFile = parseSecretPath(
+    options.secretFile ?? environment['MICROCLUSTER_SECRET_FILE'] ?? '',
+  );
+  const address = daemon.address ?? founders.find((founder) => founder.name === name)?.address;
+  if (address === undefined) {
+    const names = founders.map((founder) => founder.name).join(', ');
+    throw new InvalidValueError(
+      `This machine is named ${name}, and the founders are ${names}; on a founder, set formation.name, MICROCLUSTER_NAME or --name; on any other machine, set address, MICROCLUSTER_ADDRESS or --address`,
+    );
+  }
+  if (daemon.engine === 'sqlite' && founders.some((founder) => founder.name !== name)) {
+    throw invalidFounders('the embedded engine allows only one member; use the engine dqlite');
+  }
+  return { name, address, founders, secretFile, joinOnly };
 }
 
 function parseFounders(list: string | Readonly<Record<string, string>>): readonly Founder[] {
@@ -113,7 +124,7 @@ function parseFounder(name: string, address: string): Founder {
   const fault = nameFault(name);
   if (fault !== undefined) throw invalidFounders(`${quoted(name)} is not a valid name: ${fault}`);
   try {
-    return { name, address: parseMemberAddress(address).toString() };
+    return { name, address: parseAdvertised(address) };
   } catch (error) {
     throw invalidFounders(`${name}: ${errorMessage(error)}`);
   }

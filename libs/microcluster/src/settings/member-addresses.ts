@@ -57,7 +57,8 @@ export function coreListenAddress(
   return existsSync('/proc/net/if_inet6') ? `[::]:${port}` : `0.0.0.0:${port}`;
 }
 
-function parseAdvertised(text: string): string {
+/** The canonical form of a member's address. The port defaults to 8443. @throws InvalidValueError */
+export function parseAdvertised(text: string): string {
   const address = withFixedPort(text, Address.parse(text, { defaultPort: DEFAULT_PORT }));
   return parseMemberAddress(address.toString(), ownIps()).toString();
 }

@@ -276,15 +276,21 @@ export function parseDaemonArgs(
     throw new ConfigurationError(`Invalid options for MicroclusterModule: ${details.join('; ')}`);
   }
   const { extensionsSchema: _alias, ...data } = parsed.data;
+  const addresses = parseMemberAddresses(data, environment);
+  const formation = parseFormation(data.formation, environment, {
+    ...addresses,
+    engine: data.engine,
+  });
   return {
     ...data,
     stateDir: stateDirectoryPath(data.stateDir),
     socketGroup: data.socketGroup,
-    ...parseMemberAddresses(data, environment),
+    ...addresses,
+    address: formation?.address ?? addresses.address,
     preInitListenAddress: canonical(data.preInitListenAddress),
     engine: data.engine,
     backups: data.backups,
-    formation: parseFormation(data.formation, environment),
+    formation,
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
     typeorm: args.typeorm ?? {},

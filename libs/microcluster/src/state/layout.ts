@@ -65,6 +65,7 @@ export const STATE_LAYOUT = {
   controlSocket: file('control.socket', 0o660, unmanaged),
   lock: file('node.lock', PRIVATE, { scope: 'daemon' }),
   daemonConfig: file('daemon.yaml', PUBLIC),
+  formation: file('formation.json', PRIVATE, { scope: 'daemon' }),
   backupMark: file('backups.mark', PRIVATE),
 
   // Certificates and keys

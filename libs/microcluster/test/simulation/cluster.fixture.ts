@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { applyMigrations } from '../../src/database/schema/migrations.js';
 import type { FixtureSession } from '../../src/database/sql/sqlite-session.fixture.js';
 import { ExposedKeysTable } from '../../src/database/tables/exposed-keys-table.js';
+import { FormationTables } from '../../src/database/tables/formation-tables.js';
 import { MembersTable } from '../../src/database/tables/members-table.js';
 import { RemovalsTable } from '../../src/database/tables/removals-table.js';
 import { ReservationsTable } from '../../src/database/tables/reservations-table.js';
@@ -100,6 +101,7 @@ export class SimulatedCluster {
       tokens: new TokensTable(this.session),
       removals: new RemovalsTable(this.session),
       exposedKeys: new ExposedKeysTable(this.session),
+      formation: new FormationTables(this.session),
     };
   }
 

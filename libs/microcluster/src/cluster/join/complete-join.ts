@@ -25,7 +25,7 @@ export function completeJoin(
 }
 
 async function completeIn(
-  { members, tokens }: Tables,
+  { members, tokens, formation }: Tables,
   certificate: string,
   release: Release,
   now: Date,
@@ -44,4 +44,5 @@ async function completeIn(
   }
   await members.recordRound([{ id: row.id, role: row.role, heartbeat: now }]);
   await tokens.confirm(row.certificate);
+  await formation.addMember(row.name);
 }

@@ -2,6 +2,7 @@
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
+import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
@@ -16,6 +17,7 @@ export interface Tables {
   readonly tokens: TokensTable;
   readonly removals: RemovalsTable;
   readonly exposedKeys: ExposedKeysTable;
+  readonly formation: FormationTables;
 }
 
 /** Whether a transaction may be retried if its outcome is unknown. */
@@ -101,5 +103,6 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): 
     tokens: new TokensTable(executor),
     removals: new RemovalsTable(executor),
     exposedKeys: new ExposedKeysTable(executor),
+    formation: new FormationTables(executor),
   };
 }

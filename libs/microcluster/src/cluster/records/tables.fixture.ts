@@ -5,6 +5,7 @@ import {
   type FixtureSession,
 } from '../../database/sql/sqlite-session.fixture.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
+import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
 import { RemovalsTable } from '../../database/tables/removals-table.js';
 import { TokensTable } from '../../database/tables/tokens-table.js';
@@ -29,6 +30,7 @@ export async function openTables(extensions: readonly string[] = []): Promise<Fi
     tokens: new TokensTable(session),
     removals: new RemovalsTable(session),
     exposedKeys: new ExposedKeysTable(session),
+    formation: new FormationTables(session),
   };
   const records: FixtureTables['records'] = {
     read: (work) => work(tables),

@@ -9,3 +9,8 @@ export const UNIX_LISTENER = 'unix';
 export const CORE_LISTENER = 'core';
 /** The network listener that exists only before initialization. */
 export const PRE_INIT_LISTENER = 'pre-init';
+/**
+ * The listener at the member's future address, which serves only formation and the probes. No server can have this
+ * name.
+ */
+export const FORMATION_LISTENER = 'core:formation';

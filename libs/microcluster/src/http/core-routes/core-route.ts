@@ -1,6 +1,6 @@
 /** Declares Core API endpoints as decorated methods. */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Readable } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
 import 'reflect-metadata';
 import type { z } from 'zod';
 import type { AccessRule } from '../access/access-rule.js';
@@ -26,6 +26,8 @@ export interface CoreRequest {
   /** The body as a stream, if the endpoint sets `streamsBody`. `body` and `rawBody` are then empty. */
   readonly bodyStream: Readable | undefined;
   readonly context: RequestContext;
+  /** The connection that the request arrived on. */
+  readonly socket: Duplex;
   /** Aborts if the client disconnects before it receives the response. */
   readonly signal: AbortSignal;
   /** Aborts when the request's listener starts to close. A streaming response must end at that point. */

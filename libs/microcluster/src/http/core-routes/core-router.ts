@@ -131,6 +131,7 @@ export class CoreRouter {
         rawBody,
         bodyStream: route.streamsBody ? request : undefined,
         context,
+        socket: request.socket,
         signal: abortOnDisconnect(response),
         draining: (listenerOf(request) ?? INJECTED).draining,
         afterReply: (action) => {

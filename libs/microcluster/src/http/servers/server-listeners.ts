@@ -1,14 +1,15 @@
-/** Manages the network listeners other than the Core API's: the pre-init listener and the additional servers. */
+/** Manages the network listeners other than the Core API's: pre-init, formation and the additional servers. */
 import type { LoggerService } from '@nestjs/common';
 import { isSocketPath } from '../../protocol/address.js';
 import type { ServerConfigs } from '../../protocol/schemas.js';
+import { coreListenAddress } from '../../settings/member-addresses.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
 import { loadKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import { SerialQueue } from '../../state/serial-queue.js';
 import type { StateDirectory } from '../../state/state-directory.js';
-import { PRE_INIT_LISTENER } from '../access/listener-names.js';
+import { FORMATION_LISTENER, PRE_INIT_LISTENER } from '../access/listener-names.js';
 import type { ListenerSet } from '../listeners/listener-set.js';
 import type { DeclaredServer, DeclaredServers } from './declared-servers.js';
 import {
@@ -18,6 +19,9 @@ import {
   type ListenerAddresses,
 } from './listener-plan.js';
 import { chooseCertificate } from './server-certificate.js';
+
+/** The listeners that exist only before initialization. They present the member certificate. */
+const BEFORE_INIT = [PRE_INIT_LISTENER, FORMATION_LISTENER];
 
 export interface ServerListenersDeps {
   readonly args: ParsedDaemonArgs;
@@ -47,33 +51,27 @@ export class ServerListeners {
   }
 
   /**
-   * Opens the pre-init listener, if one is configured, and the additional servers that run before initialization. It is
-   * also called after a failed initialization and after a reset.
+   * Opens the pre-init and formation listeners, if they are configured, and the additional servers that run before
+   * initialization. It is also called after a failed initialization and after a reset.
    */
   async openBeforeInit(): Promise<void> {
-    const { args, identity, listeners } = this.deps;
+    const { args, identity } = this.deps;
     this.initialized = false;
-    const address = args.preInitListenAddress;
-    if (address !== undefined) {
-      identity.address = address;
-      if (listeners.has(PRE_INIT_LISTENER)) {
-        listeners.setKeyPair(PRE_INIT_LISTENER, identity.server);
-      } else {
-        await listeners.openTls({
-          name: PRE_INIT_LISTENER,
-          address,
-          keyPair: identity.server,
-          drainTimeoutMs: args.drainConnectionsTimeout,
-        });
-      }
+    if (args.preInitListenAddress !== undefined) {
+      identity.address = args.preInitListenAddress;
+      await this.openUninitialized(PRE_INIT_LISTENER, args.preInitListenAddress);
+    }
+    if (args.formation !== undefined) {
+      const address = coreListenAddress(args.formation.address, args);
+      await this.openUninitialized(FORMATION_LISTENER, address);
     }
     await this.reconcile({});
   }
 
-  /** Stops accepting connections on the pre-init listener, and lets its in-flight requests finish. */
+  /** Stops accepting connections on the pre-init and formation listeners, and lets their in-flight requests finish. */
   retirePreInit(): void {
     const { args, listeners } = this.deps;
-    listeners.retire(PRE_INIT_LISTENER, { drainMs: args.timeouts.ready });
+    for (const name of BEFORE_INIT) listeners.retire(name, { drainMs: args.timeouts.ready });
   }
 
   /**
@@ -110,8 +108,8 @@ export class ServerListeners {
    */
   async refreshCertificates(): Promise<void> {
     const { listeners, identity, logger } = this.deps;
-    if (listeners.has(PRE_INIT_LISTENER)) {
-      listeners.setKeyPair(PRE_INIT_LISTENER, identity.server);
+    for (const name of BEFORE_INIT) {
+      if (listeners.has(name)) listeners.setKeyPair(name, identity.server);
     }
     for (const [name, address] of this.open) {
       const server = this.deps.declared.additionalNamed(name);
@@ -149,7 +147,7 @@ export class ServerListeners {
    */
   async close(): Promise<void> {
     const { listeners, logger } = this.deps;
-    const names = [PRE_INIT_LISTENER, ...this.open.keys()];
+    const names = [...BEFORE_INIT, ...this.open.keys()];
     this.open.clear();
     const results = await Promise.all(
       names.map(async (name) => ({ name, connections: await listeners.close(name) })),
@@ -166,6 +164,13 @@ export class ServerListeners {
   retire(): void {
     for (const name of this.open.keys()) this.deps.listeners.retire(name, this.longDrain());
     this.open.clear();
+  }
+
+  private async openUninitialized(name: string, address: string): Promise<void> {
+    const { args, identity, listeners } = this.deps;
+    if (listeners.has(name)) return listeners.setKeyPair(name, identity.server);
+    const drainTimeoutMs = args.drainConnectionsTimeout;
+    await listeners.openTls({ name, address, keyPair: identity.server, drainTimeoutMs });
   }
 
   private planned(configured: ServerConfigs): ListenerAddresses {

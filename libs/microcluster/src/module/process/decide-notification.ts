@@ -8,6 +8,8 @@ export interface NotificationFacts {
   /** This member's name and address. */
   readonly name: string;
   readonly address: string;
+  /** Why formation is not complete, if it is not. */
+  readonly formation?: string | undefined;
   /** How long the startup and the shutdown may take, in milliseconds. */
   readonly startTimeoutMs: number;
   readonly stopTimeoutMs: number;
@@ -18,10 +20,10 @@ export interface NotificationFacts {
  * this member before it upgrades the members that this member is waiting for.
  */
 export function decideNotification(facts: NotificationFacts): Notification {
-  const { state, name, address } = facts;
+  const { state, name, address, formation } = facts;
   switch (state.name) {
     case 'not-initialised':
-      return { status: 'Not a member of a cluster yet; bootstrap it or join one' };
+      return { status: formation ?? 'Not a member of a cluster yet; bootstrap it or join one' };
     case 'starting':
       return {
         status: 'Starting: connecting to the other members',
@@ -30,7 +32,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
     case 'waiting':
       return { ready: true, status: databaseStatus(state).text };
     case 'ready':
-      return { status: `Member "${name}" of the cluster, at ${address}` };
+      return { status: formation ?? `Member "${name}" of the cluster, at ${address}` };
     case 'resetting':
       return { status: 'Leaving the cluster' };
     case 'stopping':

@@ -2,6 +2,7 @@
 import type { LoggerService, NestApplicationOptions, Type } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { STARTUP_ERROR_CONTEXT } from '../../compat/nest/log-contexts.js';
@@ -131,6 +132,7 @@ export async function runDaemon(module: Type, inCode: RunDaemonOptions = {}): Pr
       superviseDaemon(manager, {
         daemon,
         identity: app.get(MemberIdentity),
+        formation: app.get(FormationStatus),
         health: app.get(Health),
         args: app.get<ParsedDaemonArgs>(DAEMON_ARGS),
         servers: app.get(DeclaredServers),

@@ -1,4 +1,6 @@
 /** Reports a daemon's state to the service manager, from startup to shutdown. */
+import type { FormationStatus } from '../../cluster/formation/formation-status.js';
+import type { LifeCycleState } from '../../cluster/member/life-cycle.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { DeclaredServer } from '../../http/servers/declared-servers.js';
 import type { Health } from '../../operations/health/health.js';
@@ -14,6 +16,7 @@ const MARGIN_MS = 30_000;
 export interface Supervised {
   readonly daemon: Pick<Daemon, 'onTransition'>;
   readonly identity: Pick<MemberIdentity, 'name' | 'address'>;
+  readonly formation?: Pick<FormationStatus, 'waiting' | 'onChange'>;
   readonly health: Pick<Health, 'live'>;
   readonly args: Pick<
     ParsedDaemonArgs,
@@ -24,19 +27,26 @@ export interface Supervised {
 
 /** Notifies `manager` of every state transition, and sends watchdog keep-alives while the daemon is live. */
 export function superviseDaemon(manager: ServiceManager, supervised: Supervised): void {
-  const { daemon, identity, health, args } = supervised;
+  const { daemon, identity, formation, health, args } = supervised;
   manager.watch(() => health.live().status === 'ok');
-  daemon.onTransition((state) => {
+  let state: LifeCycleState = { name: 'starting' };
+  const notify = () => {
     manager.notify(
       decideNotification({
         state,
         name: identity.name,
         address: identity.address,
+        formation: formation?.waiting,
         startTimeoutMs: args.timeouts.ready + args.updateTrialTimeout + MARGIN_MS,
         stopTimeoutMs: stopTimeout(supervised),
       }),
     );
+  };
+  daemon.onTransition((next) => {
+    state = next;
+    notify();
   });
+  formation?.onChange(notify);
 }
 
 /**

@@ -5,6 +5,7 @@ import { CERTIFICATE_PROVIDERS } from './certificate.providers.js';
 import { DATABASE_PROVIDERS } from './database.providers.js';
 import { EVENT_PROVIDERS } from './event.providers.js';
 import { EXTENSION_PROVIDERS } from './extension.providers.js';
+import { FORMATION_PROVIDERS } from './formation.providers.js';
 import { HEARTBEAT_PROVIDERS } from './heartbeat.providers.js';
 import { MEMBER_PROVIDERS } from './member.providers.js';
 import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
@@ -22,6 +23,7 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...DATABASE_PROVIDERS,
   ...MEMBER_PROVIDERS,
   ...MEMBERSHIP_PROVIDERS,
+  ...FORMATION_PROVIDERS,
   ...CERTIFICATE_PROVIDERS,
   ...MONITORING_PROVIDERS,
   ...EVENT_PROVIDERS,

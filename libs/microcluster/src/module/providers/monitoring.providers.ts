@@ -2,6 +2,7 @@
 import type { Provider } from '@nestjs/common';
 import { BusTransport } from '../../cluster/bus/bus-transport.js';
 import { presentedExpiries } from '../../cluster/certificates/presented-certificates.js';
+import { FormationStatus } from '../../cluster/formation/formation-status.js';
 import { HeartbeatService } from '../../cluster/heartbeat/heartbeat-service.js';
 import { LifecycleHookGate } from '../../cluster/hooks/lifecycle-hook-gate.js';
 import { Daemon } from '../../cluster/member/daemon.js';
@@ -38,6 +39,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       MemberRuntime,
       EventLoopMonitor,
       ExtensionChecks,
+      FormationStatus,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -48,10 +50,12 @@ export const MONITORING_PROVIDERS: Provider[] = [
       runtime: MemberRuntime,
       eventLoop: EventLoopMonitor,
       checks: ExtensionChecks,
+      formation: FormationStatus,
     ) =>
       new Health({
         daemon,
         runtime,
+        formation,
         eventLoop,
         isListening: () => listeners.has(CORE_LISTENER),
         certificates: () => presentedExpiries({ identity, state }),

@@ -12,7 +12,10 @@ export function checkReachability(facts: Facts): Finding[] {
 
 function localDaemon(facts: Facts): Finding[] {
   const { daemonError, self, stateDir, members } = facts;
-  if (daemonError === undefined) return self === undefined ? [withoutCluster(facts)] : [];
+  if (daemonError === undefined) {
+    // With formation settings, `checkFormation` says why the daemon has no cluster.
+    return self === undefined && facts.formation === undefined ? [withoutCluster(facts)] : [];
+  }
   const isUp = members.some(
     ({ address, response }) =>
       sameAddress(address, self?.address ?? '') && response.kind === 'report',

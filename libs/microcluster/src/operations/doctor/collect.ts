@@ -109,6 +109,7 @@ export async function collectFacts(
     now: currentDate(),
     self,
     daemonError,
+    formation: localResponse.kind === 'report' ? localResponse.report.formation : undefined,
     failedUpdates: await new FailedMigrations(daemon.stateDir).release().catch(() => undefined),
     table,
     lastNodes: [...(lastNodes ?? [])],

@@ -3,6 +3,7 @@ import { checkCertificates } from './check-certificates.js';
 import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
 import { checkFeatures } from './check-features.js';
+import { checkFormation } from './check-formation.js';
 import { checkMachines } from './check-machines.js';
 import { checkMembership } from './check-membership.js';
 import { checkQuorum } from './check-quorum.js';
@@ -15,6 +16,7 @@ import { bySeverity, type Finding } from './finding.js';
 
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkReachability,
+  checkFormation,
   checkQuorum,
   checkMembership,
   checkTrust,

@@ -14,6 +14,8 @@ export interface Facts {
   readonly self: { readonly name: string; readonly address: string } | undefined;
   /** Why the request to the local control socket failed; `undefined` if it succeeded. */
   readonly daemonError: string | undefined;
+  /** What the local daemon reports about formation. */
+  readonly formation?: MemberReport['formation'];
   /** The release whose migrations failed at the local member's last start, if any. */
   readonly failedUpdates: SchemaVersions | undefined;
   /** The member table, from the first member that could read it; `undefined` if none could. */

@@ -13,6 +13,7 @@ export type Check =
   | 'database'
   | 'quorum'
   | 'membership'
+  | 'formation'
   | 'trust'
   | 'certificates'
   | 'versions'

@@ -96,5 +96,7 @@ export const memberReportSchema = goObject({
   /** The members whose upgrade this member is waiting for. */
   waiting_for: z.array(textSchema).optional(),
   findings: z.array(reportedFindingSchema).optional(),
+  /** What formation waits for, and the problems that it has found. Absent if there are none. */
+  formation: z.array(reportedFindingSchema.omit({ check: true, scope: true })).optional(),
 });
 export type MemberReport = z.output<typeof memberReportSchema>;

@@ -23,6 +23,8 @@ export interface ReadyFacts {
   readonly isShuttingDown: boolean;
   /** Whether the start sequence has finished. */
   readonly hasStarted: boolean;
+  /** Why formation is not complete, if it is not. */
+  readonly formation?: string | undefined;
   readonly database: { readonly open: boolean; readonly text: string };
   /** The leader's address; empty if there is no leader. */
   readonly leader: Outcome<string>;
@@ -57,6 +59,7 @@ export function decideLive(facts: LiveFacts): HealthCheck[] {
 export function decideReady(facts: ReadyFacts): HealthCheck[] {
   return [
     daemonCheck(facts),
+    ...(facts.formation === undefined ? [] : [failed('formation', facts.formation)]),
     facts.database.open
       ? ok('database', facts.database.text)
       : failed('database', facts.database.text),

@@ -1,6 +1,7 @@
 /** Checks the daemon's health for `livez`, `readyz`, `rolloutz`, the service manager and applications. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -19,6 +20,7 @@ export interface HealthDeps {
       'nodeStatus' | 'stalls' | 'leader' | 'unavailableMembers' | 'sql'
     >;
   };
+  readonly formation?: Pick<FormationStatus, 'waiting'>;
   readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
   readonly isListening: () => boolean;
   /** The certificates that this member presents, with their expiry times. */
@@ -90,6 +92,7 @@ export class Health {
       ...decideReady({
         isShuttingDown: daemon.isShuttingDown(),
         hasStarted: daemon.isReady,
+        formation: this.deps.formation?.waiting,
         database: daemon.databaseStatus(),
         leader,
         query,

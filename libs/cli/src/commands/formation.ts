@@ -1,0 +1,26 @@
+/** `microctl formation`: the two decisions that formation leaves to an operator. */
+import { confirm } from '../confirm.js';
+import { withDaemon } from '../connection.js';
+import type { Settings } from '../settings.js';
+
+/** Lets the removed member `name` join with the secret again. Prints nothing on success. */
+export async function admit(settings: Settings, name: string): Promise<void> {
+  await withDaemon(settings, (daemon) =>
+    daemon.request('PUT', `/core/control/formation/admissions/${encodeURIComponent(name)}`),
+  );
+}
+
+/** Makes the machine forget its promise and its former cluster. Prints nothing on success. */
+export async function reset(settings: Settings, isConfirmed: boolean): Promise<void> {
+  if (!isConfirmed && !settings.terminal.isInteractive) {
+    throw new Error(
+      'Cannot prompt for confirmation without a terminal. Pass --yes to let this machine form or join a different cluster',
+    );
+  }
+  await confirm(
+    settings,
+    'If the previous cluster still exists, the founders may then form a second one. Reset this machine?',
+    isConfirmed,
+  );
+  await withDaemon(settings, (daemon) => daemon.request('DELETE', '/core/control/formation'));
+}

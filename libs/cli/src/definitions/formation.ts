@@ -1,0 +1,45 @@
+/** The commands for clusters that form with a shared secret. */
+import type { Command } from 'commander';
+import { groupOf, leaf, strict } from '../command-line.js';
+import type { Terminal } from '../terminal.js';
+import type { Definitions } from './definitions.js';
+
+/** Needs neither a daemon nor a state directory. */
+export function defineSecret(program: Command, terminal: Terminal): void {
+  const secret = groupOf(program.command('secret').description('Manage the shared secret'));
+  strict(secret.command('generate [file]'))
+    .description('Generate the secret with which machines form a cluster')
+    .addHelpText(
+      'after',
+      '\nCreates the file with mode 0600, and never overwrites one.\nWithout a file, prints the secret.',
+    )
+    .action(async (file: string | undefined) => {
+      const { generateSecret } = await import('../commands/secret.js');
+      await generateSecret(terminal, file);
+    });
+}
+
+export function defineFormation(program: Command, { perform }: Definitions): void {
+  const formation = groupOf(
+    program.command('formation').description('Manage machines that join with the secret'),
+  );
+  leaf(
+    formation,
+    'admit <name>',
+    'Let a removed member join again; run it on a member',
+    '30s',
+  ).action((name: string, _options: unknown, command: Command) =>
+    perform(command, async (settings) => {
+      const { admit } = await import('../commands/formation.js');
+      return admit(settings, name);
+    }),
+  );
+  leaf(formation, 'reset', 'Let this machine form or join a different cluster', '30s')
+    .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
+    .action((options: { readonly yes?: boolean }, command: Command) =>
+      perform(command, async (settings) => {
+        const { reset } = await import('../commands/formation.js');
+        return reset(settings, options.yes === true);
+      }),
+    );
+}

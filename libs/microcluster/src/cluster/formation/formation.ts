@@ -1,0 +1,267 @@
+/** Forms or joins a cluster without an operator. It contacts the founders in rounds, and carries out the decisions. */
+import { randomUUID } from 'node:crypto';
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { sleep } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
+import { errorMessage } from '../../errors/causes.js';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { ParsedFormation } from '../../settings/formation-settings.js';
+import { routeTo } from '../../settings/network-routes.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
+import type { StateDirectory } from '../../state/state-directory.js';
+import type { TrustStore } from '../../state/trust/trust-store.js';
+import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
+import { encodeTokenOf } from '../join/encode-token.js';
+import type { Membership } from '../join/membership.js';
+import type { DaemonState } from '../member/daemon-state.js';
+import type { Daemon } from '../member/daemon.js';
+import type { MemberRuntime } from '../member/member-runtime.js';
+import type { ClusterRecords } from '../records/cluster-records.js';
+import { holdsMember } from '../start/holds-member.js';
+import type { SchemaGate } from '../upgrade/schema-gate.js';
+import { Admissions } from './admissions.js';
+import { answerSealedHello } from './answer-hello.js';
+import { expectedSize } from './decide-admission.js';
+import { decideStep, type FounderContact, type Step } from './decide-formation.js';
+import { describeIncomplete, describeWaiting, findingsAbout } from './describe-formation.js';
+import type { FormationStatus } from './formation-status.js';
+import { LocalMachine } from './local-machine.js';
+import { findingsAboutSecret, recordMembership, type ClusterView } from './member-round.js';
+import { sendHello } from './send-hello.js';
+
+/** The pause between two rounds until formation is complete, in milliseconds. It is shorter after a change. */
+const PAUSE_MS = 1_000;
+const PAUSE_AFTER_CHANGE_MS = 200;
+/** After a failed bootstrap or join, the pause doubles up to this many milliseconds. */
+const LONGEST_PAUSE_MS = 30_000;
+
+export interface FormationDeps {
+  readonly args: ParsedDaemonArgs;
+  readonly settings: ParsedFormation;
+  readonly state: StateDirectory;
+  readonly identity: MemberIdentity;
+  readonly trust: TrustStore;
+  readonly life: DaemonState;
+  readonly daemon: Daemon;
+  readonly runtime: MemberRuntime;
+  readonly schema: SchemaGate;
+  readonly records: ClusterRecords;
+  readonly membership: Membership;
+  readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase'>;
+  readonly status: FormationStatus;
+}
+
+/** Exists only in a daemon with formation settings. */
+export class Formation {
+  private readonly admissions: Admissions;
+  private loops: Promise<unknown> = Promise.resolve();
+  /** Aborts at the next lifecycle transition, which ends the pauses. */
+  private transition = new AbortController();
+  private proposes = false;
+  private failures = 0;
+  private secretHolders: readonly string[] = [];
+
+  private constructor(
+    private readonly deps: FormationDeps,
+    private readonly machine: LocalMachine,
+  ) {
+    const tokenFor = (secret: string) => {
+      if (deps.runtime.opened.name === 'dqlite') return encodeTokenOf(deps, secret);
+      throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
+    };
+    this.admissions = new Admissions({ records: deps.records, tokenFor });
+  }
+
+  /** @throws InvalidValueError if the secret file is unusable. A member starts anyway, because it needs no secret. */
+  static async open(deps: FormationDeps): Promise<Formation> {
+    const { args, state, status } = deps;
+    const machine = await LocalMachine.open({
+      ...deps,
+      stateDir: state.path,
+      version: args.version,
+    });
+    const isMember = await holdsMember(state.databasePath);
+    if ('fault' in machine.secretFile && !isMember) {
+      throw new InvalidValueError(machine.secretFile.fault);
+    }
+    if (!isMember || machine.record.isFormed !== true) {
+      status.setWaiting({ problem: 'Contacting the founders', repair: '' });
+    }
+    return new Formation(deps, machine);
+  }
+
+  /** Starts the rounds, which end when the daemon stops. Call this once the daemon has started. */
+  start(): void {
+    const { life } = this.deps;
+    life.onTransition(() => {
+      this.transition.abort();
+      this.transition = new AbortController();
+    });
+    // Two loops, because a bootstrap returns only after the application's hooks, which may wait for other members.
+    this.loops = inRootContext(() =>
+      Promise.all([
+        this.repeat('not-initialised', () => this.applicantRound()),
+        this.repeat('ready', () => this.memberRound()),
+      ]),
+    );
+  }
+
+  /** Waits for the rounds to end after the daemon has begun to stop. The next start rolls back an unfinished join. */
+  async stopped(): Promise<void> {
+    await untilAbort(this.loops, timeLimit(this.deps.args.timeouts.probe));
+  }
+
+  /** See {@link answerSealedHello}. */
+  answer(sealed: readonly string[], binding: Buffer, signal: AbortSignal): Promise<string> {
+    const { machine, admissions } = this;
+    const { settings } = this.deps;
+    return answerSealedHello({ settings, machine, admissions }, sealed, binding, signal);
+  }
+
+  /** See {@link Admissions.readmit}. */
+  readmit(name: string): Promise<void> {
+    return this.admissions.readmit(name);
+  }
+
+  /**
+   * Makes this machine blank: it forgets its promise and its former cluster.
+   *
+   * @throws MicroclusterError 409 on a member
+   */
+  reset(): Promise<void> {
+    return this.machine.update(() => {
+      // A new identifier also voids the promises that other founders have made to this machine.
+      if (this.deps.life.name === 'not-initialised') return { machine: randomUUID() };
+      const reason =
+        'This machine is a member of a cluster, or is joining one; nothing was changed';
+      throw new MicroclusterError('CONFLICT', { reason });
+    });
+  }
+
+  /** Runs `round` again and again while the daemon is in `state`. A round returns the pause that follows it. */
+  private async repeat(state: DaemonState['name'], round: () => Promise<number>): Promise<void> {
+    const { daemon, life, args } = this.deps;
+    while (!daemon.signal.aborted) {
+      let pauseMs = LONGEST_PAUSE_MS;
+      let { signal } = this.transition;
+      if (life.name === state) {
+        pauseMs = await round().catch((error: unknown) => {
+          if (life.name === state) args.logger.warn({ event: 'formation-round-failed', error });
+          return LONGEST_PAUSE_MS;
+        });
+        // A failed bootstrap or join returns to the same state, and must not cut its own pause short.
+        if (life.name === state) ({ signal } = this.transition);
+      }
+      // The jitter keeps machines that start together from contacting a founder at the same moment.
+      const jittered = pauseMs * (0.75 + Math.random() / 2);
+      await sleep(jittered, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  private async applicantRound(): Promise<number> {
+    const { settings, status, life } = this.deps;
+    const { machine } = this;
+    status.setProblems([]);
+    if (status.waiting === undefined) {
+      status.setWaiting({ problem: 'Contacting the founders', repair: '' });
+    }
+    await machine.reloadSecrets();
+    if ('fault' in machine.secretFile) {
+      status.setWaiting({ problem: machine.secretFile.fault, repair: '' });
+      return PAUSE_MS;
+    }
+    const contacts = await this.contactFounders(this.proposes);
+    // An operator may have bootstrapped or joined this daemon during the round.
+    if (life.name !== 'not-initialised') return 0;
+    const step = decideStep(machine.self, settings.founders, contacts);
+    const hasProposed = this.proposes;
+    this.proposes = step.kind === 'propose';
+    if (step.kind === 'propose') return hasProposed ? PAUSE_MS : 0;
+    if (step.kind !== 'wait') return this.initialize(step);
+    const hasChanged = status.setWaiting(describeWaiting(machine.self, settings, step.obstacles));
+    return hasChanged ? PAUSE_AFTER_CHANGE_MS : PAUSE_MS;
+  }
+
+  /** Bootstraps or joins exactly as `microctl init` would. A failure is rolled back and logged there. */
+  private async initialize(step: Extract<Step, { kind: 'join' | 'bootstrap' }>): Promise<number> {
+    const { settings, status, membership, daemon, hookGate } = this.deps;
+    if (hookGate.hooksUsedDatabase) {
+      // Nest calls a startup hook only once, so only a new process can give the application a new database.
+      const reason =
+        'The daemon must restart to join the cluster again; start it if no service manager does';
+      daemon.requestExit(new MicroclusterError('FAILED', { reason }));
+      status.setWaiting({ problem: reason, repair: '' });
+      return LONGEST_PAUSE_MS;
+    }
+    const action = step.kind === 'join' ? 'Joining the cluster' : 'Bootstrapping the cluster';
+    // During a retry, the previous error is more useful.
+    if (this.failures === 0) status.setWaiting({ problem: action, repair: '' });
+    const { name, address } = settings;
+    const token = step.kind === 'join' ? step.token : '';
+    try {
+      const control = { name, address, config: {}, bootstrap: token === '', join_token: token };
+      await membership.initialize(control, daemon.signal);
+      this.failures = 0;
+      return 0;
+    } catch (error) {
+      if (this.deps.life.name !== 'not-initialised') return 0;
+      status.setWaiting({
+        problem: `${action} failed: ${errorMessage(error)}`,
+        repair: 'the daemon retries by itself',
+      });
+      this.failures += 1;
+      return Math.min(PAUSE_MS * 2 ** (this.failures - 1), LONGEST_PAUSE_MS);
+    }
+  }
+
+  private async memberRound(): Promise<number> {
+    const { args, settings, status, daemon, life } = this.deps;
+    const { machine } = this;
+    await machine.reloadSecrets();
+    const signal = AbortSignal.any([daemon.signal, timeLimit(args.timeouts.statement)]);
+    // Without a leader, the member still looks for a second cluster.
+    const view: ClusterView | Error = await recordMembership(
+      { ...this.deps, machine },
+      signal,
+    ).catch((error: unknown) => new Error(errorMessage(error)));
+    if (life.name !== 'ready') return 0;
+    if (!(view instanceof Error)) {
+      this.secretHolders = view.secretHolders;
+      if (view.size === undefined) status.setWaiting(undefined);
+    } else if (status.waiting !== undefined) {
+      const problem = `The state of the new cluster is unknown: ${view.message}`;
+      status.setWaiting({ problem, repair: '' });
+    }
+    const contacts = machine.secrets.length === 0 ? [] : await this.contactFounders(false);
+    if (life.name !== 'ready') return 0;
+    status.setProblems([
+      ...findingsAbout(machine.self, contacts),
+      ...findingsAboutSecret({ settings, machine }, this.secretHolders),
+    ]);
+    if (status.waiting === undefined) return Math.max(args.heartbeatIntervalMs, PAUSE_MS);
+    if (view instanceof Error || view.size === undefined) return PAUSE_MS;
+    const missing = contacts.filter(({ founder }) => !view.members.includes(founder.name));
+    const expected = expectedSize(settings.founders.length);
+    const hasChanged = status.setWaiting(
+      describeIncomplete(machine.self, view.size, expected, missing),
+    );
+    return hasChanged ? PAUSE_AFTER_CHANGE_MS : PAUSE_MS;
+  }
+
+  private contactFounders(proposes: boolean): Promise<FounderContact[]> {
+    const { args, settings, daemon } = this.deps;
+    const { self, secrets } = this.machine;
+    return Promise.all(
+      settings.founders
+        .filter(({ name }) => name !== self.name)
+        .map(async (founder) => {
+          const { via = founder.address } = routeTo(founder.address, args);
+          const contact = await sendHello(via, { ...self, proposes }, secrets, daemon.signal);
+          return { founder, contact };
+        }),
+    );
+  }
+}
