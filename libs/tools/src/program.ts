@@ -1,6 +1,6 @@
 /** The commands and their options. Each action imports its file in `commands`, so a command loads only its own code. */
 import { createRequire } from 'node:module';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { version: string };
 
@@ -33,6 +33,18 @@ export function createProgram(): Command {
     .option('--node', 'include the running Node')
     .option('--no-build', 'do not run "npm run build" first')
     .action(async (flags) => (await import('./commands/bundle.js')).run(flags));
+
+  program
+    .command('deb')
+    .description('Build a Debian package with the bundle, Node and a systemd service')
+    .option('--out <folder>', 'the folder for the package', '.')
+    .addOption(
+      new Option('--compression <type>', 'xz is the smallest, and none the fastest')
+        .choices(['xz', 'gzip', 'none'])
+        .default('xz'),
+    )
+    .option('--no-build', 'do not run "npm run build" first')
+    .action(async (flags) => (await import('./commands/deb.js')).run(flags));
 
   return program;
 }

@@ -1,0 +1,92 @@
+/** Runs Debian's packaging programs. None of them needs root. */
+import { execFile, type ExecFileOptions } from 'node:child_process';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { FileTree } from '../bundle/file-tree.js';
+import { ToolError } from '../tool-error.js';
+
+/** Compressing Node with xz takes about a minute on one CPU. */
+const TIMEOUT_MS = 30 * 60_000;
+const ELF_MAGIC = Buffer.from('\x7fELF', 'latin1');
+const ARCHITECTURES: Partial<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
+
+/** Debian's name for the architecture of the running Node, and therefore of the bundle. */
+export function debianArchitecture(): string {
+  const architecture = process.platform === 'linux' ? ARCHITECTURES[process.arch] : undefined;
+  if (architecture !== undefined) return architecture;
+  throw new ToolError('Build the package on Linux, on x64 or arm64.');
+}
+
+/** @throws {ToolError} if a program is missing */
+export async function assertPackagingPrograms(): Promise<void> {
+  await run('dpkg-deb', ['--version']);
+  await run('dpkg-shlibdeps', ['--version']);
+}
+
+/**
+ * The packages, with minimum versions, that provide the shared libraries of the binaries in `root`.
+ *
+ * @param workspace contains `root` as `debian/NAME`, where dpkg-shlibdeps recognizes the package's own libraries
+ */
+export async function libraryDependencies(
+  workspace: FileTree,
+  root: FileTree,
+  name: string,
+): Promise<string[]> {
+  await workspace.write(
+    'debian/control',
+    `Source: ${name}\n\nPackage: ${name}\nArchitecture: any\n`,
+  );
+  const binaries: string[] = [];
+  for (const file of await root.files()) {
+    if (await isElf(join(root.root, file))) binaries.push(`-e${join(root.root, file)}`);
+  }
+  const options = ['-O', '--warnings=0', `-x${name}`];
+  const output = await run('dpkg-shlibdeps', [...options, ...binaries], { cwd: workspace.root });
+  return /^shlibs:Depends=(.+)$/m.exec(output)?.[1]?.split(', ') ?? [];
+}
+
+export interface ArchiveOptions {
+  readonly compression: string;
+  readonly date: Date;
+}
+
+export async function buildArchive(
+  root: FileTree,
+  file: string,
+  { compression, date }: ArchiveOptions,
+): Promise<void> {
+  // dpkg-deb limits the time of every file to this one.
+  const env = { ...process.env, SOURCE_DATE_EPOCH: String(date.getTime() / 1000) };
+  const options = ['--root-owner-group', `-Z${compression}`];
+  await run('dpkg-deb', [...options, '--build', root.root, file], { env });
+}
+
+async function isElf(path: string): Promise<boolean> {
+  const file = await open(path);
+  try {
+    const { buffer } = await file.read(Buffer.alloc(ELF_MAGIC.length));
+    return buffer.equals(ELF_MAGIC);
+  } finally {
+    await file.close();
+  }
+}
+
+async function run(
+  program: string,
+  args: readonly string[],
+  options: Pick<ExecFileOptions, 'cwd' | 'env'> = {},
+): Promise<string> {
+  try {
+    return (await promisify(execFile)(program, args, { ...options, timeout: TIMEOUT_MS })).stdout;
+  } catch (error) {
+    const { code, message, stderr } = error as NodeJS.ErrnoException & { stderr?: string };
+    throw new ToolError(
+      code === 'ENOENT'
+        ? `${program} is not installed. Build the package on Debian or Ubuntu, after "apt install dpkg-dev".`
+        : `${program} failed:\n${stderr?.trim() || message}`,
+      { cause: error },
+    );
+  }
+}

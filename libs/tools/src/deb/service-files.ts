@@ -1,0 +1,91 @@
+/** The files that run the daemon as a service. */
+
+/** The systemd unit. "Deploy with systemd" shows it and explains its settings. */
+export function serviceUnit(name: string): string {
+  return `[Unit]
+Description=Member of a ${name} cluster
+Documentation=man:${name}(8)
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+User=${name}
+Environment=NODE_ENV=production STATE_DIR=/var/lib/${name}
+EnvironmentFile=-/etc/${name}/${name}.env
+ExecStartPre=+/bin/sh -c 'if [ -f /etc/${name}/secret ]; then chown root:${name} /etc/${name}/secret && chmod 0640 /etc/${name}/secret; fi || true'
+ExecStart=/usr/bin/${name}
+Restart=always
+RestartSec=1s
+WatchdogSec=30s
+KillMode=mixed
+StateDirectory=${name}
+StateDirectoryMode=0750
+LimitNOFILE=65536
+
+CapabilityBoundingSet=
+LockPersonality=yes
+NoNewPrivileges=yes
+PrivateDevices=yes
+PrivateTmp=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+ProtectSystem=strict
+RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** The conffile. It must not depend on the release, or dpkg would ask about an edited copy during an upgrade. */
+export function environmentFile(name: string): string {
+  return `# The environment of ${name}.service. "${name} --help" lists all variables.
+# After a change, run: systemctl restart ${name}
+
+# To form a cluster, give every machine the same founders and the same secret.
+# Create the secret on one machine, and copy it to the others:
+#   ${name}ctl secret generate /etc/${name}/secret
+#MICROCLUSTER_FOUNDERS=n1=10.0.0.1:8443,n2=10.0.0.2:8443,n3=10.0.0.3:8443
+#MICROCLUSTER_SECRET_FILE=/etc/${name}/secret
+
+# This member's name. The default is the short host name.
+#MICROCLUSTER_NAME=n1
+
+# The address at which the others reach this member. A founder's default is its entry above.
+#MICROCLUSTER_ADDRESS=10.0.0.4:8443
+
+# The address to listen on, if it differs, as it does behind NAT.
+#MICROCLUSTER_LISTEN_ADDRESS=0.0.0.0:8443
+
+# Set this once the cluster exists, so that machines with empty disks never form a second one.
+#MICROCLUSTER_JOIN_ONLY=1
+
+# Metrics and probes over plain HTTP, without authentication.
+MICROCLUSTER_METRICS=127.0.0.1:9464
+
+# text or json, and info, verbose or debug.
+MICROCLUSTER_LOG_FORMAT=json
+#MICROCLUSTER_LOG_LEVEL=info
+`;
+}
+
+/** `/usr/bin/NAMEctl`. sudo clears the environment, so the default cannot come from a shell profile. */
+export function commandLineWrapper(name: string, bundle: string): string {
+  return `#!/bin/sh
+export STATE_DIR="\${STATE_DIR:-/var/lib/${name}}"
+exec '${bundle}/bin/${name}ctl' "$@"
+`;
+}

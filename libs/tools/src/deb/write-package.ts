@@ -1,0 +1,97 @@
+/** Lays out the files of a Debian package. */
+import { createHash } from 'node:crypto';
+import { lstat, readFile, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { EXECUTABLE, type FileTree } from '../bundle/file-tree.js';
+import type { ShippingSettings } from '../bundle/settings.js';
+import { writeBundle } from '../bundle/write-bundle.js';
+import type { Project } from '../project.js';
+import {
+  changelog,
+  controlFile,
+  copyright,
+  lintianOverrides,
+  manualPages,
+  type Described,
+} from './documents.js';
+import { libraryDependencies } from './dpkg.js';
+import { maintainerScripts } from './maintainer-scripts.js';
+import type { Metadata } from './metadata.js';
+import { commandLineWrapper, environmentFile, serviceUnit } from './service-files.js';
+
+const OWNER_ONLY = 0o600;
+
+export interface PackageOptions {
+  readonly project: Project;
+  readonly settings: ShippingSettings;
+  readonly metadata: Metadata;
+  readonly architecture: string;
+}
+
+/** @returns the folder inside `workspace` from which dpkg-deb builds the package */
+export async function writePackage(
+  workspace: FileTree,
+  { project, settings, metadata, architecture }: PackageOptions,
+): Promise<FileTree> {
+  const { name } = settings;
+  const described = { ...metadata, name };
+  const root = await workspace.folder(`debian/${name}`);
+  // With one folder for each release, a daemon that is not stopped for an upgrade cannot load the new release's code.
+  const bundle = `/usr/lib/${name}/${metadata.version}`;
+  await writeBundle(await root.folder(bundle.slice(1)), { project, settings, includesNode: true });
+
+  const programs = await root.folder('usr/bin');
+  await symlink(bundle.replace('/usr', '..') + `/bin/${name}`, join(programs.root, name));
+  await programs.write(`${name}ctl`, commandLineWrapper(name, bundle), EXECUTABLE);
+  await root.write(`usr/lib/systemd/system/${name}.service`, serviceUnit(name));
+  const conffile = `etc/${name}/${name}.env`;
+  await root.write(conffile, environmentFile(name), OWNER_ONLY);
+  await writeDocuments(await root.folder('usr/share'), described, bundle);
+
+  const { md5sums, installedKiB } = await inventory(root, conffile);
+  const control = await root.folder('DEBIAN');
+  const libraries = await libraryDependencies(workspace, root, name);
+  const depends = ['adduser', ...libraries, ...settings.depends];
+  await control.write(
+    'control',
+    controlFile({ ...described, architecture, depends, installedKiB }),
+  );
+  await control.write('conffiles', `/${conffile}\n`);
+  await control.write('md5sums', md5sums);
+  for (const [script, text] of Object.entries(maintainerScripts(name))) {
+    await control.write(script, text, EXECUTABLE);
+  }
+  return root;
+}
+
+async function writeDocuments(
+  share: FileTree,
+  described: Described,
+  bundle: string,
+): Promise<void> {
+  const { name } = described;
+  await share.write(`doc/${name}/copyright`, copyright(described, bundle));
+  await share.write(`doc/${name}/changelog.gz`, gzipSync(changelog(described), { level: 9 }));
+  await share.write(`lintian/overrides/${name}`, lintianOverrides(name));
+  for (const [path, page] of manualPages(described)) {
+    await share.write(`man/${path}.gz`, gzipSync(page, { level: 9 }));
+  }
+}
+
+/** The checksums for `dpkg --verify`, and a size that does not depend on the file system of the build. */
+async function inventory(
+  root: FileTree,
+  conffile: string,
+): Promise<{ md5sums: string; installedKiB: number }> {
+  let [md5sums, installedKiB] = ['', 0];
+  for (const file of await root.files()) {
+    const path = join(root.root, file);
+    const status = await lstat(path);
+    installedKiB += Math.ceil(status.size / 1024);
+    if (!status.isFile() || file === conffile) continue;
+    const hash = createHash('md5').update(await readFile(path));
+    md5sums += `${hash.digest('hex')}  ${file}\n`;
+  }
+  return { md5sums, installedKiB };
+}
