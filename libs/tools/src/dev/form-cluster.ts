@@ -34,14 +34,23 @@ export async function formCluster(
       await daemon.newCluster(name, address, options);
       sponsor = daemon;
     } else {
-      await daemon.joinCluster(name, address, await tokenFor(name, sponsor, signal), options);
+      await releaseName(name, sponsor, stop);
+      const token = await sponsor.newJoinToken(name, { signal });
+      await daemon.joinCluster(name, address, token, options);
     }
   }
 }
 
-async function tokenFor(name: string, sponsor: Microcluster, signal: AbortSignal): Promise<string> {
-  // An interrupted run may have left a token, and a name can have only one.
+/** An interrupted join, or a deleted state directory, leaves a member or a token that would block a new join. */
+async function releaseName(
+  name: string,
+  sponsor: Microcluster,
+  signal: AbortSignal,
+): Promise<void> {
+  const members = await sponsor.getClusterMembers({ signal });
+  if (members.some((member) => member.name === name)) {
+    await sponsor.removeClusterMember(name, { force: true, signal });
+  }
   const tokens = await sponsor.listJoinTokens({ signal });
   if (tokens.some((token) => token.name === name)) await sponsor.revokeJoinToken(name, { signal });
-  return sponsor.newJoinToken(name, { signal });
 }
