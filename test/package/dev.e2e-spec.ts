@@ -1,0 +1,191 @@
+/** Uses `npm run dev` in a generated project. Each test continues where the previous one ended. */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, readdirSync, readlinkSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { eventually } from '../support/eventually.js';
+import { ProcessGroups, signalGroup } from '../support/process-group.js';
+import { GeneratedProject } from './generated-project.js';
+
+const WAIT_MS = 180_000;
+const MIGRATION = 'src/migrations/1700000000000-create-notes.ts';
+const READY = /Watching for changes/;
+
+const groups = new ProcessGroups('npm run dev');
+
+/** A run of `npm run dev` in its own process group, as a terminal starts it. */
+class Dev {
+  output = '';
+  private consumed = 0;
+  private readonly npm: ChildProcess;
+  private readonly closed: Promise<unknown>;
+
+  constructor(cwd: string, ...args: string[]) {
+    this.npm = spawn('npm', ['run', 'dev', '--', '--port', '0', ...args], { cwd, detached: true });
+    groups.add(this.npm);
+    for (const stream of [this.npm.stdout, this.npm.stderr]) {
+      stream?.setEncoding('utf8').on('data', (text) => (this.output += text));
+    }
+    this.closed = once(this.npm, 'close');
+  }
+
+  /** Waits for new output that matches, and returns the new output up to the end of the match. */
+  until(pattern: RegExp): Promise<string> {
+    return eventually(`the output ${pattern}`, WAIT_MS, () => {
+      const text = this.output.slice(this.consumed);
+      const match = pattern.exec(text);
+      if (match === null) throw new Error(this.output);
+      this.consumed += match.index + match[0].length;
+      return text.slice(0, match.index + match[0].length);
+    });
+  }
+
+  /** The address and the process that were last printed for a member. */
+  member(name: string): { url: string; pid: number } {
+    const rows = [...this.output.matchAll(new RegExp(`${name} +(http\\S+) .*pid (\\d+)`, 'g'))];
+    const [, url, pid] = rows.at(-1) ?? [];
+    return { url: `${url}/notes`, pid: Number(pid) };
+  }
+
+  async notesOn(name: string): Promise<unknown> {
+    return (await fetch(this.member(name).url)).json();
+  }
+
+  async signal(signal: NodeJS.Signals): Promise<void> {
+    signalGroup(Number(this.npm.pid), signal);
+    await this.closed;
+  }
+}
+
+/** The command lines of the processes that run in `folder`. */
+function processesIn(folder: string): string[] {
+  return readdirSync('/proc').flatMap((pid) => {
+    try {
+      const isThere = /^\d+$/.test(pid) && readlinkSync(`/proc/${pid}/cwd`) === folder;
+      return isThere ? [readFileSync(`/proc/${pid}/cmdline`, 'utf8')] : [];
+    } catch {
+      return []; // the process has exited, or belongs to another user
+    }
+  });
+}
+
+let project: GeneratedProject;
+let longPath: string;
+let dev: Dev;
+
+beforeAll(async () => {
+  project = await GeneratedProject.installed();
+  longPath = `${project.path} with a long name ${'x'.repeat(100)}`;
+});
+
+afterAll(async () => {
+  await groups.destroy();
+  await project[Symbol.asyncDispose]();
+});
+
+it('forms a cluster of three members that replicates a write', async () => {
+  dev = new Dev(project.path);
+  const output = await dev.until(READY);
+
+  const response = await fetch(dev.member('n1').url, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{"text":"hello"}',
+  });
+
+  expect(response.status).toBe(201);
+  expect(await dev.notesOn('n3')).toEqual([{ id: 1, text: 'hello' }]);
+  expect(output).toMatch(/^n2 +\| .*to=ready/m);
+});
+
+it('prints a command line that lists the members', async () => {
+  const [, command = ''] = /Command line: (.*)/.exec(dev.output) ?? [];
+
+  const { output } = await project.run(command);
+
+  expect(output.match(/\| n\d .*ONLINE/g), output).toHaveLength(3);
+});
+
+it('rejects a second run, even with --reset', async () => {
+  const { code, output } = await project.run('npm run dev -- --reset');
+
+  expect(code).toBe(1);
+  expect(output).toContain('A development cluster is already running');
+  expect(await dev.notesOn('n2')).toHaveLength(1);
+});
+
+it('reports a compile error, and keeps the members running', async () => {
+  await project.edit('src/migrations/index.ts', '0000]', '0000, addAuthor]');
+
+  expect(await dev.until(/The members still run the previous code/)).toMatch(/TS2304.*addAuthor/);
+  expect(await dev.notesOn('n2')).toHaveLength(1);
+});
+
+it('reports a member that has crashed', async () => {
+  process.kill(dev.member('n2').pid, 'SIGKILL');
+
+  expect(await dev.until(/The next change restarts it/)).toContain('n2 was killed by SIGKILL');
+});
+
+it('restarts all members on the next change, and applies a new migration', async () => {
+  await project.edit(
+    'src/notes/note.entity.ts',
+    'text: string;',
+    `text: string; @Column('text') author: string;`,
+  );
+  await project.edit(
+    'src/migrations/index.ts',
+    'export const',
+    `const addAuthor: import('@microcluster/nest').SchemaUpdate = async (db) => {
+      await db.execute("ALTER TABLE notes ADD COLUMN author text NOT NULL DEFAULT 'unknown'");
+    };
+    export const`,
+  );
+
+  await dev.until(READY);
+
+  expect(await dev.notesOn('n2')).toEqual([{ id: 1, text: 'hello', author: 'unknown' }]);
+  expect(dev.output).not.toContain('was edited');
+});
+
+it('leaves no process after SIGKILL', async () => {
+  expect(processesIn(project.path).join()).toContain('dist/main.js');
+
+  await dev.signal('SIGKILL');
+
+  await expect.poll(() => processesIn(project.path)).toEqual([]);
+});
+
+it('keeps its data between runs in a long path, and replaces a member that has lost its own', async () => {
+  await project.edit(MIGRATION, '"text" text NOT NULL', '"text" text NOT NULL UNIQUE');
+  rmSync(join(project.path, '.microcluster/n3'), { recursive: true });
+  renameSync(project.path, longPath);
+
+  dev = new Dev(longPath);
+  await dev.until(READY);
+
+  expect(await dev.notesOn('n3')).toHaveLength(1);
+});
+
+it('reports the migration that was edited between the runs', async () => {
+  expect(await dev.until(/Revert the edit.*--reset/)).toContain(
+    'Migration 1 (CreateNotes1700000000000) was edited after it was applied',
+  );
+});
+
+it('shuts the members down gracefully on Ctrl-C', async () => {
+  await dev.signal('SIGINT');
+
+  expect(dev.output.match(/to=offline/g), dev.output).toHaveLength(3);
+  await expect.poll(() => processesIn(longPath)).toEqual([]);
+});
+
+it('starts without data after --reset', async () => {
+  dev = new Dev(longPath, '--reset', '--members', '1');
+  await dev.until(READY);
+
+  expect(await dev.notesOn('n1')).toEqual([]);
+  await dev.signal('SIGINT');
+  expect(dev.output).not.toMatch(/was edited|^n2 /m);
+});
