@@ -17,10 +17,12 @@ const DOCUMENTS = [
   'SECURITY.md',
   'examples/notes/README.md',
   'libs/cli/README.md',
+  'libs/create/README.md',
   'libs/dqlite/README.md',
   'libs/microcluster/README.md',
   'libs/services/README.md',
   'libs/testing/README.md',
+  'libs/tools/README.md',
   ...(await readdir(join(REPOSITORY, 'docs'), { recursive: true }))
     .filter((file) => file.endsWith('.md'))
     .map((file) => `docs/${file}`)
@@ -41,6 +43,12 @@ const COMPILED_ELSEWHERE = new Set([
   'docs/how-to/test-your-application.md',
 ]);
 
+async function scriptsOf(project: string): Promise<string[]> {
+  const text = await readFile(join(REPOSITORY, project, 'package.json'), 'utf8');
+  const manifest = z.object({ scripts: z.record(z.string(), z.string()) }).parse(JSON.parse(text));
+  return Object.keys(manifest.scripts);
+}
+
 describe('every document', () => {
   it.each(DOCUMENTS)('%s links only to existing files', async (path) => {
     const text = await readFile(join(REPOSITORY, path), 'utf8');
@@ -57,19 +65,12 @@ describe('every document', () => {
   });
 
   it.each(DOCUMENTS)('%s names only npm scripts that exist', async (path) => {
-    const manifest = z
-      .object({ scripts: z.record(z.string(), z.string()) })
-      .parse(
-        JSON.parse(
-          await readFile(
-            join(REPOSITORY, path.startsWith('examples/') ? dirname(path) : '', 'package.json'),
-            'utf8',
-          ),
-        ),
-      );
+    // The guides also describe the scripts of a generated project.
+    const projects = path.startsWith('examples/') ? [dirname(path)] : ['.', 'libs/create/template'];
+    const scripts = (await Promise.all(projects.map(scriptsOf))).flat();
     const text = await readFile(join(REPOSITORY, path), 'utf8');
     const named = [...text.matchAll(/npm run ([\w:]+)/g)].map((match) => match[1] ?? '');
-    expect(Object.keys(manifest.scripts)).toEqual(expect.arrayContaining(named));
+    expect(scripts).toEqual(expect.arrayContaining(named));
   });
 
   it.each(DOCUMENTS)(
