@@ -3,6 +3,10 @@
  * Markdown, with links relative to that page. `scripts/reference.spec.ts` compares the names with the source.
  */
 export const WARNING_EVENTS = {
+  'address-lost': {
+    description: 'The machine no longer has the IP at which the other members reach it.',
+    hint: 'Restore the IP, or [give the member another address](how-to/addresses.md#when-a-member-loses-its-address).',
+  },
   'application-not-started': {
     description: 'A Nest lifecycle hook or a `databaseOpen` hook failed.',
     hint: 'Fix the hook that the line names. The next start calls it again.',

@@ -118,6 +118,9 @@ async function operate(by: Kind, member: Member): Promise<void> {
   expect(await run('tokens', 'list')).not.toContain('guest');
 }
 
+const withHostName = ({ daemon }: Member) => daemon.address.replace('127.0.0.1', 'localhost');
+const LITERAL_REQUIRED = 'a cluster with Go members needs literal addresses';
+
 const missing = missingMicrocluster();
 
 describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'found'})`, () => {
@@ -196,6 +199,41 @@ describe.skipIf(missing !== undefined)(`with Go Microcluster (${missing ?? 'foun
       await settled(second, ['c2', 'c3']);
       await write(kind, third, 'row 3');
       expect(await kept(kind, second)).toEqual(['row 1', 'row 2', 'row 3']);
+    },
+  );
+
+  it.each(['Go', 'ours'] as const)(
+    'a member with a host name cannot join a mixed cluster that %s leads',
+    { timeout: TEST_TIMEOUT_MS },
+    async (kind) => {
+      const members = await form(kind, other(kind));
+      const [joiner] = await prepare('ours');
+      if (!joiner) throw new Error('there is a joiner');
+      const token = await members[0]?.daemon.issueToken('named');
+      const init = (address: string) =>
+        control('ours', joiner, ['init', 'named', address, '--token', token ?? '']);
+      await expect(init(withHostName(joiner))).rejects.toThrow(LITERAL_REQUIRED);
+      await init(joiner.daemon.address);
+    },
+  );
+
+  it(
+    'a Go member cannot join a cluster with a host name',
+    { timeout: TEST_TIMEOUT_MS },
+    async () => {
+      const [founder, named, joiner] = await prepare('ours', 'ours', 'Go');
+      if (!founder || !named || !joiner) throw new Error('there are three members');
+      await bootstrap(founder, 'ours');
+      const earlyToken = await founder.daemon.issueToken('c3');
+      await named.daemon.join(await founder.daemon.issueToken('c2'), withHostName(named));
+      const init = (token: string) =>
+        control('Go', joiner, ['init', 'c3', joiner.daemon.address, '--token', token]);
+
+      await expect(init(await founder.daemon.issueToken('late'))).rejects.toThrow(
+        'ParseAddr("localhost")',
+      );
+      await expect(init(earlyToken)).rejects.toThrow(LITERAL_REQUIRED);
+      expect((await table(founder)).map(({ name }) => name)).toEqual(['c1', 'c2']);
     },
   );
 

@@ -31,6 +31,8 @@ export interface DaemonOptions {
   readonly program?: string;
   /** A command prefix for the daemon, such as `ip netns exec NAME`. */
   readonly prefix?: readonly string[];
+  /** A command prefix for `microctl`. Set it on a simulated host, because the doctor connects to other members. */
+  readonly controlPrefix?: readonly string[];
   /** Added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Added to the command line. */
@@ -134,7 +136,7 @@ export class Daemon {
   ): Promise<ProgramResult> {
     const { name = this.name, address = this.address, more = [] } = options;
     const argv = ['--state-dir', this.stateDir, 'init', name, address, '--token', '-', ...more];
-    return runProgram('microctl', argv, this.environment(), token);
+    return runProgram('microctl', argv, this.environment(), token, this.options.controlPrefix);
   }
 
   /** Like {@link tryJoin}, but throws the command's error message if it fails. */
@@ -144,11 +146,15 @@ export class Daemon {
   }
 
   /** Joins the cluster that has issued the token, as `microctl init --token` does. */
-  async join(token: string): Promise<void> {
-    await this.initialize({ join_token: token });
+  async join(token: string, address = this.address): Promise<void> {
+    await this.initialize({ join_token: token, address });
   }
 
-  private async initialize(how: { bootstrap?: true; join_token?: string }): Promise<void> {
+  private async initialize(how: {
+    bootstrap?: true;
+    join_token?: string;
+    address?: string;
+  }): Promise<void> {
     const { name, address } = this;
     const control = { bootstrap: false, join_token: '', name, address, config: {}, ...how };
     const limit = INITIALIZE_TIMEOUT_MS;
@@ -179,7 +185,8 @@ export class Daemon {
 
   /** Like {@link control}, for a command that may fail. */
   tryControl(...args: string[]): Promise<ProgramResult> {
-    return runProgram('microctl', ['--state-dir', this.stateDir, ...args], this.environment());
+    const argv = ['--state-dir', this.stateDir, ...args];
+    return runProgram('microctl', argv, this.environment(), '', this.options.controlPrefix);
   }
 
   /** A request over the control socket. */

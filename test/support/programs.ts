@@ -39,10 +39,12 @@ export function runProgram(
   args: readonly string[],
   env: NodeJS.ProcessEnv = process.env,
   input = '',
+  prefix: readonly string[] = [],
 ): Promise<ProgramResult> {
   return new Promise((done, reject) => {
     const file = resolve(REPOSITORY, 'dist', program, 'main.js');
-    const child = spawn(process.execPath, [file, ...args], { env, stdio: 'pipe' });
+    const [command, ...rest] = [...prefix, process.execPath, file, ...args];
+    const child = spawn(command ?? process.execPath, rest, { env, stdio: 'pipe' });
     let out = '';
     let err = '';
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {

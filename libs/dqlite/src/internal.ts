@@ -89,5 +89,6 @@ export {
   type ObservedTransaction,
   type TransactionObserver,
 } from './engine/index.js';
+export { watchLostPeer } from './process/peers/watch-lost-peer.js';
 export { poseAsDataSource } from './typeorm/compat/sqlite-data-source.js';
 export { createMetadataTable } from './typeorm/compat/utilities.js';

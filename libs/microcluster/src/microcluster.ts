@@ -120,7 +120,7 @@ export class Microcluster {
   }
 
   /**
-   * Bootstraps a cluster with this daemon as its first member, `name` at `address` (`ip:port`). Default timeout: 5
+   * Bootstraps a cluster with this daemon as its first member, `name` at `address` (`ip:port` or `host:port`). Default timeout: 5
    * minutes.
    */
   newCluster(name: string, address: string, options: InitialiseOptions = {}): Promise<void> {
@@ -128,7 +128,7 @@ export class Microcluster {
   }
 
   /**
-   * Joins the cluster that issued `token`, as the member `name` at `address` (`ip:port`). Default timeout: 5 minutes.
+   * Joins the cluster that issued `token`, as the member `name` at `address` (`ip:port` or `host:port`). Default timeout: 5 minutes.
    */
   joinCluster(
     name: string,
@@ -379,7 +379,7 @@ export class Microcluster {
   }
 
   /**
-   * Creates a client for the member at `address` (`ip:port`), with this member's identity. Close it after use. The
+   * Creates a client for the member at `address` (`ip:port` or `host:port`), with this member's identity. Close it after use. The
    * process needs permission to read this member's private key.
    *
    * @param options.trusted the PEM certificate that the other member must present. Default: the cluster certificate.

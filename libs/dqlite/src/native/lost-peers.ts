@@ -3,6 +3,9 @@
  * unplugged cable. The kernel sends no keep-alive probes in that state, and retransmits for about 15 minutes. A
  * transaction of such a host would block all writers for that long. TCP_USER_TIMEOUT is not an option, because it would
  * also close the connections of slow readers.
+ *
+ * The same happens if this machine loses the IP of a connection, except that the kernel cannot send the data at all. It
+ * then retries on the timer for window probes. A slow reader answers those probes, so it is not affected.
  */
 import { readdirSync } from 'node:fs';
 import { clearInterval, setInterval } from '../timers.js';
@@ -18,20 +21,14 @@ const MIN_RETRANSMITS = 3;
 const INFO = { words: 26, unacknowledged: 6, sinceAcknowledgement: 14 } as const;
 
 /**
- * Starts checking all TCP connections of this process periodically.
+ * Starts checking TCP connections periodically.
  *
- * @param ports restricts the check to connections accepted on these ports; called for every check
+ * @param descriptors returns the connections for each check. Default: all of this process.
  * @returns a function that stops the checks
  */
-export function endLostPeers(ports?: () => ReadonlySet<number>): () => void {
+export function endLostPeers(descriptors: () => Iterable<number> = openDescriptors): () => void {
   const timer = setInterval(() => {
-    const wanted = ports?.();
-    if (wanted?.size === 0) return;
-    for (const fd of openDescriptors()) {
-      if (isLost(fd) && (wanted === undefined || wanted.has(localPort(fd)))) {
-        libc().shutdown(fd, LINUX.SHUT_RDWR);
-      }
-    }
+    for (const fd of descriptors()) if (isLost(fd)) libc().shutdown(fd, LINUX.SHUT_RDWR);
   }, CHECK_INTERVAL_MS).unref();
   return () => clearInterval(timer);
 }
@@ -50,15 +47,10 @@ function isLost(fd: number): boolean {
   const length = new Uint32Array([info.byteLength]);
   // Fails if the descriptor is not a TCP socket.
   if (libc().getsockopt(fd, LINUX.IPPROTO_TCP, LINUX.TCP_INFO, info, length) !== 0) return false;
-  const retransmits = new Uint8Array(info.buffer)[2] ?? 0;
+  const [, , retransmits = 0, probes = 0, backoff = 0] = new Uint8Array(info.buffer);
   const unacknowledged = info[INFO.unacknowledged] ?? 0;
   const silenceMs = info[INFO.sinceAcknowledgement] ?? 0;
-  return unacknowledged > 0 && retransmits >= MIN_RETRANSMITS && silenceMs >= SILENCE_MS;
-}
-
-/** The port is at the same offset in IPv4 and IPv6 addresses. */
-function localPort(fd: number): number {
-  const address = Buffer.alloc(28);
-  libc().getsockname(fd, address, new Uint32Array([address.length]));
-  return address.readUInt16BE(2);
+  // Keep-alive probes are counted too, but do not back off.
+  const unanswered = unacknowledged > 0 ? retransmits : Math.min(probes, backoff);
+  return unanswered >= MIN_RETRANSMITS && silenceMs >= SILENCE_MS;
 }

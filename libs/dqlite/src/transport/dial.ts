@@ -8,6 +8,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
+import { connectToHost, recipientProtocols } from '../dialing/index.js';
 import { DqliteError, isDqliteError, toError } from '../errors/index.js';
 import { parseHostAndPort } from '../native/socket-address.js';
 import type { TlsIdentity } from '../node-host.js';
@@ -18,6 +19,8 @@ import { DQLITE_ALPN, parseUpgradeResponse, upgradeRequest } from './upgrade.js'
 export interface TlsDialOptions {
   /** `host:port`. */
   readonly address: string;
+  /** In a tunnel, the address of the member to reach. A Nest member with another address rejects the connection. */
+  readonly recipient?: string;
   /** The certificate and key to present. */
   readonly identity: TlsIdentity;
   /** PEM of the only certificate that the peer may present; several during a rotation. */
@@ -25,16 +28,23 @@ export interface TlsDialOptions {
   readonly signal: AbortSignal;
 }
 
-const KEEP_ALIVE_MS = 3_000;
+const SOCKET_OPTIONS = {
+  noDelay: true,
+  keepAlive: true,
+  keepAliveInitialDelay: 3_000,
+  allowHalfOpen: true,
+} as const;
 /** How long to wait for the response to an upgrade request after the dial was canceled. */
 const CANCELED_UPGRADE_TIMEOUT_MS = 10_000;
 const contexts = new WeakMap<TlsIdentity, SecureContext>();
 
 /** Dials plain TCP with no-delay and keep-alive. @throws DqliteError `CONNECTION_LOST`, `ABORTED` */
 export async function dialTcp(address: string, signal: AbortSignal): Promise<Duplex> {
-  const socket = openTcp(address, signal);
-  await established(socket, 'connect', address, signal);
-  return socket;
+  const { stream } = await connectTo(address, signal, async (socket, attempt) => {
+    await established(socket, 'connect', address, attempt);
+    return { stream: socket };
+  });
+  return stream;
 }
 
 /**
@@ -66,17 +76,20 @@ async function connectSigned(
 ): Promise<TLSSocket> {
   const ca = typeof trusted === 'string' ? [trusted] : trusted;
   const name = firstDnsName(certificateFrom(ca[0], address));
-  const socket = connectTlsSocket({
-    socket: openTcp(address, signal),
-    cert: identity.certificate,
-    key: identity.privateKey,
-    ca: [...ca],
-    minVersion: 'TLSv1.2',
-    ALPNProtocols: [...protocols],
-    ...(name === undefined ? { host: parseHostAndPort(address)?.host } : { servername: name }),
+  const { stream } = await connectTo(address, signal, async (raw, attempt) => {
+    const socket = connectTlsSocket({
+      socket: raw,
+      cert: identity.certificate,
+      key: identity.privateKey,
+      ca: [...ca],
+      minVersion: 'TLSv1.2',
+      ALPNProtocols: [...protocols],
+      ...(name === undefined ? { host: parseHostAndPort(address)?.host } : { servername: name }),
+    });
+    await established(socket, 'secureConnect', address, attempt);
+    return { stream: socket };
   });
-  await established(socket, 'secureConnect', address, signal);
-  return socket;
+  return stream;
 }
 
 /**
@@ -142,22 +155,24 @@ async function connectPinned(
   const trusted = typeof options.trusted === 'string' ? [options.trusted] : options.trusted;
   const pins = trusted.map((pem) => certificateFrom(pem, address));
   const name = pins[0] === undefined ? undefined : firstDnsName(pins[0]);
-  const socket = connectTlsSocket({
-    socket: openTcp(address, signal),
-    secureContext: contextOf(identity),
-    // The pin check below replaces chain and host name verification. No data is sent before it passes.
-    rejectUnauthorized: false,
-    minVersion: 'TLSv1.3',
-    ALPNProtocols: [...protocols],
-    ...(name === undefined ? {} : { servername: name }),
+  return connectTo(address, signal, async (raw, attempt) => {
+    const socket = connectTlsSocket({
+      socket: raw,
+      secureContext: contextOf(identity),
+      // The pin check below replaces chain and host name verification. No data is sent before it passes.
+      rejectUnauthorized: false,
+      minVersion: 'TLSv1.3',
+      ALPNProtocols: [...protocols, ...recipientProtocols(options.recipient)],
+      ...(name === undefined ? {} : { servername: name }),
+    });
+    await established(socket, 'secureConnect', address, attempt);
+    try {
+      return { stream: socket, fingerprint: checkPin(socket, pins) };
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
   });
-  await established(socket, 'secureConnect', address, signal);
-  try {
-    return { stream: socket, fingerprint: checkPin(socket, pins) };
-  } catch (error) {
-    socket.destroy();
-    throw lost(address, error);
-  }
 }
 
 /** The secure context for a key pair, cached per object. */
@@ -174,17 +189,29 @@ export function contextOf(identity: TlsIdentity): SecureContext {
   return context;
 }
 
-function openTcp(address: string, signal: AbortSignal): Socket {
+/** Opens a TCP connection to each IP of `address` in turn, until `handshake` succeeds on one. */
+async function connectTo<T extends { readonly stream: Duplex }>(
+  address: string,
+  signal: AbortSignal,
+  handshake: (socket: Socket, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const target = parseHostAndPort(address);
   if (target === undefined) throw lost(address, new Error('it is not host:port'));
   if (signal.aborted) throw aborted(address, signal);
-  return connectNet({
-    ...target,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEP_ALIVE_MS,
-    allowHalfOpen: true,
-  });
+  const connect = async (host: string, attempt: AbortSignal): Promise<T> => {
+    const socket = connectNet({ ...SOCKET_OPTIONS, host, port: target.port });
+    try {
+      return await handshake(socket, attempt);
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  };
+  try {
+    return await connectToHost(target.host, signal, connect, ({ stream }) => stream.destroy());
+  } catch (error) {
+    throw signal.aborted ? aborted(address, signal) : lost(address, error);
+  }
 }
 
 function established(

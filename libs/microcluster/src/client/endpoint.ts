@@ -1,8 +1,9 @@
 /** The target of a client, and how the client verifies it (protocol.md, "TLS"). */
 import net from 'node:net';
 import tls from 'node:tls';
+import { connectToHost, recipientProtocols } from '@microcluster/dqlite/internal/dialing';
 import { toError } from '../errors/causes.js';
-import { MicroclusterClientError } from '../errors/client-error.js';
+import { isClientError, MicroclusterClientError } from '../errors/client-error.js';
 import { hintFor } from '../errors/hints.js';
 import { Address } from '../protocol/address.js';
 import { parseEnvFlag } from '../protocol/operator-input/typed-word.js';
@@ -16,7 +17,7 @@ export interface SocketTarget {
 
 /** A member of the cluster, through its Core API port. */
 export interface MemberTarget {
-  /** `ip:port`. */
+  /** `ip:port` or `host:port`. */
   readonly address: string;
   /** The client's key pair, as PEM. Without one, the member treats the caller as unauthenticated. */
   readonly identity?: { readonly certificate: string; readonly privateKey: string };
@@ -24,6 +25,11 @@ export interface MemberTarget {
   readonly trusted: string | readonly string[];
   /** An `ip:port` to connect to instead of `address`. */
   readonly via?: string;
+  /**
+   * Fails to connect if the member that responds has another address than `address`, for example because a DNS record
+   * is outdated. Go members do not check this. Default `false`.
+   */
+  readonly checkRecipient?: boolean;
 }
 
 export type ClientTarget = SocketTarget | MemberTarget;
@@ -117,43 +123,67 @@ export function memberTls(
   };
 }
 
-function memberEndpoint({ address, identity, trusted, via }: MemberTarget): Endpoint {
+function memberEndpoint(target: MemberTarget): Endpoint {
+  const { address, identity, trusted } = target;
   const parsed = Address.parse(address);
-  const destination = Address.parse(via ?? address);
   const label = parsed.toString();
   const certificates = typeof trusted === 'string' ? [trusted] : trusted;
   const pins = certificates.map((certificate) => readPinned(certificate).der);
-  const options: tls.ConnectionOptions = {
-    ...memberTls(certificates, identity),
-    host: destination.host,
-    port: destination.port,
+  const requirePinned = (socket: tls.TLSSocket): void => {
+    const presented = socket.getPeerX509Certificate()?.raw;
+    if (presented !== undefined && pins.some((pin) => pin.equals(presented))) return;
+    throw MicroclusterClientError.local(
+      'UNTRUSTED',
+      `The server at ${label} presents a certificate that is not the cluster's; ${hintFor('PEER_CERTIFICATE_UNKNOWN')}`,
+    );
   };
   return {
     label,
     host: parsed.toHostHeader(),
     origin: `https://${label}`,
-    async connect(signal) {
-      const socket = tls.connect(options);
-      socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
-      socket.setNoDelay(true);
-      await established(socket, 'secureConnect', signal, (cause) =>
-        describeConnectFailure(label, cause),
-      );
-      const presented = socket.getPeerX509Certificate()?.raw;
-      if (presented === undefined || !pins.some((pin) => pin.equals(presented))) {
-        socket.destroy();
-        throw MicroclusterClientError.local(
-          'UNTRUSTED',
-          `The server at ${label} presents a certificate that is not the cluster's; ${hintFor('PEER_CERTIFICATE_UNKNOWN')}`,
-        );
-      }
-      return socket;
-    },
+    connect: tlsConnector(target, memberTls(certificates, identity), requirePinned),
   };
 }
 
+/**
+ * Returns a function that connects to the first IP of the target at which the handshake succeeds. It fails like
+ * {@link Endpoint.connect}.
+ *
+ * @param verify throws to reject a connection
+ * @throws InvalidValueError if an address is invalid
+ */
+export function tlsConnector(
+  { address, via, checkRecipient }: Omit<MemberTarget, 'identity' | 'trusted'>,
+  options: tls.ConnectionOptions,
+  verify?: (socket: tls.TLSSocket) => void,
+): (signal: AbortSignal) => Promise<tls.TLSSocket> {
+  const label = Address.parse(address).toString();
+  const { host, port } = Address.parse(via ?? address);
+  const alpn = checkRecipient === true && {
+    ALPNProtocols: ['http/1.1', ...recipientProtocols(label)],
+  };
+  const describe = (cause: unknown) => describeConnectFailure(label, cause);
+  const attempt = async (ip: string, signal: AbortSignal): Promise<tls.TLSSocket> => {
+    const socket = tls.connect({ ...options, ...alpn, host: ip, port });
+    socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
+    socket.setNoDelay(true);
+    await established(socket, 'secureConnect', signal, describe);
+    try {
+      verify?.(socket);
+      return socket;
+    } catch (error) {
+      socket.destroy();
+      throw error;
+    }
+  };
+  return (signal) =>
+    connectToHost(host, signal, attempt, (socket) => socket.destroy()).catch((error: unknown) => {
+      throw isClientError(error) || signal.aborted ? toError(error) : describe(error);
+    });
+}
+
 /** Waits until `socket` is connected. Destroys it on failure or abort. */
-export async function established(
+async function established(
   socket: net.Socket,
   event: 'connect' | 'secureConnect',
   signal: AbortSignal,

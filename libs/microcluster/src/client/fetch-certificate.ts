@@ -1,11 +1,10 @@
 /** Fetches the certificate of a server that is not trusted yet (protocol.md, "Bootstrap and join"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import tls from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import { Address } from '../protocol/address.js';
 import { pemOfCertificate } from '../state/certificates/inspect.js';
-import { describeConnectFailure } from './connect-failure.js';
-import { established, minimumTlsVersion } from './endpoint.js';
+import { minimumTlsVersion, tlsConnector, type MemberTarget } from './endpoint.js';
 
 /** The timeout for the connection and the handshake together, in milliseconds. */
 const TIMEOUT_MS = 10_000;
@@ -14,7 +13,7 @@ const TIMEOUT_MS = 10_000;
  * Connects to `address` and returns the server's certificate, without presenting a certificate or sending a request.
  * The server is not verified, so the caller must compare the fingerprint.
  *
- * @param address `ip:port`
+ * @param address `ip:port` or `host:port`
  * @param via an `ip:port` to connect to instead of `address`
  * @returns PEM
  * @throws MicroclusterClientError `UNREACHABLE`, `TIMEOUT` after 10 s, or `ABORTED`
@@ -24,21 +23,24 @@ export async function fetchPeerCertificate(
   signal?: AbortSignal,
   via = address,
 ): Promise<string> {
-  const parsed = Address.parse(address);
-  const destination = Address.parse(via);
-  const label = parsed.toString();
+  return fetchCertificateOf({ address, via }, signal);
+}
+
+/** Like {@link fetchPeerCertificate}, with all options of a target. */
+export async function fetchCertificateOf(
+  target: Omit<MemberTarget, 'identity' | 'trusted'>,
+  signal?: AbortSignal,
+): Promise<string> {
+  const label = Address.parse(target.address).toString();
   const timeout = timeLimit(TIMEOUT_MS);
   const either = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
-  const socket = tls.connect({
-    host: destination.host,
-    port: destination.port,
+  const connect = tlsConnector(target, {
     rejectUnauthorized: false,
     minVersion: minimumTlsVersion(),
   });
+  let socket: TLSSocket | undefined;
   try {
-    await established(socket, 'secureConnect', either, (cause) =>
-      describeConnectFailure(label, cause),
-    );
+    socket = await connect(either);
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) {
       throw MicroclusterClientError.local('BAD_REPLY', `${label} presents no certificate`);
@@ -55,6 +57,6 @@ export async function fetchPeerCertificate(
     }
     throw error;
   } finally {
-    socket.destroy();
+    socket?.destroy();
   }
 }

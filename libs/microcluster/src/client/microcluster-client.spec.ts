@@ -577,7 +577,12 @@ describe('the entry point of the client', () => {
     await visit(path.resolve(import.meta.dirname, '../entry/client.ts'));
     expect(seen.size).toBeGreaterThan(8);
     // These entries are small files that import only Node itself.
-    for (const entry of ['internal/root-context', 'internal/timers', 'time-limit']) {
+    for (const entry of [
+      'internal/dialing',
+      'internal/root-context',
+      'internal/timers',
+      'time-limit',
+    ]) {
       packages.delete(`@microcluster/dqlite/${entry}`);
     }
     expect([...packages]).toEqual(['node']);

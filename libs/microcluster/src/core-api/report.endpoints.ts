@@ -9,6 +9,7 @@ import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
 import { ExtensionChecks } from '../operations/extensions/extension-checks.js';
+import { AddressMonitor } from '../operations/health/address-monitor.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../state/member-identity.js';
@@ -31,6 +32,7 @@ export class ReportEndpoints {
     records: ClusterRecords,
     checks: ExtensionChecks,
     private readonly formation: FormationStatus,
+    addresses: AddressMonitor,
   ) {
     this.writer = new ReportBuilder(
       args,
@@ -42,6 +44,7 @@ export class ReportEndpoints {
       schema,
       records,
       checks,
+      addresses,
     );
   }
 

@@ -1,6 +1,7 @@
 /** The daemon's status: `GET /core/1.0` and `/core/1.0/ready` (protocol.md, "Endpoints"). */
 import { Inject, Injectable } from '@nestjs/common';
 import { FormationStatus } from '../cluster/formation/formation-status.js';
+import { HOST_NAMES_PATH } from '../cluster/join/host-names.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
@@ -53,5 +54,13 @@ export class ServerEndpoints {
     if (!this.daemon.isReady) {
       throw new MicroclusterError('NOT_READY', {});
     }
+  }
+
+  @CoreRoute('GET', HOST_NAMES_PATH, {
+    allowedBeforeInit: true,
+    doc: { summary: 'Respond with 200 to show that this member can use host names as addresses' },
+  })
+  hostNames(): void {
+    // Go members and earlier releases respond with 404.
   }
 }

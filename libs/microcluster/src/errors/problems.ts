@@ -203,6 +203,18 @@ export const REASONS = {
     hint: 'run "microctl doctor" to see which ones, and why',
     isLocal: true,
   },
+  /**
+   * Go members, and releases without support for host names, can parse only literal IP addresses.
+   *
+   * @message ... cannot use host names; a cluster with Go members needs literal addresses ...
+   * @remedy Give every member an `ip:port` address, or first replace those members
+   * ([Addresses](how-to/addresses.md#clusters-with-go-members)).
+   */
+  LITERAL_ADDRESS_REQUIRED: {
+    refines: 'BAD_REQUEST',
+    description: 'A member of the cluster, or the joining member, cannot use host names',
+    hint: 'a cluster with Go members needs literal addresses, so give every member an ip:port address',
+  },
 } as const satisfies Record<string, Reason>;
 
 /** All problems. Only the names in {@link REASONS} are public. */
@@ -290,6 +302,28 @@ export const PROBLEMS = {
     system: ['connect-member', 'ECONNREFUSED'],
     description: 'nothing listens there',
     hint: 'check the address, and that the daemon is running',
+  },
+  /**
+   * The address now leads to another member, for example because two machines have swapped their IPs.
+   *
+   * @message Cannot connect to ...: another member or server responds there
+   * @remedy Update the DNS record, or the port forwarding. Members reconnect by themselves
+   * ([Addresses](how-to/addresses.md)).
+   */
+  WRONG_RECIPIENT: {
+    system: ['connect-member', 'ERR_SSL_TLSV1_UNRECOGNIZED_NAME'],
+    description: 'another member or server responds there',
+    hint: "check that the address still leads to this member's machine",
+  },
+  HOST_NAME_UNKNOWN: {
+    system: ['connect-member', 'ENOTFOUND'],
+    description: 'its host name does not resolve',
+    hint: 'check the name, and its entry in DNS or /etc/hosts',
+  },
+  RESOLVER_UNAVAILABLE: {
+    system: ['connect-member', 'EAI_AGAIN'],
+    description: 'no DNS server has answered for its host name',
+    hint: "check the name, and this machine's DNS servers",
   },
   CONNECTION_RESET: {
     system: ['connect-member', 'ECONNRESET'],

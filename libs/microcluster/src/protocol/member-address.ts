@@ -72,8 +72,17 @@ function suchAs(ips: readonly string[], { port }: Address): string {
 
 /** The IPs at which other machines may be able to reach this one. */
 export function ownIps(): readonly string[] {
-  return Object.values(networkInterfaces())
+  return Object.values(interfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter(({ internal }) => !internal)
     .map(({ address }) => address);
+}
+
+/** Node cannot list the interfaces in a sandbox that forbids netlink sockets, such as a hardened systemd unit. */
+function interfaces(): ReturnType<typeof networkInterfaces> {
+  try {
+    return networkInterfaces();
+  } catch {
+    return {};
+  }
 }

@@ -16,7 +16,7 @@ export interface MemberAddresses {
  * @throws InvalidValueError that names the option or the variable
  */
 export function parseMemberAddresses(
-  options: { readonly [Name in keyof MemberAddresses]?: string | undefined },
+  options: Partial<MemberAddresses>,
   environment: NodeJS.ProcessEnv,
 ): MemberAddresses {
   const read = (option: keyof MemberAddresses, variable: string, parse: typeof parseAdvertised) => {
@@ -45,7 +45,7 @@ export function parseMemberAddresses(
  */
 export function coreListenAddress(
   address: string,
-  { listenAddress }: { readonly listenAddress?: string | undefined },
+  { listenAddress }: Partial<MemberAddresses>,
 ): string {
   const { port, isHostName } = Address.parse(address);
   if (listenAddress !== undefined) {
@@ -55,6 +55,12 @@ export function coreListenAddress(
   if (isLoopback(address)) return `127.0.0.1:${port}`;
   // `[::]` also accepts IPv4 connections, but cannot be bound if the kernel has no IPv6.
   return existsSync('/proc/net/if_inet6') ? `[::]:${port}` : `0.0.0.0:${port}`;
+}
+
+/** Where a member connects to itself. Its advertised address may be unreachable from its own machine. */
+export function localAddress(address: string, settings: Partial<MemberAddresses>): string {
+  const bound = Address.parse(coreListenAddress(address, settings));
+  return bound.isWildcard ? `127.0.0.1:${bound.port}` : bound.toString();
 }
 
 /** The canonical form of a member's address. The port defaults to 8443. @throws InvalidValueError */

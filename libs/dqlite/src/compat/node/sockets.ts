@@ -33,6 +33,12 @@ export function detachSocket(socket: Socket): SocketHandle | undefined {
   return handle;
 }
 
+/** The descriptor of an open socket. For a TLS socket, it is that of the TCP connection. */
+export function descriptorOf(socket: Socket): number | undefined {
+  const fd: unknown = Reflect.get(handleOf(socket) ?? {}, 'fd');
+  return typeof fd === 'number' && fd >= 0 ? fd : undefined;
+}
+
 /**
  * Checks the private APIs of this file on a temporary socket pair.
  *
@@ -54,6 +60,7 @@ export function checkSocketApi(open: (fd: number) => Socket = socketFromDescript
 function findChangedApi(socket: Socket): string | undefined {
   const handle = handleOf(socket);
   if (handle === undefined) return 'socket._handle';
+  if (descriptorOf(socket) === undefined) return 'socket._handle.fd';
   if (!('server' in socket)) return 'socket.server';
   if (Reflect.get(handle, 'reading') === true) return 'the manualStart option of net.Socket';
   return undefined;

@@ -2,13 +2,12 @@
  * Streams that the application has already accepted and authenticated. Each is piped to the engine while its peer is
  * trusted.
  */
-import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { endLostPeers } from '../../native/lost-peers.js';
 import type { TunnelTrust } from '../../node-host.js';
 import { timeLimit } from '../../time-limit.js';
 import { fingerprintOfPem, type Fingerprint } from '../../transport/certificates.js';
 import { Connections } from './connections.js';
+import { watchLostPeer } from './watch-lost-peer.js';
 
 /** The timeout for connecting to the engine. */
 const DIAL_MS = 10_000;
@@ -17,9 +16,6 @@ export class AcceptedStreams {
   readonly #connections = new Connections<Fingerprint>();
   readonly #dial: (signal: AbortSignal) => Promise<Duplex>;
   #trusted: ReadonlySet<Fingerprint> = new Set();
-  /** The local ports of the streams. The application's other connections must not be monitored. */
-  readonly #ports = new Set<number>();
-  #endWatch: (() => void) | undefined;
 
   /** @param dial opens a stream to the engine */
   constructor(dial: (signal: AbortSignal) => Promise<Duplex>) {
@@ -30,9 +26,7 @@ export class AcceptedStreams {
   accept(stream: Duplex, peerCertificate: string): void {
     stream.on('error', () => stream.destroy());
     stream.pause();
-    if (stream instanceof Socket && stream.localPort !== undefined)
-      this.#ports.add(stream.localPort);
-    this.#endWatch ??= endLostPeers(() => this.#ports);
+    watchLostPeer(stream);
     void this.#join(stream, peerCertificate);
   }
 
@@ -43,8 +37,6 @@ export class AcceptedStreams {
   }
 
   closeAll(): void {
-    this.#endWatch?.();
-    this.#endWatch = undefined;
     this.#connections.closeWhere(() => true);
   }
 

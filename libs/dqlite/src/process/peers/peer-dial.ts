@@ -64,6 +64,7 @@ async function dialTrusted(
   const { identity, trustedServers } = trust.source;
   const dialed = await dial({
     address: routeTo(address, trust.source),
+    recipient: address,
     identity,
     trusted: trustedServers,
     signal,

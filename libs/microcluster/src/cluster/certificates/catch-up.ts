@@ -1,7 +1,7 @@
 /** Delivers certificates to members that were offline during a rotation. */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
-import { fetchPeerCertificate } from '../../client/fetch-certificate.js';
+import { fetchCertificateOf } from '../../client/fetch-certificate.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { fingerprintOf } from '../../state/certificates/inspect.js';
@@ -57,11 +57,9 @@ export class CertificateCatchUp {
     const bounded = AbortSignal.any([signal, timeLimit(args.timeouts.probe)]);
     let certificate: string;
     try {
-      certificate = await fetchPeerCertificate(
-        member.address,
-        bounded,
-        routeTo(member.address, args).via,
-      );
+      const { address } = member;
+      const target = { address, checkRecipient: true, ...routeTo(address, args) };
+      certificate = await fetchCertificateOf(target, bounded);
     } catch {
       return 'unreachable';
     }

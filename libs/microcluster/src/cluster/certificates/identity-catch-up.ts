@@ -79,6 +79,7 @@ export class IdentityCatchUp {
     for (const pair of previous.toReversed()) {
       const client = new MicroclusterClient({
         address,
+        checkRecipient: true,
         identity: pair,
         trusted: identity.trustedClusterCertificates,
         timeoutMs: args.timeouts.probe,

@@ -1,9 +1,8 @@
 /** Sends a hello to one founder, over a TLS connection that only the shared secret authenticates. */
 import type { KeyObject } from 'node:crypto';
-import tls from 'node:tls';
+import type tls from 'node:tls';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { describeConnectFailure } from '../../client/connect-failure.js';
-import { established } from '../../client/endpoint.js';
+import { tlsConnector } from '../../client/endpoint.js';
 import { HttpConnection } from '../../client/http-connection.js';
 import { readEnvelope } from '../../client/read-envelope.js';
 import { causesOf } from '../../errors/causes.js';
@@ -35,16 +34,10 @@ export async function sendHello(
   const target = Address.parse(address);
   const timeout = timeLimit(TIMEOUT_MS);
   const either = AbortSignal.any([signal, timeout]);
-  const socket = tls.connect({
-    host: target.host,
-    port: target.port,
-    minVersion: 'TLSv1.3',
-    rejectUnauthorized: false,
-  });
+  const connect = tlsConnector({ address }, { minVersion: 'TLSv1.3', rejectUnauthorized: false });
+  let socket: tls.TLSSocket | undefined;
   try {
-    await established(socket, 'secureConnect', either, (cause) =>
-      describeConnectFailure(address, cause),
-    );
+    socket = await connect(either);
     const binding = channelBindingOf(socket);
     const sealed = secrets.map((secret) => new Seal(secret, binding, 'hello').close(hello));
     const { status, text } = await post(socket, target, JSON.stringify({ sealed }), either);
@@ -57,7 +50,7 @@ export async function sendHello(
       reason: timeout.aborted ? 'it does not respond' : reasonOf(error),
     };
   } finally {
-    socket.destroy();
+    socket?.destroy();
   }
 }
 

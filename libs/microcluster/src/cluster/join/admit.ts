@@ -28,6 +28,7 @@ import type { ClusterRecords, Tables } from '../records/cluster-records.js';
 import type { ConsistencyCheck } from '../records/consistency-check.js';
 import type { MembershipQueue } from '../records/membership-queue.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
+import { requireHostNameSupport, requireUsableAddress } from './host-names.js';
 
 export interface AdmitDeps {
   /** The key pairs of the additional servers, by name. */
@@ -65,7 +66,11 @@ export async function admit(
   const leader = await runtime.opened.leader(signal);
   if (leader === undefined) throw noLeader();
   if (leader === identity.address) {
-    const admission = await queue.run(() => admitMember(deps, joiner, signal), signal);
+    const admission = await queue.run(async () => {
+      requireHostNameSupport(trust.list(), joiner);
+      await requireUsableAddress(deps, joiner, signal);
+      return admitMember(deps, joiner, signal);
+    }, signal);
     // The next leader accepts database connections only from members that it trusts, and may not send a heartbeat for a
     // while.
     const { name, address, certificate } = joiner;

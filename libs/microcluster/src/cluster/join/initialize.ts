@@ -30,7 +30,7 @@ export interface InitializationDeps extends ForgetDeps {
 /** The new member's name, address and application-defined configuration. */
 export interface InitializationRequest {
   readonly name: string;
-  /** A canonical `ip:port`. */
+  /** A canonical `ip:port` or `host:port`. */
   readonly address: string;
   readonly config: InitConfig;
 }

@@ -23,6 +23,7 @@ import { fingerprintOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
+import { explainRejectedHostName } from './host-names.js';
 import { beginInitialization } from './initialization-journal.js';
 import { clientOf, withdraw, type WithdrawalAddressee } from './withdraw.js';
 
@@ -183,6 +184,7 @@ async function requestAt(
         status: '',
         extensions: [...schema.extensions],
         secret: token.secret,
+        host_names: true,
       },
       { signal },
     );
@@ -191,6 +193,8 @@ async function requestAt(
     if (mayHaveTakenEffect(error)) watch.maybeAdmitted(address, certificate);
     signal.throwIfAborted();
     logger.warn({ event: 'join-refused', address, error });
+    const explained = explainRejectedHostName(request.address, error);
+    if (explained !== undefined) throw explained;
     const kind = isClientError(error, 'REPLIED') ? 'rejected' : 'failed';
     return { kind: isWorthRetrying(error) ? 'busy' : kind, error: toError(error) };
   } finally {

@@ -8,6 +8,8 @@ import type { ClusterMember, Control, TokenResponse } from '../../protocol/schem
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
+import { requireResolvable } from './host-names.js';
+import type { InitializationRequest } from './initialize.js';
 import { joinCluster, type JoinDeps } from './join.js';
 
 export type MembershipDeps = JoinDeps &
@@ -54,6 +56,7 @@ export class Membership {
       address: parseMemberAddress(control.address, ownIps()).toString(),
       config: control.config,
     };
+    await this.checkAddress(request, signal);
     // A Nest lifecycle hook may be the caller. The cluster hooks that run during the operation must not wait for that
     // hook.
     await hookGate.runOutsideHook(async () => {
@@ -70,5 +73,20 @@ export class Membership {
   /** Handles `POST /core/internal/cluster`. The leader decides, and any other member forwards the request to it. */
   admit(joiner: ClusterMember, signal: AbortSignal): Promise<TokenResponse> {
     return admit(this.deps, joiner, signal);
+  }
+
+  private async checkAddress(
+    { name, address }: InitializationRequest,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { address: configured = address, listenAddress } = this.deps.args;
+    // The member would move to the configured address at its next start.
+    if (configured !== address) {
+      throw new MicroclusterError('BAD_REQUEST', {
+        reason: `The daemon is configured with the address ${configured}, not ${address}; use that address, or change the daemon's setting`,
+      });
+    }
+    // Behind NAT, the name may resolve only on the other machines.
+    if (listenAddress === undefined) await requireResolvable(address, name, signal);
   }
 }

@@ -9,6 +9,7 @@ import type { EngineSlot } from '../../database/engine/engine-slot.js';
 import { openEngine } from '../../database/engine/open-engine.js';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { isOwnHost } from '../../http/access/decide-trust.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
@@ -90,6 +91,7 @@ export class MemberRuntime {
       name: CORE_LISTENER,
       address: coreListenAddress(this.deps.identity.address, this.deps.args),
       keyPair: cluster,
+      isRecipient: (address) => isOwnHost(address, [this.deps.identity.address]),
       drainTimeoutMs: this.deps.args.drainConnectionsTimeout,
     });
     await this.deps.servers.openAsMember();

@@ -4,6 +4,7 @@ import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { endpointOf, type MemberTarget } from '../../client/endpoint.js';
 import { MicroclusterClient, useKeepAlive } from '../../client/microcluster-client.js';
+import { localAddress, type MemberAddresses } from '../../settings/member-addresses.js';
 import { routeTo } from '../../settings/network-routes.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
@@ -23,7 +24,7 @@ export class Peers implements OnApplicationShutdown {
   constructor(
     private readonly identity: MemberIdentity,
     private readonly trust: Pick<TrustStore, 'list'>,
-    private readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'>,
+    private readonly args: Pick<ParsedDaemonArgs, 'timeouts' | 'routes'> & Partial<MemberAddresses>,
     private readonly logger: LoggerService,
   ) {}
 
@@ -55,6 +56,8 @@ export class Peers implements OnApplicationShutdown {
       address,
       identity: this.identity.clientIdentity,
       trusted: this.identity.trustedClusterCertificates,
+      checkRecipient: true,
+      ...(address === this.identity.address && { via: localAddress(address, this.args) }),
       ...routeTo(address, this.args),
     } satisfies MemberTarget;
   }

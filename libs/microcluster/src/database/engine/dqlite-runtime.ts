@@ -8,7 +8,7 @@ import {
   type Dial,
   type TunnelTrust,
 } from '@microcluster/dqlite';
-import { routeTo } from '@microcluster/dqlite/internal';
+import { routeTo, watchLostPeer } from '@microcluster/dqlite/internal';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { EngineRound, OpenEngine, OpenOptions } from './engine-runtime.js';
@@ -44,10 +44,11 @@ export async function openDqlite(
       ? host.dialLocal(signal)
       : dialTunnel({
           address: routeTo(address, trust),
+          recipient: address,
           identity: trust.identity,
           trusted: trust.trustedServers,
           signal,
-        });
+        }).then(watchLostPeer);
   const timeout = timeLimit(args.timeouts.ready);
   const app = await DqliteApp.open(
     {

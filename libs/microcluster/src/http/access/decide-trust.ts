@@ -57,7 +57,7 @@ export function decideTrust(input: TrustInput): TrustDecision {
 }
 
 /** Whether `host` is one of `ownAddresses`. The spelling and zone of an IPv6 address are ignored. */
-function isOwnHost(host: string | undefined, ownAddresses: readonly string[]): boolean {
+export function isOwnHost(host: string | undefined, ownAddresses: readonly string[]): boolean {
   if (host === undefined || host === '') return false;
   const wanted = Address.tryParse(host)?.toHostHeader();
   return (

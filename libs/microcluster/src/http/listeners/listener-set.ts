@@ -14,7 +14,7 @@ import {
   tryListening,
 } from './listen-address.js';
 import { DEFAULT_LISTENER_LIMITS, type ListenerLimits } from './listener-limits.js';
-import { Listener } from './listener.js';
+import { Listener, type ListenerSettings } from './listener.js';
 import type { ListenerKeyPair } from './tls-terminator.js';
 import { groupId, openSocket } from './unix-socket.js';
 
@@ -38,6 +38,8 @@ export interface TlsListenerOptions {
   /** `ip:port`. The port defaults to 8443. */
   readonly address: string;
   readonly keyPair: ListenerKeyPair;
+  /** Whether this listener serves the address that a client has dialed. Default: it serves any. */
+  readonly isRecipient?: (address: string) => boolean;
   /** The default drain timeout, in milliseconds. Default 0, which closes connections immediately. */
   readonly drainTimeoutMs?: number;
 }
@@ -155,13 +157,17 @@ export class ListenerSet {
     this.open.set(name, listener);
   }
 
-  private async openNetwork(options: PublicListenerOptions, isPublic = false): Promise<void> {
-    const { name, keyPair, drainTimeoutMs = 0 } = options;
+  private async openNetwork(
+    options: PublicListenerOptions & Pick<TlsListenerOptions, 'isRecipient'>,
+    isPublic = false,
+  ): Promise<void> {
+    const { name, keyPair, isRecipient, drainTimeoutMs = 0 } = options;
     const address = parseAddress(options.address);
     const listener = this.create({
       name,
       drainTimeoutMs,
       isPublic,
+      isRecipient,
       ...(keyPair !== undefined && { keyPair }),
     });
     const fd = this.options.inherited?.descriptorFor(
@@ -265,12 +271,9 @@ export class ListenerSet {
     return destroyed.reduce((sum, count) => sum + count, 0);
   }
 
-  private create(settings: {
-    readonly name: string;
-    readonly keyPair?: ListenerKeyPair;
-    readonly drainTimeoutMs: number;
-    readonly isPublic?: boolean;
-  }): Listener {
+  private create(
+    settings: Omit<ListenerSettings, 'limits' | 'sink' | 'onDqlite' | 'isMember'>,
+  ): Listener {
     if (this.open.has(settings.name)) {
       throw new MicroclusterError('LISTENER_NAME_TAKEN', { name: settings.name });
     }

@@ -11,7 +11,7 @@ import type { ListenerAdapter, RequestSink } from './listener-adapter.js';
 import { markSocket, type ListenerIdentity } from './listener-identity.js';
 import type { ListenerLimits } from './listener-limits.js';
 import { createPublicHttpServer } from './public-http-server.js';
-import { TlsTerminator, type ListenerKeyPair } from './tls-terminator.js';
+import { TlsTerminator, type ListenerKeyPair, type TlsHandlers } from './tls-terminator.js';
 import { UntrustedConnections } from './untrusted-connections.js';
 
 /** Without the initial delay, the system would send the first keep-alive probe only after two hours. */
@@ -32,6 +32,8 @@ export interface ListenerSettings {
   readonly isPublic?: boolean;
   /** Receives the connections from other members that are meant for the database node. */
   readonly onDqlite: ((socket: Socket, head: Buffer) => void) | undefined;
+  /** See {@link TlsHandlers.isRecipient}. */
+  readonly isRecipient?: TlsHandlers['isRecipient'];
   /** Whether a certificate fingerprint belongs to a member. */
   readonly isMember: (fingerprint: string) => boolean;
 }
@@ -70,6 +72,7 @@ export class Listener {
         ? undefined
         : new TlsTerminator(name, keyPair, this.http, limits, {
             requestsCertificate: !isPublic,
+            isRecipient: settings.isRecipient,
             onSecure: (raw, secure) => {
               if (this.isMember(secure)) this.untrusted.release(raw);
               this.serve(raw, secure);

@@ -9,6 +9,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { DQLITE_ALPN, readClientHello } from '@microcluster/dqlite/internal';
+import { recipientIn, WRONG_RECIPIENT_ALERT } from '@microcluster/dqlite/internal/dialing';
 import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { onTlsError } from '../../compat/node/tls-errors.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -27,6 +28,8 @@ export interface ListenerKeyPair {
 export interface TlsHandlers {
   /** Whether to request a client certificate. A browser would prompt its user for one. */
   readonly requestsCertificate: boolean;
+  /** Whether this listener serves the address that a client has dialed. Default: it serves any. */
+  readonly isRecipient?: ((address: string) => boolean) | undefined;
   /** Called when the handshake is complete. */
   onSecure(raw: Socket, secure: TLSSocket): void;
   /**
@@ -69,7 +72,12 @@ export class TlsTerminator {
       const { alpn, head } = await readClientHello(raw, {
         deadlineMs: this.limits.clientHelloTimeoutMs,
       });
-      const { onDqlite } = this.handlers;
+      const { onDqlite, isRecipient } = this.handlers;
+      const recipient = recipientIn(alpn);
+      if (recipient !== undefined && isRecipient?.(recipient) === false) {
+        raw.end(WRONG_RECIPIENT_ALERT, () => raw.destroy());
+        return;
+      }
       if (onDqlite !== undefined && alpn.includes(DQLITE_ALPN)) {
         onDqlite(raw, head);
         return;

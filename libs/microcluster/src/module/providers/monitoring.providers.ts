@@ -12,6 +12,7 @@ import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
+import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import {
   MAX_EVENT_LOOP_DELAY_MS,
   EventLoopMonitor,
@@ -29,6 +30,22 @@ export const MONITORING_PROVIDERS: Provider[] = [
   LeadershipTracker,
   { provide: EventLoopMonitor, useFactory: () => new EventLoopMonitor(MAX_EVENT_LOOP_DELAY_MS) },
   {
+    provide: AddressMonitor,
+    inject: [DAEMON_ARGS, MemberIdentity, ListenerSet, MemberRuntime],
+    useFactory: (
+      { logger }: ParsedDaemonArgs,
+      identity: MemberIdentity,
+      listeners: ListenerSet,
+      runtime: MemberRuntime,
+    ) => {
+      const boundAddress = () => listeners.addressOf(CORE_LISTENER);
+      const monitor = new AddressMonitor({ identity, boundAddress, logger });
+      // The monitor must see an IP before it is lost, also if no client probes the readiness.
+      runtime.onRound(async () => void (await monitor.check()));
+      return monitor;
+    },
+  },
+  {
     provide: Health,
     inject: [
       DAEMON_ARGS,
@@ -40,6 +57,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       EventLoopMonitor,
       ExtensionChecks,
       FormationStatus,
+      AddressMonitor,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -51,6 +69,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       eventLoop: EventLoopMonitor,
       checks: ExtensionChecks,
       formation: FormationStatus,
+      addresses: AddressMonitor,
     ) =>
       new Health({
         daemon,
@@ -58,6 +77,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
         formation,
         eventLoop,
         isListening: () => listeners.has(CORE_LISTENER),
+        lostAddress: () => addresses.check(),
         certificates: () => presentedExpiries({ identity, state }),
         extraChecks: () => checks.readiness(),
         timeoutMs: args.timeouts.probe,

@@ -102,6 +102,7 @@ export async function collectFacts(
   );
   options.signal?.throwIfAborted();
   const table = localTable ?? (await tableFromPeers(members, credentials, call));
+  const unreachableFrom = await findOneWayPeers(localResponse, members, credentials, call);
   // Aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   return {
@@ -114,6 +115,7 @@ export async function collectFacts(
     table,
     lastNodes: [...(lastNodes ?? [])],
     members,
+    unreachableFrom,
     exposedKeys: readableKeys,
     recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
     insecurePaths,
@@ -175,6 +177,28 @@ async function tableFromPeers(
   return undefined;
 }
 
+/**
+ * Returns the members that respond, but list the local member as unreachable. A member cannot test its own DNS record
+ * or port forwarding, because both may differ on its own machine.
+ */
+async function findOneWayPeers(
+  local: MemberResponse,
+  members: readonly MemberFacts[],
+  credentials: MemberCredentials | string,
+  call: Call,
+): Promise<string[]> {
+  if (local.kind !== 'report' || typeof credentials === 'string') return [];
+  const { name: self, listen_address: listenAddress, database_open: isOpen } = local.report;
+  if (listenAddress === undefined || !isOpen) return [];
+  const peers = members.filter(({ name, response }) => name !== self && response.kind === 'report');
+  const tables = await Promise.all(
+    peers.map((peer) => withMember(peer, credentials, (client) => readTable(client, call))),
+  );
+  return peers
+    .filter((_, at) => tables[at]?.find(({ name }) => name === self)?.status === 'UNREACHABLE')
+    .map(({ name }) => name);
+}
+
 async function queryMember(
   endpoint: Endpoint,
   credentials: MemberCredentials | string,
@@ -192,7 +216,7 @@ async function withMember<T>(
   credentials: MemberCredentials,
   query: (client: MicroclusterClient) => Promise<T>,
 ): Promise<T> {
-  const client = new MicroclusterClient({ address, ...credentials });
+  const client = new MicroclusterClient({ address, checkRecipient: true, ...credentials });
   try {
     return await query(client);
   } finally {

@@ -1,4 +1,5 @@
 /** Turns the collected facts into findings. Pure. */
+import { checkAddresses } from './check-addresses.js';
 import { checkCertificates } from './check-certificates.js';
 import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
@@ -15,6 +16,7 @@ import type { Facts } from './facts.js';
 import { bySeverity, type Finding } from './finding.js';
 
 const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
+  checkAddresses,
   checkReachability,
   checkFormation,
   checkQuorum,

@@ -103,6 +103,7 @@ export function healthy(changes: Partial<Facts> = {}): Facts {
     table: [1, 2, 3].map((number) => row(number)),
     lastNodes: [],
     members: [1, 2, 3].map((number) => machine(number)),
+    unreachableFrom: [],
     exposedKeys: [],
     recordedKeys: [],
     insecurePaths: [],

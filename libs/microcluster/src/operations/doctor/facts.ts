@@ -26,6 +26,8 @@ export interface Facts {
   readonly lastNodes: MemberReport['nodes'];
   /** Every member that any record mentions, including the local one. */
   readonly members: readonly MemberFacts[];
+  /** The members that cannot reach the local member, if it listens on another address than it advertises. */
+  readonly unreachableFrom: readonly string[];
   /** Local key files that users other than the owner can access. */
   readonly exposedKeys: readonly string[];
   /** Local keys that were exposed in the past, for use when the local daemon gives no report. */

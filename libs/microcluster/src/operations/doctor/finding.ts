@@ -10,6 +10,7 @@ export type Severity = 'critical' | 'warning' | 'info';
 /** The subject of a finding: one of the framework's, or the name of a library's `@DoctorCheck()`. */
 export type Check =
   | 'daemon'
+  | 'address'
   | 'database'
   | 'quorum'
   | 'membership'

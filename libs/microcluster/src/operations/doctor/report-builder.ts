@@ -32,22 +32,30 @@ export class ReportBuilder {
     private readonly schema: SchemaGate,
     private readonly records: Pick<ClusterRecords, 'read'>,
     private readonly checks: { findings(): Promise<ReportedFinding[]> },
+    private readonly addresses: {
+      readonly boundAddress: string | undefined;
+      check(): Promise<string | undefined>;
+    },
   ) {}
 
   /** @param signal aborts the database queries */
   async build(signal: AbortSignal): Promise<MemberReport> {
-    const [disk, database, exposed, findings] = await Promise.all([
+    const [disk, database, exposed, findings, lostAddress] = await Promise.all([
       this.disk(),
       this.database(signal),
       this.exposedKeys(signal),
       this.daemon.databaseStatus().open ? this.checks.findings() : [],
+      this.addresses.check(),
     ]);
     const status = this.daemon.databaseStatus();
     const features = [...this.schema.featureVersions.keys()];
     const { blockedBy = [] } = status;
+    const { boundAddress = this.identity.address } = this.addresses;
     return {
       name: this.identity.name,
       address: this.identity.address,
+      ...(boundAddress !== this.identity.address && { listen_address: boundAddress }),
+      ...(lostAddress !== undefined && { lost_address: lostAddress }),
       version: this.args.version,
       time: currentDate(),
       database_open: status.open,

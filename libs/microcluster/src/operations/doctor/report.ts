@@ -66,6 +66,10 @@ export type ReportedFinding = z.output<typeof reportedFindingSchema>;
 export const memberReportSchema = goObject({
   name: textSchema,
   address: addressSchema,
+  /** Where the Core API listens, if that is not `address`. */
+  listen_address: z.string().optional(),
+  /** Why the machine no longer has its address, if it has lost it. */
+  lost_address: z.string().optional(),
   version: textSchema,
   /** The member's clock when it built the report. */
   time: timeSchema,

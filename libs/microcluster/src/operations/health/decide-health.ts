@@ -32,6 +32,8 @@ export interface ReadyFacts {
   readonly query: Outcome<number>;
   /** Whether the listener at the member's address accepts connections. */
   readonly isListening: boolean;
+  /** Why this machine no longer has the member's address, if it has lost it. */
+  readonly lostAddress?: string | undefined;
   readonly certificates: Outcome<readonly { readonly name: string; readonly expires: Date }[]>;
   readonly now: Date;
 }
@@ -65,9 +67,7 @@ export function decideReady(facts: ReadyFacts): HealthCheck[] {
       : failed('database', facts.database.text),
     leaderCheck(facts.leader),
     queryCheck(facts.query),
-    facts.isListening
-      ? ok('listener', "the Core API is listening at the member's address")
-      : failed('listener', "the Core API is not listening at the member's address"),
+    listenerCheck(facts),
     certificatesCheck(facts),
   ];
 }
@@ -130,6 +130,15 @@ function daemonCheck({ isShuttingDown, hasStarted }: ReadyFacts): HealthCheck {
   return hasStarted
     ? ok('daemon', 'the daemon has started')
     : failed('daemon', 'the daemon is still starting');
+}
+
+function listenerCheck({ isListening, lostAddress }: ReadyFacts): HealthCheck {
+  if (lostAddress !== undefined) {
+    return failed('listener', `the member has lost its address: ${lostAddress}`);
+  }
+  return isListening
+    ? ok('listener', "the Core API is listening at the member's address")
+    : failed('listener', "the Core API is not listening at the member's address");
 }
 
 function leaderCheck(leader: Outcome<string>): HealthCheck {

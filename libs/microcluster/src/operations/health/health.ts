@@ -23,6 +23,8 @@ export interface HealthDeps {
   readonly formation?: Pick<FormationStatus, 'waiting'>;
   readonly eventLoop: { readonly delayMs: number; readonly timeoutMs: number };
   readonly isListening: () => boolean;
+  /** Returns why this machine no longer has the member's address, if it has lost it. */
+  readonly lostAddress?: () => Promise<string | undefined>;
   /** The certificates that this member presents, with their expiry times. */
   readonly certificates: () => Promise<
     readonly { readonly name: string; readonly expires: Date }[]
@@ -82,10 +84,11 @@ export class Health {
 
   private async checkReadiness(): Promise<HealthReport> {
     const { daemon, isListening, certificates, extraChecks } = this.deps;
-    const [leader, query, presented, extra = []] = await Promise.all([
+    const [leader, query, presented, lostAddress, extra = []] = await Promise.all([
       this.leader(),
       this.query(),
       outcomeOf(certificates()),
+      this.deps.lostAddress?.(),
       daemon.databaseStatus().open ? extraChecks?.() : [],
     ]);
     return healthReport([
@@ -97,6 +100,7 @@ export class Health {
         leader,
         query,
         isListening: isListening(),
+        lostAddress,
         certificates: presented,
         now: currentDate(),
       }),

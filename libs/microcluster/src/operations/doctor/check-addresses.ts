@@ -1,0 +1,41 @@
+/** Checks that each member still has its address, and that the address leads to the local member. */
+import { hasHostName } from '../../protocol/address.js';
+import { reportersOf, type Reporter } from './fact-queries.js';
+import type { Facts } from './facts.js';
+import type { Finding } from './finding.js';
+
+export function checkAddresses(facts: Facts): Finding[] {
+  return reportersOf(facts).flatMap((reporter) => {
+    const { name, report } = reporter;
+    if (report.lost_address !== undefined) return [lostAddress(reporter, report.lost_address)];
+    const isUnreachable = name === facts.self?.name && facts.unreachableFrom.length > 0;
+    return isUnreachable ? [unreachableAddress(reporter, facts.unreachableFrom)] : [];
+  });
+}
+
+function lostAddress({ name, address, report }: Reporter, cause: string): Finding {
+  const option =
+    report.listen_address === undefined ? '--address' : '--address or --listen-address';
+  return {
+    severity: 'critical',
+    check: 'address',
+    member: name,
+    problem: `${name} has lost its address ${address}: ${cause}`,
+    repair: hasHostName(address)
+      ? `On ${name}, check the network and DHCP, and that the host name resolves to the machine's current IP`
+      : `On ${name}, check the network and DHCP to restore the IP; to use a new IP, restart the daemon with the new ${option}`,
+  };
+}
+
+function unreachableAddress({ name, address, report }: Reporter, from: readonly string[]): Finding {
+  const route = hasHostName(address)
+    ? `the host name resolves to the current IP of ${name} on the other machines`
+    : `${address} is forwarded to ${name}`;
+  return {
+    severity: 'critical',
+    check: 'address',
+    member: name,
+    problem: `${new Intl.ListFormat('en').format(from)} cannot reach ${name} at ${address}, although it listens on ${report.listen_address}`,
+    repair: `Check that ${route}, and that no firewall blocks the port`,
+  };
+}
