@@ -18,7 +18,7 @@ const groups = new ProcessGroups('npm run dev');
 class Dev {
   output = '';
   private consumed = 0;
-  private readonly npm: ChildProcess;
+  readonly npm: ChildProcess;
   private readonly closed: Promise<unknown>;
 
   constructor(cwd: string, ...args: string[]) {
@@ -186,6 +186,13 @@ it('starts without data after --reset', async () => {
   await dev.until(READY);
 
   expect(await dev.notesOn('n1')).toEqual([]);
-  await dev.signal('SIGINT');
+});
+
+it('stops when only npm is killed', async () => {
+  dev.npm.kill('SIGKILL');
+
+  await dev.until(/to=offline/);
+
+  await expect.poll(() => processesIn(longPath)).toEqual([]);
   expect(dev.output).not.toMatch(/was edited|^n2 /m);
 });

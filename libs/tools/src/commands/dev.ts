@@ -9,6 +9,7 @@ import { printProblem, printStatus } from '../dev/output.js';
 import { planMembers, type PlanOptions } from '../dev/plan-members.js';
 import { lockProject } from '../dev/project-lock.js';
 import { SourceWatcher } from '../dev/source-watcher.js';
+import { stopSignal } from '../dev/stop-signal.js';
 import { readProject } from '../project.js';
 import { ToolError } from '../tool-error.js';
 
@@ -36,15 +37,6 @@ export async function run({ reset = false, ...options }: DevOptions): Promise<vo
     await state?.close();
     unlock();
   }
-}
-
-function stopSignal(): AbortSignal {
-  const stop = new AbortController();
-  // A second signal does not force the exit, because npm forwards the one that the terminal has already sent.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
-  // The reader of a pipe has exited.
-  process.stdout.on('error', () => stop.abort());
-  return stop.signal;
 }
 
 async function develop(project: string, cluster: DevCluster, stop: AbortSignal): Promise<void> {
@@ -96,7 +88,8 @@ async function restart(
     if (superseded.aborted) return;
     printProblem(
       `The cluster did not start: ${(error as Error).message}\n` +
-        `Waiting for a change. If the stored data no longer fits the code, stop and run "${RESET_COMMAND}".`,
+        `Waiting for a change. If you have removed or reordered a migration, restore it, or stop and run ` +
+        `"${RESET_COMMAND}" to delete the development data.`,
     );
   }
   for (const migration of cluster.editedMigrations) {
