@@ -40,6 +40,7 @@ const COMPILED_ELSEWHERE = new Set([
   'docs/how-to/move-an-application.md',
   'docs/how-to/openapi.md',
   'docs/how-to/deploy.md',
+  'docs/how-to/ship-an-appliance.md',
   'docs/how-to/test-your-application.md',
 ]);
 
