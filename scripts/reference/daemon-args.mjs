@@ -2,6 +2,7 @@
 import { cell, codeCell, interfacesOf, parse, table } from './source.mjs';
 
 const SETTINGS = 'libs/microcluster/src/settings/daemon-settings.ts';
+const S3 = 'libs/microcluster/src/settings/s3-options.ts';
 const HOOKS = 'libs/microcluster/src/module/daemon-args.ts';
 
 const SECTIONS = [
@@ -12,6 +13,7 @@ const SECTIONS = [
   ['`timeouts`', ['DaemonTimeouts']],
   ['`metrics`', ['MetricsArgs']],
   ['`backups`', ['BackupSettings']],
+  ['`backups.s3`', ['BackupS3Settings', 'S3Connection']],
   ['`formation`', ['FormationSettings']],
   ['`typeorm`', ['TypeormArgs']],
 ];
@@ -20,6 +22,7 @@ const SECTIONS = [
 export async function daemonOptions(root) {
   return new Map([
     ...interfacesOf(await parse(root, SETTINGS)),
+    ...interfacesOf(await parse(root, S3)),
     ...interfacesOf(await parse(root, HOOKS)),
   ]);
 }

@@ -265,8 +265,8 @@ export const WARNING_EVENTS = {
     hint: 'Restart the daemon, which completes the rollback.',
   },
   'scheduled-backup-failed': {
-    description: 'A scheduled backup was not written.',
-    hint: 'Check the directory that the line names, and its disk.',
+    description: 'A scheduled backup was not stored, or an expired one was not deleted.',
+    hint: 'Check the directory or [the bucket](how-to/back-up-and-restore.md#when-a-backup-fails) that the line names.',
   },
   'schema-behind': {
     description: 'Another member has a newer schema.',

@@ -169,6 +169,7 @@ export const catalog: readonly Row[] = [
     reached: { open: badCertificate },
   }),
   row('GET',    '/core/control/backup',                   local,    false, false),
+  row('GET',    '/core/control/backups',                  local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/control/restore',                  local,    false, false, {
     body: '{}',
     reached: { open: { status: 400, error: /^The backup is not a valid backup: / } },
@@ -251,6 +252,7 @@ export const catalog: readonly Row[] = [
     reached: { closed: ok, open: ok },
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
   // Our additions: the bus, and the commands of libraries.
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
   row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),

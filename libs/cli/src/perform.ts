@@ -22,6 +22,7 @@ export type Perform = (
   command: Command,
   work: (settings: Settings) => Promise<number | void>,
   onTimeout?: OnTimeout,
+  stateDir?: 'required' | 'optional',
 ) => Promise<void>;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -39,9 +40,9 @@ export class CommandRun {
    * An explicit `--timeout` applies to the whole command. The default applies only to each request, because it would
    * otherwise abort commands that legitimately send many slow requests.
    */
-  readonly perform: Perform = async (command, work, onTimeout = 'fail') => {
+  readonly perform: Perform = async (command, work, onTimeout = 'fail', stateDir = 'required') => {
     const { signal, terminal } = this;
-    const settings = await this.settings(command);
+    const settings = await this.settings(command, stateDir === 'required');
     const hasTimeout = onTimeout !== 'own' && isTimeoutGiven(command);
     const timeout = new CommandTimeout(hasTimeout ? settings.timeoutMs : 0);
     const both = AbortSignal.any([signal, timeout.signal]);
@@ -60,13 +61,14 @@ export class CommandRun {
     }
   };
 
-  private async settings(command: Command): Promise<Settings> {
+  private async settings(command: Command, needsStateDir: boolean): Promise<Settings> {
     const options = command.optsWithGlobals<GlobalOptions>();
     const stateDir = options.stateDir || this.environment['STATE_DIR'];
-    if (!stateDir) throw new Error('Missing state directory: pass --state-dir or set STATE_DIR');
+    if (!stateDir && needsStateDir)
+      throw new Error('Missing state directory: pass --state-dir or set STATE_DIR');
     const { stateDirectoryPath } = await import('@microcluster/nest/operator-input');
     return {
-      stateDir: stateDirectoryPath(stateDir),
+      stateDir: stateDir ? stateDirectoryPath(stateDir) : '',
       timeoutMs: options.timeout,
       verbose: options.verbose === true || options.debug === true,
       terminal: this.terminal,

@@ -6,8 +6,13 @@ import type { ApplicationCommand, CommandLineOptions } from './application-comma
 import { groupOf, leaf, strict } from './command-line.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
-import { defineMaintenance, defineDescribe, defineEvents } from './definitions/daemon.js';
-import { defineData, defineImport } from './definitions/data.js';
+import {
+  defineMaintenance,
+  defineDescribe,
+  defineEvents,
+  defineSupport,
+} from './definitions/daemon.js';
+import { defineBackups, defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
 import { defineLibraryCommands } from './definitions/libraries.js';
@@ -111,8 +116,10 @@ function defineCommands(
   if (!isAdded('formation')) defineFormation(program, definitions);
   defineCertificates(program, definitions);
   defineData(program, definitions);
+  if (!isAdded('backups')) defineBackups(program, definitions);
   if (!isAdded('import')) defineImport(program, definitions);
   defineMaintenance(program, definitions);
+  if (!isAdded('support')) defineSupport(program, definitions);
   defineCompletion(program, terminal);
   for (const command of added) defineAdded(program, definitions, command);
 }

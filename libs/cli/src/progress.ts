@@ -13,6 +13,8 @@ const CLEAR_LINE = '\r\u001B[2K';
 export interface Progress {
   /** Replaces the text in parentheses. */
   detail(text: string): void;
+  /** Hides the line while `work` prints or prompts. */
+  hiddenDuring(work: () => Promise<void>): Promise<void>;
 }
 
 /**
@@ -27,11 +29,14 @@ export async function withProgress<T>(
   options: { readonly watch?: () => Promise<string> } = {},
 ): Promise<T> {
   const { terminal } = settings;
-  if (!(terminal.showsProgress ?? terminal.isInteractive)) return work({ detail: () => undefined });
+  if (!(terminal.showsProgress ?? terminal.isInteractive)) {
+    return work({ detail: () => undefined, hiddenDuring: (other) => other() });
+  }
   let detail = '';
+  let isHidden = false;
   const over = new AbortController();
   const shown = Promise.all([
-    draw(settings, label, () => detail, over.signal),
+    draw(settings, label, () => (isHidden ? undefined : detail), over.signal),
     observe(options.watch, over.signal, (text) => {
       detail = text;
     }),
@@ -41,6 +46,12 @@ export async function withProgress<T>(
       detail: (text) => {
         detail = text;
       },
+      hiddenDuring: async (other) => {
+        isHidden = true;
+        terminal.err(CLEAR_LINE);
+        await other();
+        isHidden = false;
+      },
     });
   } finally {
     over.abort();
@@ -49,10 +60,11 @@ export async function withProgress<T>(
   }
 }
 
+/** @param detail returns `undefined` while the line is hidden */
 async function draw(
   { terminal }: Settings,
   label: string,
-  detail: () => string,
+  detail: () => string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const began = performance.now();
@@ -60,7 +72,8 @@ async function draw(
   for (let frame = 0; !signal.aborted; frame += 1) {
     const seconds = Math.floor((performance.now() - began) / 1_000);
     const words = detail() === '' ? label : `${label} (${detail()})`;
-    terminal.err(`${CLEAR_LINE}${FRAMES[frame % FRAMES.length]} ${words} ${seconds} s`);
+    const line = `${CLEAR_LINE}${FRAMES[frame % FRAMES.length]} ${words} ${seconds} s`;
+    if (detail() !== undefined) terminal.err(line);
     await pause(FRAME_MS, signal);
   }
 }

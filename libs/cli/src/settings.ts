@@ -2,7 +2,7 @@
 import type { Terminal } from './terminal.js';
 
 export interface Settings {
-  /** Absolute path of the state directory. */
+  /** Absolute path of the state directory. It can be empty only for a command that works without one. */
   readonly stateDir: string;
   /** The `ip:port` of the member to query. Default: the local member, over its control socket. */
   readonly address?: string;

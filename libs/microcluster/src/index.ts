@@ -94,6 +94,7 @@ export type {
   MicroclusterModuleOptions,
 } from './module/daemon-args.js';
 export type {
+  BackupS3Settings,
   BackupSettings,
   DaemonTimeouts,
   EngineName,

@@ -6,8 +6,10 @@ import { readMemberCredentials } from './client/member-files.js';
 import { MicroclusterClient } from './client/microcluster-client.js';
 import { untilReady, type WaitOptions } from './client/until-ready.js';
 import type { RunDaemonOptions } from './module/process/run-daemon.js';
-import type { RestoredBackup } from './operations/backup/backup-client.js';
+import type { RestoredBackup, RestoreOptions } from './operations/backup/backup-client.js';
 import type { BackupHeader } from './operations/backup/backup-format.js';
+import type { BackupSourceOptions } from './operations/backup/backup-source.js';
+import { verifyStoredBackup } from './operations/backup/backup-tools.js';
 import type { MemberEngine } from './operations/doctor/check-database-processes.js';
 import type { CollectOptions } from './operations/doctor/collect.js';
 import type { Finding, Fix } from './operations/doctor/finding.js';
@@ -19,6 +21,8 @@ import type { LoadOutcome } from './operations/recovery/load-archive.js';
 import type { MemberLogPosition } from './operations/recovery/log-position.js';
 import type { DqliteMember } from './operations/recovery/member-records.js';
 import type { RecoveryOptions, RecoveryOutcome } from './operations/recovery/recover.js';
+import type { SupportArchive } from './operations/support/write-support-archive.js';
+import type { DaemonBackupSettings } from './protocol/backup-status.js';
 import { durationFromMilliseconds } from './protocol/duration.js';
 import { stateDirectoryPath } from './protocol/operator-input/state-path.js';
 import type {
@@ -238,6 +242,16 @@ export class Microcluster {
   }
 
   /**
+   * Atomically writes a `tar.gz` archive to `file`, with mode 0600, as `microctl support` does. It has the diagnosis,
+   * and the events, metrics and versions of all members, but no secrets and no application data. Like {@link diagnose},
+   * it collects what it can even if the daemon or the database is down.
+   */
+  async writeSupportArchive(file: string, options: CollectOptions = {}): Promise<SupportArchive> {
+    const { writeSupportArchive } = await import('./operations/support/write-support-archive.js');
+    return writeSupportArchive(this, path.resolve(file), options);
+  }
+
+  /**
    * Applies the fix of a finding.
    *
    * @throws Error with the reason if the fix cannot be applied
@@ -323,26 +337,32 @@ export class Microcluster {
   /**
    * Verifies a backup by reading all of it.
    *
-   * @throws MicroclusterError if the file is not a backup or is corrupt
+   * @param source a path or an `s3://` URL
+   * @throws MicroclusterError if it is not a backup or is corrupt
    */
-  async checkBackup(
-    file: string,
-    options: Pick<CallOptions, 'signal'> = {},
-  ): Promise<BackupHeader> {
-    const { checkBackup } = await import('./operations/backup/backup-client.js');
-    return checkBackup(file, options.signal);
+  async checkBackup(source: string, options: BackupSourceOptions = {}): Promise<BackupHeader> {
+    return (await verifyStoredBackup(source, options)).header;
   }
 
   /**
    * Replaces the application's tables with the tables of a backup, for the whole cluster and in one transaction. The
    * cluster keeps its members and join tokens. No timeout by default.
    *
+   * @param source a path or an `s3://` URL. This process downloads and decrypts it, so the daemon never sees the key.
    * @throws MicroclusterClientError with the daemon's reason; nothing has changed then
    */
-  restore(file: string, options: CallOptions = {}): Promise<RestoredBackup> {
+  restore(source: string, options: RestoreOptions = {}): Promise<RestoredBackup> {
     return this.#withClient(async (client) => {
       const { restoreFrom } = await import('./operations/backup/backup-client.js');
-      return restoreFrom(client, file, options);
+      return restoreFrom(client, source, options);
+    });
+  }
+
+  /** Returns where the daemon stores its scheduled backups. The result contains no credentials. */
+  backupSettings(options: CallOptions = {}): Promise<DaemonBackupSettings> {
+    return this.#withClient(async (client) => {
+      const { readBackupSettings } = await import('./operations/backup/backup-client.js');
+      return readBackupSettings(client, options);
     });
   }
 

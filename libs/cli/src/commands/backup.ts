@@ -1,11 +1,12 @@
 /** `microctl backup` and `microctl restore`. */
 import { existsSync } from 'node:fs';
-import type { BackupHeader } from '@microcluster/nest/client';
+import { visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
 import { z } from 'zod';
 import { appOf, parseResponse, withDaemon } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
+import { describeBackup, selectBackup, type SourceFlags } from './stored-backups.js';
 
 const selfSchema = z.object({ name: z.string(), address: z.string() });
 
@@ -20,6 +21,11 @@ export async function backUp(
     throw new Error(
       'Cannot write a backup to standard output, because it is verified afterwards. Pass a file name',
     );
+  if (/^s3:/i.test(file)) {
+    throw new Error(
+      'Only scheduled backups go to S3. Pass a file name, or set MICROCLUSTER_BACKUP_S3_URL for the daemon',
+    );
+  }
   if (existsSync(file)) {
     await confirm(settings, `${file} exists. Overwrite it with a new backup?`, isConfirmed);
   }
@@ -28,37 +34,46 @@ export async function backUp(
   terminal.out(`${file}\n`);
 }
 
+export interface RestoreFlags extends SourceFlags {
+  readonly yes?: boolean;
+}
+
 /** Verifies a backup, prompts for confirmation, and restores it. */
 export async function restore(
   settings: Settings,
-  file: string,
-  isConfirmed: boolean,
+  named: string | undefined,
+  flags: RestoreFlags,
 ): Promise<void> {
-  const { terminal, timeoutMs, signal } = settings;
+  const { terminal, timeoutMs } = settings;
+  const isConfirmed = flags.yes === true;
+  const { source, options } = await selectBackup(settings, named, flags);
   if (!terminal.isInteractive && !isConfirmed) {
     throw new Error(
       'Cannot prompt for confirmation without a terminal. Pass --yes to replace the data of the cluster',
     );
   }
   const app = await appOf(settings);
-  const header = await app.checkBackup(file, { signal });
-  terminal.err(describe(header));
-  if (terminal.isInteractive && !isConfirmed) {
-    // Name the cluster in the prompt, in case the user is in the wrong terminal window.
-    const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
-    const { name, address } = parseResponse(selfSchema, 'GET /core/1.0', response);
-    const question = `Replace all data of the cluster of ${name} at ${address} with this backup?`;
-    await confirm(settings, question, isConfirmed);
-  }
-  const { tables, rows } = await withProgress(settings, 'Restoring the backup', () =>
-    app.restore(file, { timeoutMs, signal }),
+  const { tables, rows } = await withProgress(settings, 'Restoring the backup', (progress) =>
+    app.restore(source, {
+      ...options,
+      timeoutMs,
+      onVerified: ({ location, header }) =>
+        progress.hiddenDuring(async () => {
+          if (location !== source) terminal.err(`Using ${visible(location)}\n`);
+          terminal.err(describeBackup(header));
+          if (!isConfirmed) await confirmRestore(settings);
+        }),
+    }),
   );
   terminal.out(`Restored ${rows} rows in ${tables} tables\n`);
 }
 
-function describe({ created, member, application, schema }: BackupHeader): string {
-  const version = application === '' ? '' : ` by version ${application}`;
-  return `Backup of ${created}, created on ${member}${version}, schema version ${schema.external}\n`;
+/** Names the cluster in the prompt, in case the user is in the wrong terminal window. */
+async function confirmRestore(settings: Settings): Promise<void> {
+  const response = await withDaemon(settings, (daemon) => daemon.request('GET', '/core/1.0'));
+  const { name, address } = parseResponse(selfSchema, 'GET /core/1.0', response);
+  const question = `Replace all data of the cluster of ${name} at ${address} with this backup?`;
+  await confirm(settings, question, false);
 }
 
 function defaultName(now: Date): string {

@@ -75,3 +75,24 @@ export function defineMaintenance(
       ),
   );
 }
+
+export function defineSupport(program: Command, { perform }: Definitions): void {
+  leaf(
+    program,
+    'support <file>',
+    'Write an archive that describes the cluster, without secrets',
+    '0',
+  )
+    .option('-y, --yes', 'overwrite an existing file without prompting')
+    .addHelpText(
+      'after',
+      "\nThe tar.gz archive has the doctor's findings, and the events, metrics and versions of all members.\n" +
+        'Its index.json says what could not be collected.',
+    )
+    .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
+      perform(command, async (settings) => {
+        const { support } = await import('../commands/support.js');
+        return support(settings, file, options.yes === true);
+      }),
+    );
+}

@@ -1,7 +1,9 @@
 /** The commands that read and write the data. */
 import type { Command } from 'commander';
-import { leaf } from '../command-line.js';
-import type { Definitions } from './definitions.js';
+import { groupOf, leaf } from '../command-line.js';
+import type { RestoreFlags } from '../commands/backup.js';
+import type { ListFlags, SourceFlags } from '../commands/stored-backups.js';
+import { FORMATS, type Definitions } from './definitions.js';
 
 export function defineData(program: Command, { perform }: Definitions): void {
   leaf(program, 'sql <query>', 'Run SQL on the database of the cluster', '30s')
@@ -30,14 +32,67 @@ export function defineData(program: Command, { perform }: Definitions): void {
         return backUp(settings, file, options.yes === true);
       }),
     );
-  leaf(program, 'restore <file>', 'Replace the data of the cluster with a backup', '0')
+  withSourceOptions(
+    leaf(program, 'restore [backup]', 'Replace the data of the cluster with a backup', '0'),
+  )
     .option('-y, --yes', 'skip the confirmation prompt; required without a terminal')
-    .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
+    .action((source: string | undefined, options: RestoreFlags, command: Command) =>
       perform(command, async (settings) => {
         const { restore } = await import('../commands/backup.js');
-        return restore(settings, file, options.yes === true);
+        return restore(settings, source, options);
       }),
     );
+}
+
+export function defineBackups(program: Command, { perform }: Definitions): void {
+  const backups = groupOf(program.command('backups').description('List and verify stored backups'));
+  withS3Options(
+    leaf(backups, 'list [location]', 'List the scheduled backups in a directory or in S3', '0'),
+  )
+    .option('-f, --format <format>', FORMATS, 'table')
+    .addHelpText(
+      'after',
+      '\nThe location is a directory or s3://BUCKET/PREFIX. Default: the destinations of the daemon.',
+    )
+    .action((location: string | undefined, options: ListFlags, command: Command) =>
+      perform(
+        command,
+        async (settings) => {
+          const { list } = await import('../commands/stored-backups.js');
+          return list(settings, location, options);
+        },
+        'fail',
+        'optional',
+      ),
+    );
+  withSourceOptions(
+    leaf(backups, 'verify [backup]', 'Check that a backup is intact and can be decrypted', '0'),
+  ).action((source: string | undefined, options: SourceFlags, command: Command) =>
+    perform(
+      command,
+      async (settings) => {
+        const { verify } = await import('../commands/stored-backups.js');
+        return verify(settings, source, options);
+      },
+      'fail',
+      'optional',
+    ),
+  );
+}
+
+function withSourceOptions(command: Command): Command {
+  command
+    .option('--latest', "use the newest backup in a directory or S3 prefix; default: the daemon's")
+    .option('-i, --identity <file>', 'decrypt with the age private key in this file')
+    .addHelpText('after', '\nThe backup is a file or s3://BUCKET/KEY.');
+  return withS3Options(command);
+}
+
+function withS3Options(command: Command): Command {
+  return command
+    .option('--endpoint <url>', 'URL of the S3 server [env: AWS_ENDPOINT_URL_S3]')
+    .option('--region <region>', 'region of the bucket [env: AWS_REGION]')
+    .option('--credentials-file <file>', 'AWS credentials file, instead of AWS_ACCESS_KEY_ID');
 }
 
 export function defineImport(program: Command, { perform }: Definitions): void {

@@ -11,8 +11,12 @@ import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import { restoreBackup } from '../operations/backup/restore-backup.js';
+import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../operations/backup/take-backup.js';
+import { BACKUP_SETTINGS_PATH, backupSettingsSchema } from '../protocol/backup-status.js';
+import { encodeValue } from '../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+import { s3UrlOf } from '../settings/s3-settings.js';
 import { MemberIdentity } from '../state/member-identity.js';
 import { StateDirectory } from '../state/state-directory.js';
 import { withScratchDirectory } from '../state/wipe.js';
@@ -30,6 +34,7 @@ export class BackupEndpoints {
     private readonly identity: MemberIdentity,
     private readonly schema: SchemaGate,
     private readonly state: StateDirectory,
+    private readonly scheduled: ScheduledBackups,
     @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
   ) {}
 
@@ -41,6 +46,24 @@ export class BackupEndpoints {
     const source = sourceOf({ args, state, identity, runtime });
     const bytes = await takeBackup(source, AbortSignal.any([signal, this.daemon.drained]));
     return new RawReply(200, bytes, { 'Content-Type': 'application/vnd.sqlite3' });
+  }
+
+  @CoreRoute('GET', BACKUP_SETTINGS_PATH, {
+    allowedBeforeInit: true,
+    doc: { summary: 'Show where scheduled backups are stored', reply: backupSettingsSchema },
+  })
+  settings(): unknown {
+    const { directory, s3 } = this.args.backups ?? {};
+    return encodeValue(backupSettingsSchema, {
+      directory,
+      s3: s3 && {
+        url: s3UrlOf(s3),
+        endpoint: s3.endpoint,
+        region: s3.region,
+        credentials_file: s3.credentialsFile,
+      },
+      status: this.scheduled.status,
+    });
   }
 
   @CoreRoute('POST', '/core/control/restore', {

@@ -16,6 +16,7 @@ import { ImportEndpoints } from './import.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
+import { SupportEndpoints } from './support.endpoints.js';
 import { TokensEndpoints } from './tokens.endpoints.js';
 import { TruststoreEndpoints } from './truststore.endpoints.js';
 
@@ -34,6 +35,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   SqlEndpoints,
   DaemonEndpoints,
   ReportEndpoints,
+  SupportEndpoints,
   HealthEndpoints,
   CertificatesEndpoints,
   BackupEndpoints,

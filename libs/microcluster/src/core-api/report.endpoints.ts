@@ -6,6 +6,7 @@ import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
 import { ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
 import { ExtensionChecks } from '../operations/extensions/extension-checks.js';
@@ -33,6 +34,7 @@ export class ReportEndpoints {
     checks: ExtensionChecks,
     private readonly formation: FormationStatus,
     addresses: AddressMonitor,
+    private readonly backups: ScheduledBackups,
   ) {
     this.writer = new ReportBuilder(
       args,
@@ -58,9 +60,11 @@ export class ReportEndpoints {
   async report({ signal }: CoreRequest): Promise<unknown> {
     const report = await this.writer.build(signal);
     const formation = [...this.formation.findings];
+    const backups = this.backups.status;
     return encodeValue(memberReportSchema, {
       ...report,
       ...(formation.length > 0 && { formation }),
+      ...(backups.length > 0 && { backups }),
     });
   }
 }

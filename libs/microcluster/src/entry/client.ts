@@ -69,7 +69,18 @@ export type { NewerData } from '../operations/recovery/newer-data.js';
 export type { DqliteMember } from '../operations/recovery/member-records.js';
 export type { RecoveryOptions, RecoveryOutcome } from '../operations/recovery/recover.js';
 export type { BackupHeader } from '../operations/backup/backup-format.js';
-export type { RestoredBackup } from '../operations/backup/backup-client.js';
+export type { RestoredBackup, RestoreOptions } from '../operations/backup/backup-client.js';
+export type { BackupSourceOptions } from '../operations/backup/backup-source.js';
+export {
+  listBackups,
+  verifyStoredBackup,
+  type VerifiedBackup,
+} from '../operations/backup/backup-tools.js';
+export type { StorageOptions, StoredBackup } from '../operations/backup/stored-backups.js';
+export type { MissingItem } from '../operations/support/archive-contents.js';
+export type { SupportArchive } from '../operations/support/write-support-archive.js';
+export type { DaemonBackupSettings } from '../protocol/backup-status.js';
+export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,
   ImportOptions,

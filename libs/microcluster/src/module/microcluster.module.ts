@@ -50,9 +50,13 @@ export class MicroclusterModule {
    * @throws TypeError that lists every invalid option
    */
   static forRoot(args: DaemonArgs): DynamicModule {
-    // The state directory, the formation settings and the environment come from the operator. They are validated at
-    // startup, where an error is reported in one sentence, without a stack trace.
-    parseDaemonArgs({ ...args, stateDir: args.stateDir === '' ? '' : '.', formation: {} }, {});
+    // The state directory, the formation settings, the backups' destinations and the environment come from the
+    // operator. They are validated at startup, where an error is reported in one sentence, without a stack trace.
+    const backups = { ...args.backups, directory: args.backups?.directory ?? '.', s3: {} };
+    parseDaemonArgs(
+      { ...args, stateDir: args.stateDir === '' ? '' : '.', formation: {}, backups },
+      {},
+    );
     return MicroclusterModule.register(
       [],
       [

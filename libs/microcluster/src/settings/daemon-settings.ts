@@ -5,6 +5,7 @@
 import type { LoggerService, Type } from '@nestjs/common';
 import type { DqliteDataSourceOptions } from '@microcluster/dqlite';
 import type { EntitySchema, MigrationInterface } from 'typeorm';
+import type { S3Connection } from './s3-options.js';
 import type { SchemaUpdate } from './schema-update.js';
 
 /** The database engine that stores the cluster's data. */
@@ -103,17 +104,36 @@ export interface MetricsArgs {
   readonly coreApi?: boolean;
 }
 
-/** Scheduled backups of this member. */
+/** Scheduled backups, to a directory, to S3, or to both. */
 export interface BackupSettings {
   /**
-   * The local directory for the backups, which is created if needed. Prefer a different disk from the state
-   * directory's.
+   * The local directory for this member's backups, which is created if needed. Prefer a different disk from the state
+   * directory's. Default: `MICROCLUSTER_BACKUP_DIRECTORY`.
    */
-  readonly directory: string;
-  /** The time between two backups, in milliseconds, 1,000 to 31,536,000,000 (a year). Default 86,400,000 (a day). */
+  readonly directory?: string;
+  /** [The bucket](#backupss3) for the cluster's backups. It requires `recipients`. Default: none. */
+  readonly s3?: BackupS3Settings;
+  /**
+   * The age public keys (`age1…`) for which every scheduled backup is encrypted. Each private key can decrypt it.
+   * Default: `MICROCLUSTER_BACKUP_RECIPIENTS`, or else no encryption.
+   */
+  readonly recipients?: readonly string[];
+  /**
+   * The time between two backups, in milliseconds, 1,000 to 31,536,000,000 (a year). Default:
+   * `MICROCLUSTER_BACKUP_INTERVAL`, or else 86,400,000 (a day).
+   */
   readonly intervalMs?: number;
-  /** How many backups to keep, a whole number from 1 to 10,000. Older backups are deleted. Default 7. */
+  /**
+   * How many backups to keep in each destination, a whole number from 1 to 10,000. Older backups are deleted. Default:
+   * `MICROCLUSTER_BACKUP_KEEP`, or else 7.
+   */
   readonly keep?: number;
+}
+
+/** A bucket of Amazon S3 or of a compatible server. */
+export interface BackupS3Settings extends S3Connection {
+  /** `s3://BUCKET` or `s3://BUCKET/PREFIX`. The bucket must exist. Default: `MICROCLUSTER_BACKUP_S3_URL`. */
+  readonly url?: string;
 }
 
 /** How machines form a cluster without an operator (`docs/how-to/form-a-cluster.md`). */
@@ -270,7 +290,7 @@ export interface DynamicSettings {
    * embedded engine.
    */
   readonly poolSize?: number;
-  /** Takes [scheduled backups](#backups). Each member with this option takes its own. Default: none. */
+  /** Takes [scheduled backups](#backups). Default: none, unless the environment names a destination. */
   readonly backups?: BackupSettings;
   /**
    * [Forms or joins a cluster](#formation) without an operator. Default: none, unless the environment names the

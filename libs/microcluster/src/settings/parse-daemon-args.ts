@@ -1,5 +1,4 @@
 /** Validates the daemon's options and applies defaults. Reports one message per invalid field. */
-import path from 'node:path';
 import { Logger, type LoggerService } from '@nestjs/common';
 import { z } from 'zod';
 import { ConfigurationError } from '../errors/expected-failure.js';
@@ -8,6 +7,7 @@ import { eventLogger } from '../logging/event-logger.js';
 import { Address, DEFAULT_PORT, isSocketPath } from '../protocol/address.js';
 import { stateDirectoryPath } from '../protocol/operator-input/state-path.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
+import { backupOptions, parseBackups, type ParsedBackups } from './backup-settings.js';
 import type {
   EngineName,
   DynamicSettings,
@@ -67,9 +67,7 @@ export interface ParsedDaemonArgs {
   };
   readonly minimumFreeBytes: number;
   readonly poolSize?: number | undefined;
-  readonly backups:
-    | { readonly directory: string; readonly intervalMs: number; readonly keep: number }
-    | undefined;
+  readonly backups: ParsedBackups | undefined;
   /** `undefined` if neither the options nor the environment name the founders. */
   readonly formation: ParsedFormation | undefined;
   readonly typeorm: TypeormArgs;
@@ -211,21 +209,7 @@ const settings = z.object({
     .min(1, { error: 'must be at least 1' })
     .max(64, { error: 'must be at most 64' })
     .optional(),
-  backups: z
-    .object({
-      directory: z
-        .string({ error: 'must name a directory' })
-        .min(1, { error: 'must name a directory' })
-        .transform((directory) => path.resolve(directory)),
-      intervalMs: milliseconds(1_000, 365 * 24 * hour).default(24 * hour),
-      keep: z
-        .number({ error: 'must be a whole number from 1 to 10,000' })
-        .int({ error: 'must be a whole number from 1 to 10,000' })
-        .min(1, { error: 'must be a whole number from 1 to 10,000' })
-        .max(10_000, { error: 'must be a whole number from 1 to 10,000' })
-        .default(7),
-    })
-    .optional(),
+  backups: backupOptions.optional(),
 });
 
 /** Accepts a plain object or a class instance. */
@@ -289,7 +273,7 @@ export function parseDaemonArgs(
     address: formation?.address ?? addresses.address,
     preInitListenAddress: canonical(data.preInitListenAddress),
     engine: data.engine,
-    backups: data.backups,
+    backups: parseBackups(data.backups, environment),
     formation,
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },

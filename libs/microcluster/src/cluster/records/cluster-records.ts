@@ -1,6 +1,7 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
+import { BackupIdTable } from '../../database/tables/backup-id-table.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
@@ -18,6 +19,7 @@ export interface Tables {
   readonly removals: RemovalsTable;
   readonly exposedKeys: ExposedKeysTable;
   readonly formation: FormationTables;
+  readonly backupId: BackupIdTable;
 }
 
 /** Whether a transaction may be retried if its outcome is unknown. */
@@ -104,5 +106,6 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): 
     removals: new RemovalsTable(executor),
     exposedKeys: new ExposedKeysTable(executor),
     formation: new FormationTables(executor),
+    backupId: new BackupIdTable(executor),
   };
 }

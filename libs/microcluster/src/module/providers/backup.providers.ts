@@ -1,9 +1,12 @@
 /** The provider that takes scheduled backups. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { Provider } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../../operations/backup/take-backup.js';
+import { ClusterEvents } from '../../operations/events/cluster-events.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { StateDirectory } from '../../state/state-directory.js';
@@ -11,19 +14,37 @@ import { StateDirectory } from '../../state/state-directory.js';
 export const BACKUP_PROVIDERS: Provider[] = [
   {
     provide: ScheduledBackups,
-    inject: [DAEMON_ARGS, StateDirectory, MemberIdentity, Daemon, MemberRuntime],
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      Daemon,
+      MemberRuntime,
+      ClusterRecords,
+      ClusterEvents,
+    ],
     useFactory: (
       args: ParsedDaemonArgs,
       state: StateDirectory,
       identity: MemberIdentity,
       daemon: Daemon,
       runtime: MemberRuntime,
+      records: ClusterRecords,
+      events: ClusterEvents,
     ) =>
       new ScheduledBackups({
         state,
         settings: args.backups,
         isOpen: () => daemon.databaseStatus().open,
         take: (signal) => takeBackup(sourceOf({ args, state, identity, runtime }), signal),
+        clusterId: async (signal) =>
+          (await records.read(({ backupId }) => backupId.read(), { signal })) ??
+          records.write(({ backupId }) => backupId.readOrCreate(), { idempotent: true }),
+        isLeader: async (signal) => {
+          const deadline = AbortSignal.any([signal, timeLimit(args.timeouts.request)]);
+          return (await runtime.opened.leader(deadline)) === identity.address;
+        },
+        publish: (event) => events.publish(event),
         logger: args.logger,
       }),
   },

@@ -11,6 +11,7 @@ import { EngineSlot } from '../../database/engine/engine-slot.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import { InheritedSockets } from '../../http/listeners/inherited-sockets.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
+import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
 import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
 import { AddressMonitor } from '../../operations/health/address-monitor.js';
 import {
@@ -96,6 +97,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       LeadershipTracker,
       HeartbeatService,
       BusTransport,
+      ScheduledBackups,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -108,6 +110,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
       watch: LeadershipTracker,
       heartbeats: HeartbeatService,
       bus: BusTransport,
+      backups: ScheduledBackups,
     ) => {
       const metrics = new Metrics(
         () =>
@@ -118,6 +121,7 @@ export const MONITORING_PROVIDERS: Provider[] = [
             watch,
             heartbeats,
             bus,
+            backups,
             version: args.version,
             certificates: () => presentedExpiries({ identity, state }),
             databasePath: state.databasePath,

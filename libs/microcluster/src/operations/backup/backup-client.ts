@@ -7,7 +7,10 @@ import { startDeadline, type RawReply, type RequestOptions } from '../../client/
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { readEnvelope } from '../../client/read-envelope.js';
 import { isClientError, MicroclusterClientError } from '../../errors/client-error.js';
+import type { DaemonBackupSettings } from '../../protocol/backup-status.js';
 import type { BackupHeader } from './backup-format.js';
+import type { BackupSourceOptions, PlainBackup } from './backup-source.js';
+import type { VerifiedBackup } from './backup-tools.js';
 
 /** The result of a restore. */
 export interface RestoredBackup {
@@ -15,6 +18,14 @@ export interface RestoredBackup {
   readonly header: BackupHeader;
   readonly tables: number;
   readonly rows: number;
+}
+
+/** Options for restoring a backup. */
+export interface RestoreOptions extends BackupSourceOptions {
+  /** The timeout of the request to the daemon, in milliseconds. The default, 0, disables it. */
+  readonly timeoutMs?: number;
+  /** Called after the backup has been verified, and before anything changes. If it throws, nothing is restored. */
+  readonly onVerified?: (backup: VerifiedBackup) => void | Promise<void>;
 }
 
 /** Options for taking a backup. */
@@ -60,14 +71,42 @@ export async function backUpTo(
  *
  * @throws MicroclusterError `BAD_REQUEST` if the file is not a valid backup; a system error if it cannot be read
  */
-export async function checkBackup(file: string, signal?: AbortSignal): Promise<BackupHeader> {
+export async function checkBackup(
+  { file, location }: PlainBackup,
+  signal?: AbortSignal,
+): Promise<VerifiedBackup> {
   const { verifyBackup } = await import('./verify-backup.js');
   signal?.throwIfAborted();
-  return verifyBackup(file, file, signal);
+  return { location, header: await verifyBackup(file, location, signal) };
+}
+
+/** Downloads and decrypts a backup if necessary, and restores it. */
+export async function restoreFrom(
+  client: MicroclusterClient,
+  source: string,
+  options: RestoreOptions,
+): Promise<RestoredBackup> {
+  const { withPlainBackup } = await import('./backup-source.js');
+  const { onVerified, signal, timeoutMs = 0 } = options;
+  return withPlainBackup(source, options, async (backup) => {
+    // The daemon verifies the file too, so without a callback there is no reason to read it twice.
+    await onVerified?.(await checkBackup(backup, signal));
+    return sendBackup(client, backup.file, { timeoutMs, ...(signal && { signal }) });
+  });
+}
+
+/** Where the daemon stores its scheduled backups. */
+export async function readBackupSettings(
+  client: MicroclusterClient,
+  options: RequestOptions,
+): Promise<DaemonBackupSettings> {
+  const { BACKUP_SETTINGS_PATH, backupSettingsSchema } =
+    await import('../../protocol/backup-status.js');
+  return backupSettingsSchema.parse(await client.request('GET', BACKUP_SETTINGS_PATH, options));
 }
 
 /** Sends a backup file to the daemon, which restores it. */
-export async function restoreFrom(
+async function sendBackup(
   client: MicroclusterClient,
   file: string,
   options: RequestOptions,
@@ -76,7 +115,6 @@ export async function restoreFrom(
   const { z } = await import('zod');
   const outcome = z.object({ tables: z.number(), rows: z.number(), ...headerSchema.shape }).parse(
     await client.request('POST', '/core/control/restore', {
-      timeoutMs: 0,
       ...options,
       body: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
     }),

@@ -1,22 +1,36 @@
-/** Decides from a directory listing when the next scheduled backup is due, and which backups to delete. */
+/** Decides from a listing when the next scheduled backup is due, and which backups to delete. */
 
-const NAME = /^backup-(\d{4})-(\d\d)-(\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8})\.mcb$/;
+const NAME = /^backup-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8}|[0-9a-f]{16})\.mcb(\.age)?$/;
 
 /**
  * The file name of a backup taken at `time`. The time is in UTC, so names sort chronologically.
  *
- * @param mark the schedule's ID, eight hexadecimal digits
+ * @param mark the schedule's ID in hexadecimal digits: 8 for a member, and 16 for a cluster
  */
-export function scheduledName(time: Date, mark: string): string {
+export function scheduledName(time: Date, mark: string, isEncrypted = false): string {
   const text = time.toISOString().replace(/\.\d+Z$/, 'Z');
-  return `backup-${text.replaceAll(':', '')}-${mark}.mcb`;
+  return `backup-${text.replaceAll(':', '')}-${mark}.mcb${isEncrypted ? '.age' : ''}`;
+}
+
+export interface ScheduledName {
+  /** In milliseconds since the Unix epoch. */
+  readonly time: number;
+  readonly mark: string;
+  readonly isEncrypted: boolean;
+}
+
+/** The parts of a name that {@link scheduledName} has returned, or `undefined` for any other name. */
+export function parseScheduledName(name: string): ScheduledName | undefined {
+  const [, hour, minute, second, mark, suffix] = NAME.exec(name) ?? [];
+  const time = Date.parse(`${hour}:${minute}:${second}Z`);
+  if (mark === undefined || Number.isNaN(time)) return undefined;
+  return { time, mark, isEncrypted: suffix !== undefined };
 }
 
 /** The time in a file name, or `undefined` if the file does not belong to the schedule `mark`. */
 function timeOfName(name: string, mark: string): number | undefined {
-  const [, year, month, day, hour, minute, second, fileMark] = NAME.exec(name) ?? [];
-  if (fileMark !== mark) return undefined;
-  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  const parsed = parseScheduledName(name);
+  return parsed?.mark === mark ? parsed.time : undefined;
 }
 
 /** How often to take a backup, and how many to keep. */
@@ -31,14 +45,23 @@ export interface Schedule extends ScheduleSettings {
 }
 
 /**
- * Milliseconds until the next backup is due, which is one interval after the newest file. Files dated in the future are
- * ignored: they predate a backward clock change, so their real age is unknown.
+ * The time of the schedule's newest backup, or `undefined` if it has none. Files dated in the future are ignored: they
+ * predate a backward clock change, so their real age is unknown.
  */
-export function dueIn(names: readonly string[], now: number, schedule: Schedule): number {
+export function newestTime(
+  names: readonly string[],
+  now: number,
+  mark: string,
+): number | undefined {
   const times = names
-    .map((name) => timeOfName(name, schedule.mark))
-    .filter((time) => time !== undefined);
-  const newest = Math.max(...times.filter((time) => time <= now));
+    .map((name) => timeOfName(name, mark) ?? Infinity)
+    .filter((time) => time <= now);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
+/** Milliseconds until the next backup is due, which is one interval after the newest one. */
+export function dueIn(names: readonly string[], now: number, schedule: Schedule): number {
+  const newest = newestTime(names, now, schedule.mark) ?? -Infinity;
   return Math.max(0, newest + schedule.intervalMs - now);
 }
 

@@ -39,10 +39,13 @@ async function intact(): Promise<Readable> {
 
 function start(deps: Partial<ScheduledBackupsDeps> = {}): void {
   running = new ScheduledBackups({
-    settings: { directory, intervalMs: 50, keep: 2 },
+    settings: { directory, intervalMs: 50, keep: 2, recipients: [] },
     state: { path: root },
     isOpen: () => true,
     take: intact,
+    clusterId: () => Promise.resolve('0123456789abcdef'),
+    isLeader: () => Promise.resolve(true),
+    publish: () => undefined,
     logger,
     ...deps,
   });

@@ -1,5 +1,6 @@
 /** Turns the collected facts into findings. Pure. */
 import { checkAddresses } from './check-addresses.js';
+import { checkBackups } from './check-backups.js';
 import { checkCertificates } from './check-certificates.js';
 import { checkDatabaseProcesses } from './check-database-processes.js';
 import { checkExposedKeys } from './check-exposed-keys.js';
@@ -28,6 +29,7 @@ const CHECKS: readonly ((facts: Facts) => Finding[])[] = [
   checkVersions,
   checkDatabaseProcesses,
   checkMachines,
+  checkBackups,
   checkFeatures,
 ];
 

@@ -21,6 +21,7 @@ export type Check =
   | 'clocks'
   | 'disk'
   | 'engine'
+  | 'backups'
   | (string & {});
 
 /** An automatic repair. It only enforces what the member table and the Raft configuration agree on. */

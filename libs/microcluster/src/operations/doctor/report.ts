@@ -1,5 +1,6 @@
 /** The report in which a member describes its view of itself and the cluster to the doctor. */
 import { z } from 'zod';
+import { backupStatusSchema } from '../../protocol/backup-status.js';
 import { goObject } from '../../protocol/go-object.js';
 import {
   addressSchema,
@@ -102,5 +103,7 @@ export const memberReportSchema = goObject({
   findings: z.array(reportedFindingSchema).optional(),
   /** What formation waits for, and the problems that it has found. Absent if there are none. */
   formation: z.array(reportedFindingSchema.omit({ check: true, scope: true })).optional(),
+  /** The destinations of scheduled backups. Absent if the member has none. */
+  backups: z.array(backupStatusSchema).optional(),
 });
 export type MemberReport = z.output<typeof memberReportSchema>;

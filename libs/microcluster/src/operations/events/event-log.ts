@@ -51,6 +51,11 @@ export class EventLog {
     return event;
   }
 
+  /** The events in the buffer, oldest first. */
+  get retained(): readonly ClusterEvent[] {
+    return this.events;
+  }
+
   /** Calls `listener` with each event. @returns a function that unsubscribes */
   onEvent(listener: (event: ClusterEvent) => void): () => void {
     this.listeners.add(listener);

@@ -25,6 +25,9 @@ export interface Instruments {
   readonly certificateExpiry: Gauge;
   readonly databaseSize: Gauge;
   readonly databaseDisk: Gauge;
+  readonly backupTime: Gauge;
+  readonly backupFailing: Gauge;
+  readonly backupFailures: Counter;
   readonly busMessages: Counter;
   readonly busGaps: Counter;
   readonly busConnected: Gauge;
@@ -63,6 +66,9 @@ export function createInstruments(registry: Registry): Instruments {
     certificateExpiry: gauge(METRICS.certificateExpiry),
     databaseSize: gauge(METRICS.databaseSize),
     databaseDisk: gauge(METRICS.databaseDisk),
+    backupTime: gauge(METRICS.backupTime),
+    backupFailing: gauge(METRICS.backupFailing),
+    backupFailures: counter(METRICS.backupFailures),
     busMessages: counter(METRICS.busMessages),
     busGaps: counter(METRICS.busGaps),
     busConnected: gauge(METRICS.busConnected),

@@ -113,6 +113,22 @@ export const METRICS = {
     'microcluster_database_disk_bytes',
     "Disk space used by this member's database files, including the Raft log and snapshots",
   ),
+  backupTime: gauge(
+    'microcluster_backup_newest_timestamp_seconds',
+    'When the newest scheduled backup in `destination` (directory or s3) was taken, as a Unix timestamp; absent ' +
+      'until this member has seen one',
+    ['destination'],
+  ),
+  backupFailing: gauge(
+    'microcluster_backup_failing',
+    "Whether this member's last attempt to use `destination` failed (1) or not (0)",
+    ['destination'],
+  ),
+  backupFailures: counter(
+    'microcluster_backup_failures_total',
+    'Failed attempts to list, store or delete scheduled backups',
+    ['destination'],
+  ),
   busMessages: counter(
     'microcluster_bus_messages_total',
     'Bus messages by `event`: sent to, dropped for, or received from another member',

@@ -36,13 +36,27 @@ export class Metrics {
     return this.running;
   }
 
+  /** Like {@link text}, but runs only the collectors of the selected metrics. @internal */
+  async textOf(isSelected: (name: string) => boolean): Promise<string> {
+    await this.update();
+    const names = this.registry.getMetricsAsArray().map(({ name }) => name);
+    const texts = names
+      .filter(isSelected)
+      .map((name) => this.registry.getSingleMetricAsString(name));
+    return (await Promise.all(texts)).join('\n');
+  }
+
   private async collect(): Promise<string> {
+    await this.update();
+    return this.runCollectors(() => this.registry.metrics());
+  }
+
+  private async update(): Promise<void> {
     if (!this.hasDefaults) {
       this.hasDefaults = true;
       // Monitoring garbage collection and the event loop has a small cost, so it starts only at the first scrape.
       collectDefaultMetrics({ register: this.registry });
     }
     updateInstruments(this.instruments, await this.snapshot());
-    return this.runCollectors(() => this.registry.metrics());
   }
 }

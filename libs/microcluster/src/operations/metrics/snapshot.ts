@@ -5,6 +5,7 @@ import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LibraryProfile, SqlEngineStats } from '@microcluster/dqlite';
 import type { BusTransport } from '../../cluster/bus/bus-transport.js';
 import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import type { BackupStatus } from '../../protocol/backup-status.js';
 import type { LeadershipTracker } from './leadership-tracker.js';
 
 /** The timeout of each database query. A value that is not available in time is omitted. */
@@ -22,6 +23,7 @@ export interface MemberSnapshot {
   readonly heartbeatAgeSeconds: number | undefined;
   readonly leaderChanges: number;
   readonly bus?: Pick<BusTransport, 'totals' | 'links'> | undefined;
+  readonly backups?: readonly BackupStatus[] | undefined;
   /** Present only while the database engine is open. */
   readonly database:
     | {
@@ -51,6 +53,7 @@ export interface SnapshotSources {
   readonly watch: LeadershipTracker;
   readonly heartbeats: { readonly heartbeatAgeMs: number | undefined };
   readonly bus?: MemberSnapshot['bus'];
+  readonly backups?: { readonly status: readonly BackupStatus[] };
   readonly certificates: () => Promise<MemberSnapshot['certificates']>;
   /** The database directory. */
   readonly databasePath: string;
@@ -75,6 +78,7 @@ export async function takeSnapshot(sources: SnapshotSources): Promise<MemberSnap
     heartbeatAgeSeconds: ageMs === undefined || database === undefined ? undefined : ageMs / 1000,
     leaderChanges: watch.leaderChanges,
     bus: sources.bus,
+    backups: sources.backups?.status,
     database,
   };
 }

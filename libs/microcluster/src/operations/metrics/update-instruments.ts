@@ -21,6 +21,20 @@ export function updateInstruments(to: Instruments, snapshot: MemberSnapshot): vo
   }
   if (database !== undefined) updateDatabaseInstruments(to, database);
   if (snapshot.bus !== undefined) updateBusInstruments(to, snapshot.bus);
+  updateBackupInstruments(to, snapshot.backups ?? []);
+}
+
+function updateBackupInstruments(
+  to: Instruments,
+  backups: NonNullable<MemberSnapshot['backups']>,
+): void {
+  to.backupTime.reset();
+  to.backupFailures.reset();
+  for (const { destination, newest, failure, failures } of backups) {
+    if (newest !== undefined) to.backupTime.set({ destination }, newest.getTime() / 1000);
+    to.backupFailing.set({ destination }, Number(failure !== undefined));
+    to.backupFailures.inc({ destination }, failures);
+  }
 }
 
 function updateBusInstruments(

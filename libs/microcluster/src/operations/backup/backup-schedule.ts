@@ -1,0 +1,167 @@
+/** Takes the backups of one destination when they are due, and deletes the oldest ones. */
+import type { Readable } from 'node:stream';
+import { currentDate, sleep } from '@microcluster/dqlite/internal/timers';
+import type { LoggerService } from '@nestjs/common';
+import { errorMessage } from '../../errors/causes.js';
+import type { BackupStatus } from '../../protocol/backup-status.js';
+import type { ParsedBackups } from '../../settings/backup-settings.js';
+import type { FeatureEvent } from '../events/cluster-events.js';
+import { dueIn, expiredBackups, newestTime, scheduledName } from './decide-schedule.js';
+import type { Destination } from './destinations.js';
+import type { BackupStorage, Bytes } from './storage/backup-storage.js';
+
+/** The longest delay before a failed backup is retried. */
+const RETRY_DELAY_MS = 60_000;
+/** Longer waits are split, because timer delays are limited. */
+const MAX_TIMER_MS = 24 * 3_600_000;
+/** How long a member waits for the responsible one to take a due backup, at least. */
+export const TAKEOVER_MS = 30 * 60_000;
+/** An event's message has a limit. */
+const MAX_REASON_LENGTH = 1_000;
+
+export interface ScheduleDeps {
+  readonly settings: Pick<ParsedBackups, 'intervalMs' | 'keep' | 'recipients'>;
+  /** Whether there is an open database to back up. */
+  readonly isOpen: () => boolean;
+  readonly take: (signal: AbortSignal) => Promise<Readable>;
+  readonly publish: (event: FeatureEvent) => void;
+  readonly logger: LoggerService;
+  readonly now?: () => Date;
+}
+
+/** The listing is the only record of the schedule, so it continues across restarts and leader changes. */
+export class BackupSchedule {
+  private readonly retryMs: number;
+  /** Random, so that the members do not all take over at the same time. */
+  private readonly takeoverMs = TAKEOVER_MS * (1 + Math.random());
+  /** When this member found that the current backup is due. */
+  private dueSince: number | undefined;
+  /** The time of the last backup that this member began and did not finish. */
+  private unfinished: number | undefined;
+  private location: string;
+  private newest: number | undefined;
+  private failure: string | undefined;
+  private failures = 0;
+
+  constructor(
+    private readonly destination: Destination,
+    private readonly deps: ScheduleDeps,
+  ) {
+    this.retryMs = Math.min(RETRY_DELAY_MS, deps.settings.intervalMs);
+    this.location = destination.location;
+  }
+
+  get status(): BackupStatus {
+    const { location, newest, failure, failures } = this;
+    return {
+      destination: this.destination.kind,
+      location,
+      failures,
+      ...(newest !== undefined && { newest: new Date(newest) }),
+      ...(failure !== undefined && { failure }),
+    };
+  }
+
+  /** Resolves after `signal` has aborted and a backup in progress has been cleaned up. Never rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    let delayMs = 0;
+    while (await elapses(Math.min(delayMs, MAX_TIMER_MS), signal)) {
+      try {
+        delayMs = this.deps.isOpen() ? await this.takeIfDue(signal) : this.retryMs;
+      } catch (error) {
+        if (!signal.aborted) this.failed(error);
+        delayMs = this.retryMs;
+      }
+    }
+  }
+
+  /** @returns milliseconds until the next check */
+  private async takeIfDue(signal: AbortSignal): Promise<number> {
+    const { settings, logger } = this.deps;
+    const encrypt = await this.encryption();
+    const { storage, mark } = await this.destination.open(signal);
+    this.location = storage.location;
+    const names = (await storage.list(signal)).map(({ name }) => name);
+    // Names have whole seconds.
+    const now = Math.floor((this.deps.now?.() ?? currentDate()).getTime() / 1_000) * 1_000;
+    const schedule = { ...settings, mark };
+    this.newest = newestTime(names, now, mark);
+    const left = dueIn(names, now, schedule);
+    if (left > 0) {
+      if (this.newest !== this.unfinished) this.succeeded();
+      return left;
+    }
+    this.dueSince ??= now;
+    const isOverdue = now - this.dueSince >= this.takeoverMs;
+    if (!isOverdue && !(await this.destination.isResponsible(signal))) return this.retryMs;
+
+    const name = scheduledName(new Date(now), mark, encrypt !== undefined);
+    this.unfinished = now;
+    await storage.removeAbandoned(signal);
+    await this.store(storage, name, encrypt, signal);
+    this.newest = now;
+    this.dueSince = undefined;
+    // Delete only backups that were complete before this one began. Two members that take a backup at the same time
+    // then never delete each other's.
+    for (const expired of expiredBackups([...names, name], now, schedule)) {
+      await storage.remove(expired, signal);
+    }
+    this.unfinished = undefined;
+    logger.log({ event: 'backup-taken', file: `${storage.location}/${name}` });
+    this.succeeded();
+    return settings.intervalMs;
+  }
+
+  private async encryption(): Promise<((bytes: Bytes) => Bytes) | undefined> {
+    const { recipients } = this.deps.settings;
+    if (recipients.length === 0) return undefined;
+    return (await import('./age.js')).encryptionFor(recipients);
+  }
+
+  private async store(
+    storage: BackupStorage,
+    name: string,
+    encrypt: ((bytes: Bytes) => Bytes) | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const backup = await this.deps.take(signal);
+    // The stream can fail before the storage reads it. The storage still gets the error when it does.
+    backup.on('error', () => undefined);
+    try {
+      await storage.write(name, encrypt?.(backup) ?? backup, signal);
+    } finally {
+      backup.destroy();
+    }
+  }
+
+  private succeeded(): void {
+    this.dueSince = undefined;
+    if (this.failure === undefined) return;
+    this.failure = undefined;
+    this.announce('backup-recovered', `Scheduled backups to ${this.location} work again`);
+  }
+
+  private failed(error: unknown): void {
+    const { kind, location } = this.destination;
+    const field = kind === 'directory' ? { directory: location } : { url: location };
+    this.deps.logger.error({ event: 'scheduled-backup-failed', ...field, error });
+    const isFirst = this.failure === undefined;
+    this.failure = errorMessage(error).slice(0, MAX_REASON_LENGTH);
+    this.failures += 1;
+    // Retries publish nothing, or they would displace all other events from the members' logs.
+    if (isFirst) this.announce('backup-failed', `A scheduled backup failed: ${this.failure}`);
+  }
+
+  private announce(name: string, message: string): void {
+    const data = { destination: this.destination.kind };
+    this.deps.publish({ feature: 'backups', name, message, data });
+  }
+}
+
+/** Resolves with `false` if `signal` aborts first. */
+function elapses(delayMs: number, signal: AbortSignal): Promise<boolean> {
+  return sleep(delayMs, undefined, { signal, ref: false }).then(
+    () => true,
+    () => false,
+  );
+}

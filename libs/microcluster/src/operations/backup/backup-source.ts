@@ -1,0 +1,126 @@
+/** Turns the backup that an operator names into a plain local file, by downloading and decrypting it if necessary. */
+import { randomUUID } from 'node:crypto';
+import { open, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { isSystemError } from '../../errors/system-error.js';
+import { isS3Url, parseS3Url, s3UrlOf } from '../../settings/s3-settings.js';
+import type { Bytes } from './storage/backup-storage.js';
+import { latestOf, listStoredBackups, storageAt, type StorageOptions } from './stored-backups.js';
+
+const AGE_MAGIC = 'age-encryption.org/';
+const ARMOR_MAGIC = '-----BEGIN AGE ENCRYPTED FILE-----';
+const HEAD_BYTES = 64;
+
+/** Options that select a backup and decrypt it. */
+export interface BackupSourceOptions extends StorageOptions {
+  /** The source is a directory or an S3 prefix, and its newest scheduled backup is used. Default `false`. */
+  readonly latest?: boolean;
+  /** A file with age private keys, as `age-keygen` writes it. An encrypted backup needs it. */
+  readonly identityFile?: string;
+}
+
+/** A backup that is ready to be verified and restored. */
+export interface PlainBackup {
+  /** A path that this process can open. */
+  readonly file: string;
+  /** The path or URL that it came from. */
+  readonly location: string;
+}
+
+/** Runs `work` with the backup at `source`, which is a path or an `s3://` URL. */
+export async function withPlainBackup<T>(
+  source: string,
+  options: BackupSourceOptions,
+  work: (backup: PlainBackup) => Promise<T>,
+): Promise<T> {
+  const location =
+    options.latest === true
+      ? latestOf(await listStoredBackups(source, options), source).location
+      : source;
+  if (!isS3Url(location) && !(await isEncryptedFile(location))) {
+    return work({ file: location, location });
+  }
+  const bytes = decrypted(await read(location, options), location, options.identityFile);
+  return withUnlinkedFile(bytes, (file) => work({ file, location }));
+}
+
+async function read(location: string, options: StorageOptions): Promise<Bytes> {
+  const signal = options.signal ?? new AbortController().signal;
+  if (!isS3Url(location)) {
+    return (await storageAt(path.dirname(location), options)).read(path.basename(location), signal);
+  }
+  const { bucket, key } = parseS3Url(location);
+  if (key === '' || location.endsWith('/')) throw notOneBackup(location);
+  return (await storageAt(s3UrlOf({ bucket, key: '' }), options)).read(key, signal);
+}
+
+function notOneBackup(location: string): Error {
+  return new InvalidValueError(
+    `${location} is not one backup; name a file in it, or pass --latest to use the newest`,
+  );
+}
+
+async function isEncryptedFile(file: string): Promise<boolean> {
+  const status = await stat(file).catch(() => undefined);
+  if (status?.isDirectory() === true) throw notOneBackup(file);
+  // The verification explains what is wrong with anything else.
+  if (status?.isFile() !== true) return false;
+  const handle = await open(file);
+  try {
+    return encodingOf((await handle.read(Buffer.alloc(HEAD_BYTES))).buffer) !== 'plain';
+  } finally {
+    await handle.close();
+  }
+}
+
+function encodingOf(head: Uint8Array): 'age' | 'armor' | 'plain' {
+  const text = new TextDecoder().decode(head.subarray(0, HEAD_BYTES));
+  if (text.startsWith(AGE_MAGIC)) return 'age';
+  return text.trimStart().startsWith(ARMOR_MAGIC) ? 'armor' : 'plain';
+}
+
+/** Passes a backup that is not encrypted through. The first chunk of a storage is long enough to tell. */
+async function* decrypted(bytes: Bytes, location: string, identityFile: string | undefined): Bytes {
+  const iterator = bytes[Symbol.asyncIterator]();
+  try {
+    const first = await iterator.next();
+    if (first.done === true) return;
+    const all = (async function* () {
+      yield first.value;
+      yield* { [Symbol.asyncIterator]: () => iterator };
+    })();
+    const encoding = encodingOf(first.value);
+    if (encoding === 'plain') return yield* all;
+    if (identityFile === undefined) {
+      throw new InvalidValueError(
+        `${location} is encrypted; pass the file with its age private key as --identity FILE`,
+      );
+    }
+    const { decrypt, readIdentities, withoutArmor } = await import('./age.js');
+    const identities = await readIdentities(identityFile);
+    yield* decrypt(encoding === 'armor' ? withoutArmor(all) : all, identities, location);
+  } finally {
+    await iterator.return?.();
+  }
+}
+
+/** The file has no name while it holds data, so not even a killed process leaves plaintext behind. */
+async function withUnlinkedFile<T>(bytes: Bytes, work: (file: string) => Promise<T>): Promise<T> {
+  const name = path.join(tmpdir(), `backup-${randomUUID()}`);
+  const handle = await open(name, 'wx', 0o600);
+  try {
+    await rm(name);
+    try {
+      for await (const chunk of bytes) await handle.writeFile(chunk);
+    } catch (cause) {
+      if (!isSystemError(cause, 'ENOSPC')) throw cause;
+      const advice = 'set TMPDIR to a directory with more free space';
+      throw new Error(`The backup does not fit into ${tmpdir()}; ${advice}`, { cause });
+    }
+    return await work(`/proc/self/fd/${handle.fd}`);
+  } finally {
+    await handle.close();
+  }
+}

@@ -1,0 +1,34 @@
+/** Lists and verifies backups without a daemon or a state directory. The code is loaded with the first call. */
+import type { BackupHeader } from './backup-format.js';
+import type { BackupSourceOptions } from './backup-source.js';
+import type { StorageOptions, StoredBackup } from './stored-backups.js';
+
+/** A backup that has been read completely, and is intact. */
+export interface VerifiedBackup {
+  /** Its path or `s3://` URL. */
+  readonly location: string;
+  readonly header: BackupHeader;
+}
+
+/** Lists the scheduled backups in a directory or under an `s3://` URL, oldest first. */
+export async function listBackups(
+  location: string,
+  options: StorageOptions = {},
+): Promise<StoredBackup[]> {
+  const { listStoredBackups } = await import('./stored-backups.js');
+  return listStoredBackups(location, options);
+}
+
+/**
+ * Verifies the backup at a path or an `s3://` URL by reading all of it.
+ *
+ * @throws MicroclusterError if it is not a backup or is corrupt; Error if it cannot be read or decrypted
+ */
+export async function verifyStoredBackup(
+  source: string,
+  options: BackupSourceOptions = {},
+): Promise<VerifiedBackup> {
+  const { withPlainBackup } = await import('./backup-source.js');
+  const { checkBackup } = await import('./backup-client.js');
+  return withPlainBackup(source, options, (backup) => checkBackup(backup, options.signal));
+}

@@ -1,0 +1,68 @@
+/** Stores backups as files in one directory. */
+import { createReadStream } from 'node:fs';
+import { readdir, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { Readable } from 'node:stream';
+import {
+  moveFile,
+  removeTemporaryFiles,
+  writeStreamToTemporary,
+} from '@microcluster/dqlite/internal/atomic-file';
+import { parseScheduledName } from '../decide-schedule.js';
+import { writeBackupFile } from '../write-backup-file.js';
+import {
+  ABANDONED_AFTER_MS,
+  WrittenBytes,
+  type BackupStorage,
+  type Bytes,
+  type StoredFile,
+} from './backup-storage.js';
+
+const CHUNK_BYTES = 1024 * 1024;
+
+export class DirectoryStorage implements BackupStorage {
+  /** @param location an existing directory */
+  constructor(readonly location: string) {}
+
+  async list(): Promise<StoredFile[]> {
+    const files = (await readdir(this.location)).map(async (name) => {
+      // Another member may delete a file at any time.
+      const status = await stat(this.pathOf(name)).catch(() => undefined);
+      return status?.isFile() === true ? [{ name, size: status.size }] : [];
+    });
+    return (await Promise.all(files)).flat();
+  }
+
+  read(name: string, signal: AbortSignal): Bytes {
+    return createReadStream(this.pathOf(name), { highWaterMark: CHUNK_BYTES, signal });
+  }
+
+  async write(name: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
+    const file = this.pathOf(name);
+    if (parseScheduledName(name)?.isEncrypted !== true) {
+      await writeBackupFile(file, Readable.from(bytes, { objectMode: false }), signal);
+      return;
+    }
+    // Members cannot decrypt the file, so they compare its checksum instead of parsing it.
+    const written = new WrittenBytes();
+    const temporary = await writeStreamToTemporary(file, written.record(bytes), 0o600);
+    try {
+      await written.verify(this.read(path.basename(temporary), signal));
+      await moveFile(temporary, file);
+    } finally {
+      await rm(temporary, { force: true });
+    }
+  }
+
+  remove(name: string): Promise<void> {
+    return rm(this.pathOf(name), { force: true });
+  }
+
+  removeAbandoned(): Promise<void> {
+    return removeTemporaryFiles(this.location, ABANDONED_AFTER_MS);
+  }
+
+  private pathOf(name: string): string {
+    return path.join(this.location, name);
+  }
+}

@@ -1,0 +1,212 @@
+/** Sends signed requests to one bucket. Every request is idempotent, has a deadline, and has a bounded response. */
+import { createHash } from 'node:crypto';
+import { clearTimeout, currentDate, setTimeout, sleep } from '@microcluster/dqlite/internal/timers';
+import { AwsV4Signer } from 'aws4fetch';
+import { causesOf, errorMessage } from '../../../errors/causes.js';
+import { quoted } from '../../../protocol/operator-input/typed-word.js';
+import type { S3Credentials } from '../../../settings/s3-options.js';
+import { s3UrlOf, type S3Location } from '../../../settings/s3-settings.js';
+import { elementsOf, textOf } from './s3-xml.js';
+
+/** The size of an uploaded part and of a downloaded range. S3 allows 10,000 parts, which makes 78 GiB. */
+export const PART_BYTES = 8 * 1024 * 1024;
+/** The delays before the second, third and fourth attempt. */
+const RETRY_DELAYS_MS = [250, 1_000, 4_000];
+/** Errors that have a status below 500, but may not occur again. */
+const TRANSIENT_CODES = new Set([
+  'RequestTimeout',
+  'InternalError',
+  'SlowDown',
+  'BadDigest',
+  'XAmzContentSHA256Mismatch',
+]);
+
+const WRONG_KEY = 'check the access key and its secret';
+const WRONG_REGION = "set the bucket's region";
+const HINTS = new Map([
+  ['AccessDenied', 'check the permissions of the access key'],
+  ['InvalidAccessKeyId', WRONG_KEY],
+  ['SignatureDoesNotMatch', WRONG_KEY],
+  ['ExpiredToken', 'renew the credentials'],
+  ['NoSuchBucket', 'check the name of the bucket, or create it'],
+  ['PermanentRedirect', WRONG_REGION],
+  ['AuthorizationHeaderMalformed', WRONG_REGION],
+  ['RequestTimeTooSkewed', "correct this machine's clock"],
+]);
+
+export interface S3Request {
+  /** What the request does, such as `upload`, for error messages. */
+  readonly action: string;
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  /** The object. A request without one addresses the bucket. */
+  readonly key?: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Buffer;
+}
+
+export interface S3Response {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: Buffer;
+}
+
+/** A failed request. It has no cause, and nothing of the server's message, because servers echo credentials. */
+export class S3Error extends Error {
+  override readonly name = 'S3Error';
+
+  /**
+   * @param status 0 if there was no complete response
+   * @param code the server's error code, such as `NoSuchKey`; empty if it sent none
+   */
+  constructor(
+    message: string,
+    readonly status: number,
+    readonly code: string,
+  ) {
+    super(message);
+  }
+
+  get isTransient(): boolean {
+    return (
+      [0, 408, 429].includes(this.status) || this.status >= 500 || TRANSIENT_CODES.has(this.code)
+    );
+  }
+}
+
+export class S3Client {
+  constructor(private readonly location: S3Location) {}
+
+  /** @throws S3Error after the last attempt; the abort reason of `signal` */
+  async send(request: S3Request, signal: AbortSignal): Promise<S3Response> {
+    for (const delayMs of RETRY_DELAYS_MS) {
+      try {
+        return await this.attempt(request, signal);
+      } catch (error) {
+        if (!(error instanceof S3Error && error.isTransient)) throw error;
+        await sleep(delayMs, undefined, { signal }).catch(() => signal.throwIfAborted());
+      }
+    }
+    return this.attempt(request, signal);
+  }
+
+  /** The error for a response that is not what `request` expects. */
+  failure({ action, key }: S3Request, problem: string, status = 200, code = ''): S3Error {
+    const { location } = this;
+    const target = s3UrlOf({ ...location, key: key ?? location.key });
+    const { origin } = new URL(bucketUrl(location));
+    return new S3Error(`Cannot ${action} ${target} at ${origin}: ${problem}`, status, code);
+  }
+
+  private async attempt(request: S3Request, signal: AbortSignal): Promise<S3Response> {
+    const response = await this.exchange(request, await this.location.credentials(), signal);
+    const { status, body } = response;
+    const isSuccess = status >= 200 && status < 300;
+    // Completing an upload can fail after the server has sent the status 200.
+    if (isSuccess && request.method !== 'POST') return response;
+    const [error] = elementsOf(body.toString(), 'Error');
+    if (isSuccess && error === undefined) return response;
+    const code = /^[A-Za-z][A-Za-z0-9.]{0,63}$/.exec(textOf(error ?? '', 'Code') ?? '')?.[0] ?? '';
+    const hint =
+      HINTS.get(code) ?? (code === '' && status < 500 ? 'check the endpoint' : undefined);
+    const problem = `the server responded with ${`${status} ${code}`.trim()}`;
+    throw this.failure(request, hint ? `${problem}; ${hint}` : problem, status, code);
+  }
+
+  private async exchange(
+    request: S3Request,
+    credentials: S3Credentials,
+    signal: AbortSignal,
+  ): Promise<S3Response> {
+    const { method, body } = request;
+    const url = requestUrl(this.location, request);
+    const { headers } = await new AwsV4Signer({
+      ...credentials,
+      service: 's3',
+      region: this.location.region,
+      datetime: currentDate()
+        .toISOString()
+        .replaceAll(/[:-]|\.\d+/g, ''),
+      method,
+      url,
+      headers: { ...request.headers, ...checksumHeaders(body) },
+    }).sign();
+    const { requestTimeoutMs } = this.location;
+    const deadline = new AbortController();
+    const timer = setTimeout(() => deadline.abort(), requestTimeoutMs);
+    try {
+      const response = await fetch(url, {
+        method,
+        headers,
+        ...(body !== undefined && { body }),
+        // A redirect would send the request to a host that the operator has not named.
+        redirect: 'manual',
+        signal: AbortSignal.any([signal, deadline.signal]),
+      });
+      return { status: response.status, headers: response.headers, body: await bodyOf(response) };
+    } catch (error) {
+      signal.throwIfAborted();
+      const problem = deadline.signal.aborted
+        ? `no complete response within ${requestTimeoutMs} ms`
+        : networkProblem(error);
+      throw this.failure(request, problem, 0);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}
+
+/** Amazon's certificate does not cover a bucket name with dots, so such a bucket goes into the path. */
+export function bucketUrl({
+  bucket,
+  endpoint,
+  region,
+}: Pick<S3Location, 'bucket' | 'endpoint' | 'region'>): string {
+  if (endpoint !== undefined) return `${endpoint}/${bucket}`;
+  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  return /^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
+}
+
+function requestUrl(location: S3Location, { key = '', query = {} }: S3Request): string {
+  const path = key === '' ? '' : `/${key.split('/').map(encode).join('/')}`;
+  const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`);
+  return `${bucketUrl(location)}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`;
+}
+
+/** Encodes as the signature does, so that every server derives the same canonical request. */
+function encode(text: string): string {
+  return encodeURIComponent(text).replaceAll(
+    /[!'()*]/g,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+/** The server rejects a body that does not match. Buckets with object lock require the MD5. */
+function checksumHeaders(body: Buffer | undefined): Record<string, string> {
+  const sha256 = createHash('sha256').update(body ?? '');
+  return {
+    'x-amz-content-sha256': sha256.digest('hex'),
+    ...(body !== undefined && { 'content-md5': createHash('md5').update(body).digest('base64') }),
+  };
+}
+
+async function bodyOf({ body }: Response): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of body ?? []) {
+    chunks.push(chunk);
+    length += chunk.byteLength;
+    if (length > PART_BYTES) throw new Error(`the response is larger than ${PART_BYTES} bytes`);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** `fetch` reports every failure as "fetch failed", with the reason as its cause. */
+function networkProblem(error: unknown): string {
+  const cause = [...causesOf(error)].at(-1);
+  const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
+  const problem = quoted(errorMessage(first).trim()).slice(1, -1);
+  return /certificate/.test(problem)
+    ? `${problem}; for a private CA, set NODE_EXTRA_CA_CERTS`
+    : problem;
+}

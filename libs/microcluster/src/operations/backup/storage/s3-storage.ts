@@ -1,0 +1,199 @@
+/** Stores backups under a prefix in an S3 bucket. It holds one part in memory, whatever the size of the backup. */
+import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { s3UrlOf, type S3Location } from '../../../settings/s3-settings.js';
+import { parseScheduledName } from '../decide-schedule.js';
+import {
+  ABANDONED_AFTER_MS,
+  WrittenBytes,
+  type BackupStorage,
+  type Bytes,
+  type StoredFile,
+} from './backup-storage.js';
+import { PART_BYTES, S3Client, S3Error, type S3Request } from './s3-client.js';
+import { element, elementsOf, textOf } from './s3-xml.js';
+
+/** The timeout for cleaning up after a failed write. It also delays a shutdown. */
+const CLEANUP_TIMEOUT_MS = 5_000;
+
+export class S3Storage implements BackupStorage {
+  readonly location: string;
+  private readonly client: S3Client;
+  /** Empty, or ends with a slash, so that it does not match a longer name. */
+  private readonly prefix: string;
+
+  constructor(location: S3Location) {
+    this.location = s3UrlOf(location);
+    this.client = new S3Client(location);
+    this.prefix = location.key === '' ? '' : `${location.key}/`;
+  }
+
+  async list(signal: AbortSignal): Promise<StoredFile[]> {
+    const files: StoredFile[] = [];
+    let page: Record<string, string> | undefined = {};
+    while (page !== undefined) {
+      const query = { 'list-type': '2', prefix: this.prefix, ...page };
+      const xml = await this.document(
+        { action: 'list', method: 'GET', query },
+        'ListBucketResult',
+        signal,
+      );
+      for (const entry of elementsOf(xml, 'Contents')) {
+        const name = this.nameIn(entry);
+        if (name !== undefined) files.push({ name, size: Number(textOf(entry, 'Size')) });
+      }
+      const token: string | undefined = textOf(xml, 'NextContinuationToken');
+      page =
+        textOf(xml, 'IsTruncated') === 'true' && token
+          ? { 'continuation-token': token }
+          : undefined;
+    }
+    return files;
+  }
+
+  /** Requests one range at a time, so that each has a deadline and a failure repeats only that range. */
+  async *read(name: string, signal: AbortSignal): Bytes {
+    for (let offset = 0, size = Infinity; offset < size;) {
+      const headers = { range: `bytes=${offset}-${offset + PART_BYTES - 1}` };
+      const request = {
+        action: 'download',
+        method: 'GET',
+        key: this.prefix + name,
+        headers,
+      } as const;
+      const response = await this.client.send(request, signal);
+      const { body } = response;
+      // A server may respond with the whole object if that is smaller than the range.
+      const range = response.headers.get('content-range') ?? `bytes 0-/${body.length}`;
+      const [, start, total] = /^bytes (\d+)-\d*\/(\d+)$/.exec(range) ?? [];
+      size = Number(total);
+      if (Number(start) !== offset || (body.length === 0 && size > 0)) {
+        throw this.client.failure(request, 'the server responded with another range');
+      }
+      offset += body.length;
+      yield body;
+    }
+  }
+
+  async write(name: string, bytes: Bytes, signal: AbortSignal): Promise<void> {
+    const key = this.prefix + name;
+    const written = new WrittenBytes();
+    const uploadId = await this.beginUpload(key, signal);
+    try {
+      await this.uploadParts(key, uploadId, written.record(bytes), signal);
+      await written.verify(this.read(name, signal));
+    } catch (error) {
+      // An unverified object must not count as the newest backup. `signal` may already be aborted.
+      const cleanup = timeLimit(CLEANUP_TIMEOUT_MS);
+      await this.abortUpload(key, uploadId, cleanup).catch(() => undefined);
+      await this.remove(name, cleanup).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async remove(name: string, signal: AbortSignal): Promise<void> {
+    await this.client
+      .send({ action: 'delete', method: 'DELETE', key: this.prefix + name }, signal)
+      .catch(ignore('NoSuchKey'));
+  }
+
+  /** Does nothing if the access key may not list uploads. A lifecycle rule of the bucket can then remove them. */
+  async removeAbandoned(signal: AbortSignal): Promise<void> {
+    const query = { uploads: '', prefix: this.prefix };
+    const response = await this.client
+      .send({ action: 'list the uploads in', method: 'GET', query }, signal)
+      .catch(ignore('AccessDenied', 'NotImplemented'));
+    for (const upload of elementsOf(response?.body.toString() ?? '', 'Upload')) {
+      const name = this.nameIn(upload) ?? '';
+      const began = parseScheduledName(name)?.time ?? Infinity;
+      if (currentDate().getTime() - began < ABANDONED_AFTER_MS) continue;
+      await this.abortUpload(this.prefix + name, textOf(upload, 'UploadId') ?? '', signal);
+    }
+  }
+
+  private async beginUpload(key: string, signal: AbortSignal): Promise<string> {
+    const headers = { 'content-type': 'application/octet-stream' };
+    const request = {
+      action: 'upload',
+      method: 'POST',
+      key,
+      query: { uploads: '' },
+      headers,
+    } as const;
+    return textOf(await this.document(request, 'UploadId', signal), 'UploadId') ?? '';
+  }
+
+  private async uploadParts(
+    key: string,
+    uploadId: string,
+    bytes: Bytes,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const parts: string[] = [];
+    for await (const body of inParts(bytes)) {
+      const partNumber = String(parts.length + 1);
+      const { headers } = await this.client.send(
+        { action: 'upload', method: 'PUT', key, query: { partNumber, uploadId }, body },
+        signal,
+      );
+      const etag = element('ETag', headers.get('etag') ?? '');
+      parts.push(`<Part>${element('PartNumber', partNumber)}${etag}</Part>`);
+    }
+    const body = Buffer.from(
+      `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
+    );
+    const headers = { 'content-type': 'application/xml' };
+    // If the response to an earlier attempt was lost, the upload is already complete. The verification decides.
+    await this.client
+      .send({ action: 'upload', method: 'POST', key, query: { uploadId }, headers, body }, signal)
+      .catch(ignore('NoSuchUpload'));
+  }
+
+  private async abortUpload(key: string, uploadId: string, signal: AbortSignal): Promise<void> {
+    await this.client
+      .send({ action: 'abort the upload of', method: 'DELETE', key, query: { uploadId } }, signal)
+      .catch(ignore('NoSuchUpload'));
+  }
+
+  /** Returns the response's XML, which must contain the element `required`. */
+  private async document(
+    request: S3Request,
+    required: string,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const xml = (await this.client.send(request, signal)).body.toString();
+    if (elementsOf(xml, required).length > 0) return xml;
+    throw this.client.failure(request, 'the response is not from an S3 server; check the endpoint');
+  }
+
+  private nameIn(entry: string): string | undefined {
+    const key = textOf(entry, 'Key');
+    return key?.startsWith(this.prefix) === true ? key.slice(this.prefix.length) : undefined;
+  }
+}
+
+function ignore(...codes: readonly string[]): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof S3Error && codes.includes(error.code)) return undefined;
+    throw error;
+  };
+}
+
+/** All parts but the last have the same size, which some servers require. Each part overwrites the previous one. */
+async function* inParts(bytes: Bytes): AsyncGenerator<Buffer, void, undefined> {
+  const part = Buffer.allocUnsafe(PART_BYTES);
+  let length = 0;
+  for await (const chunk of bytes) {
+    for (let offset = 0; offset < chunk.byteLength;) {
+      if (length === PART_BYTES) {
+        yield part;
+        length = 0;
+      }
+      const piece = chunk.subarray(offset, offset + PART_BYTES - length);
+      part.set(piece, length);
+      length += piece.byteLength;
+      offset += piece.byteLength;
+    }
+  }
+  yield part.subarray(0, length);
+}

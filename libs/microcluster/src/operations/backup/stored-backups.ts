@@ -1,0 +1,82 @@
+/** Finds scheduled backups in a directory or in S3. It needs no daemon. */
+import path from 'node:path';
+import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import type { S3Connection } from '../../settings/s3-options.js';
+import { isS3Url, parseS3Location, type Environment } from '../../settings/s3-settings.js';
+import { parseScheduledName } from './decide-schedule.js';
+import type { BackupStorage } from './storage/backup-storage.js';
+import { DirectoryStorage } from './storage/directory-storage.js';
+
+/** An error lists at most this many owners. */
+const MAX_CHOICES = 10;
+
+/** Options for reading from a directory or from S3. */
+export interface StorageOptions {
+  /** How to reach the server, for an `s3://` URL. */
+  readonly s3?: S3Connection;
+  /** The source of the defaults of `s3`. Default: `process.env`. */
+  readonly environment?: Environment;
+  readonly signal?: AbortSignal;
+}
+
+/** A scheduled backup in a directory or in S3. */
+export interface StoredBackup {
+  /** Its path or `s3://` URL. */
+  readonly location: string;
+  /** When it was taken, according to its name. */
+  readonly time: Date;
+  /** The ID of the cluster (in S3) or of the member (in a directory) that took it. */
+  readonly owner: string;
+  /** In bytes. */
+  readonly size: number;
+  readonly isEncrypted: boolean;
+}
+
+/** The backups in a directory or under an `s3://` URL, oldest first. Files with other names are left out. */
+export async function listStoredBackups(
+  location: string,
+  options: StorageOptions,
+): Promise<StoredBackup[]> {
+  const storage = await storageAt(location, options);
+  const files = await storage.list(options.signal ?? new AbortController().signal);
+  return files
+    .flatMap(({ name, size }): StoredBackup[] => {
+      const parsed = parseScheduledName(path.posix.basename(name));
+      if (parsed === undefined) return [];
+      const { time, mark: owner, isEncrypted } = parsed;
+      return [
+        { location: `${storage.location}/${name}`, time: new Date(time), owner, size, isEncrypted },
+      ];
+    })
+    .toSorted((a, b) => a.time.getTime() - b.time.getTime());
+}
+
+/**
+ * The newest backup, if all have one owner. After a disaster, the newest backup of all is the one that the new cluster
+ * has taken of its empty database.
+ *
+ * @param backups oldest first
+ * @throws InvalidValueError if there is none, or if they have several owners
+ */
+export function latestOf(backups: readonly StoredBackup[], location: string): StoredBackup {
+  const newestOfOwners = [...new Map(backups.map((backup) => [backup.owner, backup])).values()];
+  const [only, ...others] = newestOfOwners;
+  if (only === undefined)
+    throw new InvalidValueError(`There are no scheduled backups in ${location}`);
+  if (others.length === 0) return only;
+  const choices = newestOfOwners
+    .toSorted((a, b) => b.time.getTime() - a.time.getTime())
+    .slice(0, MAX_CHOICES)
+    .map((backup) => `\n  ${backup.location} (${backup.size} bytes)`);
+  throw new InvalidValueError(
+    `${location} has backups of ${newestOfOwners.length} ${isS3Url(location) ? 'clusters' : 'members'}, so name the one to use. A cluster that was just formed has only backed up its empty database. The latest of each:${choices.join('')}`,
+  );
+}
+
+/** The storage at a path or an `s3://` URL. */
+export async function storageAt(location: string, options: StorageOptions): Promise<BackupStorage> {
+  if (!isS3Url(location)) return new DirectoryStorage(path.resolve(location));
+  const { S3Storage } = await import('./storage/s3-storage.js');
+  const { s3 = {}, environment = process.env } = options;
+  return new S3Storage(parseS3Location(location, s3, environment));
+}

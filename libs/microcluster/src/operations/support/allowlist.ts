@@ -1,0 +1,113 @@
+/**
+ * Decides what may enter a support archive. Pure. The rule: values that the framework generates may enter, and so may
+ * the names that an application's code declares. Text that an application generates may not.
+ */
+import { clusterEventSchema } from '../../protocol/cluster-events.js';
+import type { ClusterMember } from '../../protocol/schemas.js';
+import type { Facts, MemberResponse } from '../doctor/facts.js';
+import type { MemberReport } from '../doctor/report.js';
+import { METRICS } from '../metrics/metric-catalog.js';
+
+/** The fields of a member's report that are copied unchanged. A test fails if a field is not decided here. */
+export const REPORT_FIELDS: readonly string[] = [
+  'name',
+  'address',
+  'version',
+  'time',
+  'database_open',
+  'database_status',
+  'engine',
+  'database_process',
+  'schema_internal_version',
+  'schema_external_version',
+  'extensions',
+  'trusted',
+  'leader',
+  'nodes',
+  'certificates',
+  'exposed_keys',
+  'disk_free',
+  'disk_total',
+  'features',
+  'waiting_for',
+  'formation',
+  'backups',
+];
+
+/** The doctor's findings quote its facts, so the facts are filtered before the diagnosis. */
+export function allowedFacts(facts: Facts): Facts {
+  const members = facts.members.map((member) => ({
+    ...member,
+    response: allowedResponse(member.response),
+  }));
+  return { ...facts, members };
+}
+
+function allowedResponse(response: MemberResponse): MemberResponse {
+  return response.kind === 'report'
+    ? { ...response, report: allowedReport(response.report) }
+    : response;
+}
+
+export function allowedReport(report: MemberReport): MemberReport {
+  const { findings } = report;
+  const copied = Object.entries(report).filter(([field]) => REPORT_FIELDS.includes(field));
+  return {
+    ...(Object.fromEntries(copied) as MemberReport),
+    ...(findings !== undefined && {
+      findings: findings.map(({ check, severity, scope }) => ({
+        check,
+        severity,
+        scope,
+        problem: 'The check has found a problem. Its text is withheld, because it may contain application data',
+        repair: 'To read it, run: microctl doctor',
+      })),
+    }),
+  };
+}
+
+/** Omits the certificate, because an operator may have pasted a private key into the file that it came from. */
+export function allowedMember(member: ClusterMember): object {
+  const { name, address, role, status, last_heartbeat, extensions } = member;
+  const { schema_internal_version, schema_external_version } = member;
+  return {
+    name,
+    address,
+    role,
+    status,
+    last_heartbeat,
+    schema_internal_version,
+    schema_external_version,
+    extensions,
+  };
+}
+
+/** Keeps the known fields of the known types. Of a published event, it keeps neither `message` nor `data`. */
+export function allowedEvents(events: readonly unknown[]): object[] {
+  return events.flatMap((value): object[] => {
+    const { data: event } = clusterEventSchema.safeParse(value);
+    if (event?.type !== 'feature') return event === undefined ? [] : [event];
+    const { type, id, time, member, feature, name } = event;
+    return [{ type, id, time, member, feature, name }];
+  });
+}
+
+const FRAMEWORK_METRICS = new Set<string>(Object.values(METRICS).map(({ name }) => name));
+/** prom-client's default metrics, with the only labels that they have. */
+const PROCESS_METRIC = /^(?:process|nodejs)_/;
+const PROCESS_LABELS =
+  /^(?:\{(?:(?:type|space|kind|le|version|major|minor|patch)="[\w.+]*",?)*\})?$/;
+
+export function isAllowedMetric(name: string): boolean {
+  return FRAMEWORK_METRICS.has(name) || PROCESS_METRIC.test(name);
+}
+
+/** Keeps the samples of the framework and of the process. An application's labels can hold any of its data. */
+export function allowedMetrics(text: string): string {
+  const lines = text.split('\n').filter((line) => {
+    const [, name = '', labels = ''] = /^(?:# TYPE )?(\w+)(\{.*\})? \S+$/.exec(line) ?? [];
+    if (PROCESS_METRIC.test(name)) return PROCESS_LABELS.test(labels);
+    return [name, name.replace(/_(?:bucket|sum|count)$/, '')].some(isAllowedMetric);
+  });
+  return lines.map((line) => `${line}\n`).join('');
+}

@@ -1,0 +1,63 @@
+/** Writes a support archive atomically, with mode 0600. */
+import { stat } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { Header, Pax } from 'tar';
+import { errorMessage } from '../../errors/causes.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { CollectOptions, LocalDaemon } from '../doctor/collect.js';
+import type { MissingItem } from './archive-contents.js';
+import { collectSupport } from './collect-support.js';
+
+const BLOCK_BYTES = 512;
+const ROOT = 'support';
+
+/** The contents of a support archive. */
+export interface SupportArchive {
+  /** The paths of its files, below the folder `support`. */
+  readonly files: readonly string[];
+  /** What could not be collected. */
+  readonly missing: readonly MissingItem[];
+}
+
+export async function writeSupportArchive(
+  daemon: LocalDaemon,
+  file: string,
+  options: CollectOptions,
+): Promise<SupportArchive> {
+  // The final rename would replace anything at the path, even a device such as `/dev/null`.
+  if ((await stat(file).catch(() => undefined))?.isFile() === false) {
+    throw unwritable(file, new Error('it is not a regular file; specify a file name'));
+  }
+  const { files, missing } = await collectSupport(daemon, options);
+  const names = [...files.keys()].toSorted();
+  const blocks = names.flatMap((name) =>
+    entryOf(`${ROOT}/${name}`, Buffer.from(files.get(name) ?? '')),
+  );
+  const archive = await promisify(gzip)(Buffer.concat([...blocks, Buffer.alloc(2 * BLOCK_BYTES)]));
+  await writeFileAtomic(file, archive, 0o600).catch((cause: unknown) => {
+    throw unwritable(file, cause);
+  });
+  return { files: names, missing };
+}
+
+function entryOf(path: string, content: Buffer): Buffer[] {
+  const header = new Header({
+    path,
+    type: 'File',
+    mode: 0o600,
+    size: content.length,
+    mtime: currentDate(),
+  });
+  const block = Buffer.alloc(BLOCK_BYTES);
+  const needsPax = header.encode(block);
+  const padding = Buffer.alloc((BLOCK_BYTES - (content.length % BLOCK_BYTES)) % BLOCK_BYTES);
+  return [...(needsPax ? [new Pax({ path }).encode()] : []), block, content, padding];
+}
+
+function unwritable(file: string, cause: unknown): Error {
+  const reason = `The archive ${file} cannot be written: ${errorMessage(cause)}`;
+  return new MicroclusterError('FAILED', { reason }, { cause });
+}

@@ -1,0 +1,207 @@
+/** `microctl support` on one cluster, from before its bootstrap until its daemons are down. The cases run in order. */
+import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { appendFile, mkdtemp, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { createServer, request as forward } from 'node:http';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { MicroclusterClient } from '@microcluster/nest/client';
+import { ArchiveContents } from '../../libs/microcluster/src/operations/support/archive-contents.js';
+import { collectMember } from '../../libs/microcluster/src/operations/support/collect-member.js';
+import { TestCluster } from '../support/cluster.js';
+import type { Daemon } from '../support/daemon.js';
+import { testProgram } from '../support/programs.js';
+
+const random = (bytes = 12): string => randomBytes(bytes).toString('hex');
+const PLANTED = {
+  customer: random(),
+  row: random(),
+  initConfig: random(),
+  formationSecret: random(32),
+  accessKeyId: random(),
+  secretAccessKey: random(),
+  sessionToken: random(),
+};
+/** The planted values, and the keys and tokens that the cluster generates. */
+const secrets = [...Object.values(PLANTED), 'PRIVATE KEY'];
+/** Rejects every request, and repeats its headers in the error, as S3 servers repeat the access key. */
+const bucket = createServer(({ headers }, response) => {
+  const message = JSON.stringify(headers);
+  response
+    .writeHead(403)
+    .end(`<Error><Code>AccessDenied</Code><Message>${message}</Message></Error>`);
+});
+let cluster: TestCluster;
+let c1: Daemon;
+let c2: Daemon;
+
+beforeAll(async () => {
+  await once(bucket.listen(0, '127.0.0.1'), 'listening');
+  cluster = await TestCluster.prepare(2, {
+    program: testProgram('test/cli/support-application'),
+    env: {
+      TEST_CUSTOMER: PLANTED.customer,
+      MICROCLUSTER_BACKUP_S3_URL: 's3://backups',
+      MICROCLUSTER_BACKUP_S3_ENDPOINT: `http://127.0.0.1:${Object(bucket.address()).port}`,
+      MICROCLUSTER_BACKUP_RECIPIENTS:
+        'age1z9gxwq83guuw46flghzefy7jvqn4xnhas64h54rhx7lj7vnh6fls7xytx5',
+      MICROCLUSTER_BACKUP_INTERVAL: '1s',
+      AWS_ACCESS_KEY_ID: PLANTED.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: PLANTED.secretAccessKey,
+      AWS_SESSION_TOKEN: PLANTED.sessionToken,
+    },
+  });
+  [c1, c2] = [cluster.member(1), cluster.member(2)];
+  const secretFile = join(cluster.directory, 'secret');
+  await writeFile(secretFile, PLANTED.formationSecret, { mode: 0o600 });
+  for (const { name, nextEnvironment } of cluster.members) {
+    Object.assign(nextEnvironment, {
+      MICROCLUSTER_NAME: name,
+      MICROCLUSTER_FOUNDERS: `c1=${c1.address},c2=${c2.address}`,
+      MICROCLUSTER_SECRET_FILE: secretFile,
+      // The test bootstraps the cluster itself, with an init configuration.
+      MICROCLUSTER_JOIN_ONLY: 'true',
+    });
+  }
+  await Promise.all([c1.start(), c2.start()]);
+});
+
+afterAll(async () => {
+  bucket.close().closeAllConnections();
+  await cluster?.close();
+});
+
+/** Runs the command, unpacks its archive with `tar`, and searches it for secrets. */
+async function archiveOf(
+  member: Daemon,
+): Promise<{ files: Record<string, string>; missing: string[] }> {
+  const folder = await mkdtemp(join(cluster.directory, 'archive-'));
+  const file = join(folder, 'support.tar.gz');
+  expect(await member.control('support', file)).toBe(`${file}\n`);
+  expect((await stat(file)).mode & 0o777).toBe(0o600);
+  expect(await readdir(folder)).toEqual(['support.tar.gz']);
+  await promisify(execFile)('tar', ['-xzf', file, '-C', folder]);
+  const read = (name: string): Promise<string> => readFile(join(folder, 'support', name), 'utf8');
+  const index: { files: string[]; missing: { item: string }[] } = JSON.parse(
+    await read('index.json'),
+  );
+  const listed = await promisify(execFile)('tar', ['-tzf', file]);
+  const names = [...index.files, 'index.json'].toSorted();
+  expect(listed.stdout.trim().split('\n')).toEqual(names.map((name) => `support/${name}`));
+  const files = Object.fromEntries(
+    await Promise.all(names.map(async (name) => [name, await read(name)])),
+  );
+  const everything = Object.entries(files).join();
+  expect(secrets.filter((secret) => everything.includes(secret))).toEqual([]);
+  return { files, missing: index.missing.map(({ item }) => item) };
+}
+
+it('describes a daemon that is not in a cluster', async () => {
+  const { files, missing } = await archiveOf(c1);
+  expect(files['doctor.json']).toContain('"check": "formation"');
+  expect(files['daemon/report.json']).toContain('"version": "7.1.0"');
+  expect(files['daemon/metrics.txt']).toContain('microcluster_database_open 0');
+  expect(missing).toContain('member-table.json');
+});
+
+it('collects from all members, and leaves out secrets and application data', async () => {
+  await c1.control(
+    'init',
+    c1.name,
+    c1.address,
+    '--bootstrap',
+    '--config',
+    `key=${PLANTED.initConfig}`,
+  );
+  const token = await c1.issueToken('c3');
+  secrets.push(token, JSON.parse(Buffer.from(token, 'base64').toString()).secret);
+  await cluster.until('c2 to join', (rows) => rows.filter(({ status }) => status === 'ONLINE').length === 2);
+  for (const key of [c1.file('server.key'), c1.file('cluster.key'), c2.file('server.key')]) {
+    secrets.push((await key).split('\n')[2] ?? '');
+  }
+  await writeFile(join(c1.stateDir, `${PLANTED.customer}.pdf`), PLANTED.row);
+  await c1.control('sql', `CREATE TABLE notes (text); INSERT INTO notes VALUES ('${PLANTED.row}')`);
+  const report = (): Promise<string> =>
+    c2.request('GET', '/core/internal/report').then(JSON.stringify);
+  await expect.poll(report).toContain('403 AccessDenied');
+  expect(await report()).toContain(PLANTED.customer);
+
+  const { files, missing } = await archiveOf(c1);
+  expect(missing).toEqual([]);
+  expect(JSON.parse(files['versions.json'] ?? '')).toMatchObject([
+    { name: 'c1', application: '7.1.0' },
+    { name: 'c2', application: '7.1.0' },
+  ]);
+  expect(files['doctor.json']).toMatch(/Scheduled backups fail on c2[^]*"check": "billing"/);
+  expect(files['members/c1/events.jsonl']).toContain('"type":"member-joined"');
+  expect(files['members/c2/events.jsonl']).toContain('"feature":"billing","name":"checked"}');
+  expect(files['members/c2/metrics.txt']).toContain(
+    'microcluster_backup_failing{destination="s3"} 1',
+  );
+  expect(files['members/c2/metrics.txt']).toMatch(
+    /^nodejs_heap_space_size_used_bytes\{space="old"\}/m,
+  );
+  expect(files['members/c2/details.json']).toContain(process.versions.node);
+});
+
+it('collects events and metrics from a release without the support endpoint', async () => {
+  const socketPath = join(cluster.directory, 'earlier.socket');
+  const earlier = createServer(({ url = '', headers }, response) => {
+    const path = url.replace('/core/internal/support', '/core/internal/unknown');
+    forward({ socketPath: c2.socketPath, path, headers }, (reply) => {
+      reply.pipe(response.writeHead(reply.statusCode ?? 0, reply.headers));
+    }).end();
+  });
+  await once(earlier.listen(socketPath), 'listening');
+  const client = new MicroclusterClient({ socketPath });
+  const contents = new ArchiveContents();
+  try {
+    await collectMember(client, 'c2', contents, {
+      timeoutMs: 60_000,
+      signal: new AbortController().signal,
+    });
+  } finally {
+    await client.close();
+    earlier.close().closeAllConnections();
+  }
+  expect(contents.missing).toEqual([
+    { item: 'c2/details.json', reason: expect.stringContaining('earlier release') },
+  ]);
+  expect(contents.files.get('c2/events.jsonl')).toContain('"feature":"billing"');
+  expect(contents.files.get('c2/metrics.txt')).toContain('microcluster_info{name="c2"');
+  expect([...contents.files.values()].join()).not.toContain(PLANTED.customer);
+});
+
+it('works without a quorum, and says which member is down', async () => {
+  await c1.kill();
+  const { files, missing } = await archiveOf(c2);
+  expect(missing).toContain('members/c1');
+  expect(files['members/c2/metrics.txt']).toContain('microcluster_has_leader 0');
+  expect(files['doctor.json']).toContain('"check": "quorum"');
+});
+
+it('describes the state directory of a stopped daemon, even with keys in the wrong files', async () => {
+  await c2.kill();
+  const key = await c1.file('server.key');
+  for (const name of ['server.crt', 'truststore/c2.yaml', 'database/info.yaml']) {
+    await appendFile(join(c1.stateDir, name), key);
+  }
+  const { files, missing } = await archiveOf(c1);
+  expect(files['doctor.json']).toContain('The local daemon does not respond');
+  expect(JSON.parse(files['state-directory/member.json'] ?? '')).toMatchObject({ name: 'c1' });
+  expect(files['state-directory/files.json']).toContain('"name": "server.key"');
+  expect(files['state-directory/trust-store.json']).toMatch(/"invalid_files": \[\s+"c2.yaml"/);
+  expect(missing).toContain('members/c1');
+});
+
+it('overwrites a file only with --yes, and never a directory', async () => {
+  const file = join(cluster.directory, 'notes.txt');
+  await writeFile(file, 'mine');
+  expect((await c1.tryControl('support', file)).err).toContain('--yes');
+  expect(await readFile(file, 'utf8')).toBe('mine');
+  expect((await c1.tryControl('support', cluster.directory, '--yes')).err).toContain(
+    'not a regular file',
+  );
+});
