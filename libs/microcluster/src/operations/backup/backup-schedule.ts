@@ -1,6 +1,7 @@
 /** Takes the backups of one destination when they are due, and deletes the oldest ones. */
 import type { Readable } from 'node:stream';
-import { currentDate, sleep } from '@microcluster/dqlite/internal/timers';
+import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
 import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
@@ -88,6 +89,7 @@ export class BackupSchedule {
     this.newest = newestTime(names, now, mark);
     const left = dueIn(names, now, schedule);
     if (left > 0) {
+      this.dueSince = undefined;
       if (this.newest !== this.unfinished) this.succeeded();
       return left;
     }
@@ -135,7 +137,6 @@ export class BackupSchedule {
   }
 
   private succeeded(): void {
-    this.dueSince = undefined;
     if (this.failure === undefined) return;
     this.failure = undefined;
     this.announce('backup-recovered', `Scheduled backups to ${this.location} work again`);
@@ -159,9 +160,12 @@ export class BackupSchedule {
 }
 
 /** Resolves with `false` if `signal` aborts first. */
-function elapses(delayMs: number, signal: AbortSignal): Promise<boolean> {
-  return sleep(delayMs, undefined, { signal, ref: false }).then(
-    () => true,
-    () => false,
-  );
+async function elapses(delayMs: number, signal: AbortSignal): Promise<boolean> {
+  let timer: NodeJS.Timeout | undefined;
+  const delay = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, delayMs).unref();
+  });
+  await untilAbort(delay, signal);
+  clearTimeout(timer);
+  return !signal.aborted;
 }

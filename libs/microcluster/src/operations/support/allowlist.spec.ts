@@ -1,0 +1,51 @@
+import { describe, expect, it } from 'vitest';
+import { row } from '../doctor/facts.fixture.js';
+import { memberReportSchema } from '../doctor/report.js';
+import { allowedEvents, allowedMember, allowedMetrics, REPORT_FIELDS } from './allowlist.js';
+
+describe('the allowlist of support archives', () => {
+  it("has a decision for every field of a member's report", () => {
+    const fields = Object.keys(memberReportSchema.out.shape);
+    expect([...REPORT_FIELDS, 'findings'].toSorted()).toEqual(fields.toSorted());
+  });
+
+  it("leaves out a member's certificate and secret", () => {
+    const member = allowedMember(row(1, { certificate: 'hidden', secret: 'hidden' }));
+    expect(member).toMatchObject({ name: 'c1', role: 'voter' });
+    expect(JSON.stringify(member)).not.toContain('hidden');
+  });
+
+  it('leaves out unknown events, unknown fields, and what a published event says', () => {
+    const common = { id: 'a-1', time: '2026-01-01T00:00:00Z', member: 'c1' };
+    const published = { ...common, type: 'feature', feature: 'queue', name: 'job-failed' };
+    const changed = { ...common, type: 'role-changed', from: 'spare', to: 'voter' };
+    const time = new Date(common.time);
+    expect(
+      allowedEvents([
+        { ...published, message: 'hidden', data: { key: 'hidden' } },
+        { ...changed, token: 'hidden' },
+        { ...common, type: 'hidden' },
+        'hidden',
+      ]),
+    ).toEqual([
+      { ...published, time },
+      { ...changed, time },
+    ]);
+  });
+
+  it('keeps only the metrics of the framework and of the process', () => {
+    const kept = [
+      '# TYPE microcluster_http_request_duration_seconds histogram',
+      'microcluster_http_request_duration_seconds_bucket{le="+Inf",route="/notes/{id}"} 2',
+      'nodejs_gc_duration_seconds_bucket{le="0.01",kind="minor"} 1',
+      'process_open_fds 31',
+    ];
+    const dropped = [
+      '# HELP process_orders hidden',
+      'process_orders{customer="hidden"} 1',
+      'microcluster_orders{customer="hidden"} 1',
+      'orders_total 7',
+    ];
+    expect(allowedMetrics([...dropped, ...kept].join('\n'))).toBe(`${kept.join('\n')}\n`);
+  });
+});

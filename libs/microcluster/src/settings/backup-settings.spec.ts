@@ -1,0 +1,84 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { inspect } from 'node:util';
+import { afterAll, describe, expect, it } from 'vitest';
+import { parseBackups } from './backup-settings.js';
+
+const RECIPIENT = `age1${'q'.repeat(58)}`;
+const KEYS = { AWS_ACCESS_KEY_ID: 'hidden-id', AWS_SECRET_ACCESS_KEY: 'hidden-secret' };
+const S3 = { MICROCLUSTER_BACKUP_S3_URL: 's3://bucket/a/', MICROCLUSTER_BACKUP_RECIPIENTS: RECIPIENT };
+const root = await mkdtemp(path.join(tmpdir(), 'backup-settings-'));
+afterAll(() => rm(root, { recursive: true }));
+
+describe('the backup settings', () => {
+  it('are off without a destination, whatever other variables are set', () => {
+    expect(parseBackups(undefined, { ...KEYS, MICROCLUSTER_BACKUP_S3_URL: ' ' })).toBeUndefined();
+  });
+
+  it('have defaults for a directory', () => {
+    const defaults = { recipients: [], intervalMs: 86_400_000, keep: 7 };
+    expect(parseBackups({ directory: 'b' }, KEYS)).toEqual({ directory: path.resolve('b'), ...defaults });
+  });
+
+  it('take each field from the option, then our variable, then the AWS variable', () => {
+    const parsed = parseBackups(
+      { directory: '/b', keep: 3, s3: { region: 'option' } },
+      {
+        ...S3,
+        ...KEYS,
+        MICROCLUSTER_BACKUP_RECIPIENTS: `${RECIPIENT}, ${RECIPIENT}\r`,
+        MICROCLUSTER_BACKUP_KEEP: '9',
+        MICROCLUSTER_BACKUP_INTERVAL: '6h\r',
+        MICROCLUSTER_BACKUP_S3_REGION: 'ours',
+        MICROCLUSTER_BACKUP_S3_ENDPOINT: 'https://ours.example:9000/',
+        AWS_ENDPOINT_URL: 'https://aws.example',
+      },
+    );
+    expect(parsed).toMatchObject({
+      directory: '/b',
+      keep: 3,
+      intervalMs: 21_600_000,
+      recipients: [RECIPIENT, RECIPIENT],
+      s3: { bucket: 'bucket', key: 'a', region: 'option', endpoint: 'https://ours.example:9000' },
+    });
+    expect(inspect(parsed, { depth: null })).not.toContain('hidden');
+  });
+
+  it.each([
+    ['MICROCLUSTER_BACKUP_RECIPIENTS', '', 'Backups in S3 are encrypted'],
+    ['MICROCLUSTER_BACKUP_RECIPIENTS', 'AGE-SECRET-KEY-1hidden', 'recipient 1 is a private key'],
+    ['MICROCLUSTER_BACKUP_RECIPIENTS', `"${RECIPIENT}"`, 'has quotes'],
+    ['MICROCLUSTER_BACKUP_RECIPIENTS', 'ssh-ed25519 hidden', 'is not an age public key'],
+    ['MICROCLUSTER_BACKUP_S3_URL', 's3://id:hidden@bucket', 'Invalid S3 URL'],
+    ['MICROCLUSTER_BACKUP_S3_URL', 's3://bucket/../other', 'Invalid S3 URL'],
+    ['MICROCLUSTER_BACKUP_S3_ENDPOINT', 'https://id:hidden@host', 'Invalid S3 endpoint'],
+    ['MICROCLUSTER_BACKUP_S3_ENDPOINT', 'host:9000', 'Invalid S3 endpoint'],
+    ['MICROCLUSTER_BACKUP_INTERVAL', 'daily', 'MICROCLUSTER_BACKUP_INTERVAL: Invalid duration'],
+    ['MICROCLUSTER_BACKUP_INTERVAL', '1ms', 'must be at least 1000 ms'],
+    ['MICROCLUSTER_BACKUP_KEEP', '0', 'from 1 to 10,000'],
+    ['AWS_REGION', 'host.example/', 'Invalid S3 region'],
+    ['AWS_SECRET_ACCESS_KEY', '', 'are incomplete'],
+    ['AWS_ACCESS_KEY_ID', '"hidden"', 'contain quotes'],
+  ])('reject %s=%s without quoting a secret', (name, value, message) => {
+    const parse = (): unknown => parseBackups(undefined, { ...S3, ...KEYS, [name]: value });
+    expect(parse).toThrow(message);
+    expect(parse).not.toThrow('hidden');
+  });
+
+  it('reject an option without a destination, and S3 without credentials', () => {
+    expect(() => parseBackups({ keep: 3 }, {})).toThrow('need a destination');
+    expect(() => parseBackups(undefined, S3)).toThrow('S3 needs credentials');
+  });
+
+  it.each([
+    ['a shared file', '[default]\naws_access_key_id=no\n[b]\n# a\naws_access_key_id = i\naws_secret_access_key = s=\n'],
+    ['a file from Windows', '\uFEFF[b]\r\naws_access_key_id=i\r\naws_secret_access_key=s=\r\n'],
+    ['an environment file', 'export AWS_ACCESS_KEY_ID="i"\nAWS_SECRET_ACCESS_KEY=\'s=\''],
+  ])('read credentials from %s', async (name, text) => {
+    const credentialsFile = path.join(root, name);
+    await writeFile(credentialsFile, text);
+    const parsed = parseBackups({ s3: { credentialsFile } }, { ...S3, ...KEYS, AWS_PROFILE: 'b' });
+    expect(await parsed?.s3?.credentials()).toEqual({ accessKeyId: 'i', secretAccessKey: 's=' });
+  });
+});
