@@ -12,6 +12,7 @@ import { ArchiveContents } from '../../libs/microcluster/src/operations/support/
 import { collectMember } from '../../libs/microcluster/src/operations/support/collect-member.js';
 import { TestCluster } from '../support/cluster.js';
 import type { Daemon } from '../support/daemon.js';
+import { eventually } from '../support/eventually.js';
 import { testProgram } from '../support/programs.js';
 
 const random = (bytes = 12): string => randomBytes(bytes).toString('hex');
@@ -65,7 +66,12 @@ beforeAll(async () => {
       MICROCLUSTER_JOIN_ONLY: 'true',
     });
   }
-  await Promise.all([c1.start(), c2.start()]);
+  // A daemon with founders is not ready until it is in a cluster.
+  for (const member of cluster.members) member.spawn();
+  await eventually('c1 to look for a cluster', 120_000, async () => {
+    const { error } = await c1.request('GET', '/core/1.0/ready');
+    if (!error.includes('join-only')) throw new Error(error);
+  });
 });
 
 afterAll(async () => {
@@ -117,7 +123,10 @@ it('collects from all members, and leaves out secrets and application data', asy
   );
   const token = await c1.issueToken('c3');
   secrets.push(token, JSON.parse(Buffer.from(token, 'base64').toString()).secret);
-  await cluster.until('c2 to join', (rows) => rows.filter(({ status }) => status === 'ONLINE').length === 2);
+  await cluster.until(
+    'c2 to join',
+    (rows) => rows.filter(({ status }) => status === 'ONLINE').length === 2,
+  );
   for (const key of [c1.file('server.key'), c1.file('cluster.key'), c2.file('server.key')]) {
     secrets.push((await key).split('\n')[2] ?? '');
   }

@@ -7,7 +7,10 @@ import { parseBackups } from './backup-settings.js';
 
 const RECIPIENT = `age1${'q'.repeat(58)}`;
 const KEYS = { AWS_ACCESS_KEY_ID: 'hidden-id', AWS_SECRET_ACCESS_KEY: 'hidden-secret' };
-const S3 = { MICROCLUSTER_BACKUP_S3_URL: 's3://bucket/a/', MICROCLUSTER_BACKUP_RECIPIENTS: RECIPIENT };
+const S3 = {
+  MICROCLUSTER_BACKUP_S3_URL: 's3://bucket/a/',
+  MICROCLUSTER_BACKUP_RECIPIENTS: RECIPIENT,
+};
 const root = await mkdtemp(path.join(tmpdir(), 'backup-settings-'));
 afterAll(() => rm(root, { recursive: true }));
 
@@ -18,7 +21,10 @@ describe('the backup settings', () => {
 
   it('have defaults for a directory', () => {
     const defaults = { recipients: [], intervalMs: 86_400_000, keep: 7 };
-    expect(parseBackups({ directory: 'b' }, KEYS)).toEqual({ directory: path.resolve('b'), ...defaults });
+    expect(parseBackups({ directory: 'b' }, KEYS)).toEqual({
+      directory: path.resolve('b'),
+      ...defaults,
+    });
   });
 
   it('take each field from the option, then our variable, then the AWS variable', () => {
@@ -72,7 +78,10 @@ describe('the backup settings', () => {
   });
 
   it.each([
-    ['a shared file', '[default]\naws_access_key_id=no\n[b]\n# a\naws_access_key_id = i\naws_secret_access_key = s=\n'],
+    [
+      'a shared file',
+      '[default]\naws_access_key_id=no\n[b]\n# a\naws_access_key_id = i\naws_secret_access_key = s=\n',
+    ],
     ['a file from Windows', '\uFEFF[b]\r\naws_access_key_id=i\r\naws_secret_access_key=s=\r\n'],
     ['an environment file', 'export AWS_ACCESS_KEY_ID="i"\nAWS_SECRET_ACCESS_KEY=\'s=\''],
   ])('read credentials from %s', async (name, text) => {

@@ -3,7 +3,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { armor, generateHybridIdentity, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import {
+  armor,
+  generateHybridIdentity,
+  generateX25519Identity,
+  identityToRecipient,
+} from 'age-encryption';
 import { afterAll, describe, expect, it } from 'vitest';
 import { decrypt, encryptionFor, readIdentities, withoutArmor } from './age.js';
 import type { Bytes } from './storage/backup-storage.js';
@@ -49,9 +54,14 @@ describe('age streams', () => {
     await iterator.return?.();
   });
 
-  it.each([30, sealed.length - BLOCK - 16, sealed.length - 1])('are rejected if they end early (%#)', async (length) => {
-    await expect(open(chunksOf(sealed.subarray(0, length)))).rejects.toThrow('truncated or modified');
-  });
+  it.each([30, sealed.length - BLOCK - 16, sealed.length - 1])(
+    'are rejected if they end early (%#)',
+    async (length) => {
+      await expect(open(chunksOf(sealed.subarray(0, length)))).rejects.toThrow(
+        'truncated or modified',
+      );
+    },
+  );
 
   it('pass on the error of their source', async () => {
     async function* failing(): Bytes {
@@ -65,7 +75,8 @@ describe('age streams', () => {
   it('are decoded from armor with Windows line endings, in chunks of any size', async () => {
     const bytes = randomBytes(100);
     const text = Buffer.from(`\uFEFF${armor.encode(bytes).replaceAll('\n', '\r\n')}`);
-    for (const size of [1, 7, 1_000]) expect(await buffer(withoutArmor(chunksOf(text, size)))).toEqual(bytes);
+    for (const size of [1, 7, 1_000])
+      expect(await buffer(withoutArmor(chunksOf(text, size)))).toEqual(bytes);
   });
 });
 
@@ -76,7 +87,9 @@ describe('age keys', () => {
   });
 
   it('are never quoted in an error', async () => {
-    await expect(open(chunksOf(sealed), key.slice(0, -1))).rejects.toThrow(/^A private key in \S+ is damaged; [a-z ]+$/);
+    await expect(open(chunksOf(sealed), key.slice(0, -1))).rejects.toThrow(
+      /^A private key in \S+ is damaged; [a-z ]+$/,
+    );
     await expect(open(chunksOf(sealed), recipient)).rejects.toThrow('has no age private key');
     await expect(readIdentities(key)).rejects.toThrow(/not the private key itself$/);
     expect(() => encryptionFor([`age1${'q'.repeat(58)}`])).toThrow('recipient 1 is not a valid');

@@ -39,13 +39,14 @@ function start(member: string, faults: Partial<BackupStorage> = {}): BackupSched
       isOpen: () => true,
       take: async () => Readable.from([]),
       publish: ({ name }) => void events.push(name),
-      logger: { log: vi.fn(), warn: vi.fn(), error: vi.fn() },
+      logger: { log: ignore, warn: ignore, error: ignore },
     },
   );
   void schedule.run(stop.signal);
   return schedule;
 }
 
+const ignore = (): void => undefined;
 const denied = (): Promise<never> => Promise.reject(new Error('denied'));
 
 beforeEach(() => {

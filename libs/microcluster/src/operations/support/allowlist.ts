@@ -59,7 +59,8 @@ export function allowedReport(report: MemberReport): MemberReport {
         check,
         severity,
         scope,
-        problem: 'The check has found a problem. Its text is withheld, because it may contain application data',
+        problem:
+          'The check has found a problem. Its text is withheld, because it may contain application data',
         repair: 'To read it, run: microctl doctor',
       })),
     }),

@@ -38,10 +38,7 @@ export async function collectSupport(
   contents.addJson('doctor.json', findings);
   contents.addJson('versions.json', versionsOf(facts));
   if (facts.table === undefined) {
-    contents.addMissing(
-      'member-table.json',
-      'No member could provide it',
-    );
+    contents.addMissing('member-table.json', 'No member could provide it');
   } else {
     contents.addJson('member-table.json', facts.table.map(allowedMember));
   }
