@@ -12,6 +12,8 @@ import { METRICS } from '../metrics/metric-catalog.js';
 export const REPORT_FIELDS: readonly string[] = [
   'name',
   'address',
+  'listen_address',
+  'lost_address',
   'version',
   'time',
   'database_open',
