@@ -1,8 +1,9 @@
 /** A member that listens on its IP, and one that is reachable only through a forwarded port. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Daemon } from '../support/daemon.js';
+import { eventually } from '../support/eventually.js';
 import { canCreateHosts, Hosts, ipIn } from '../support/hosts.js';
-import { daemonOn, diagnosis, readiness, write } from './members.js';
+import { daemonOn, diagnosis, readiness, TIMEOUT_MS, write } from './members.js';
 
 const FORWARD_PORT = `
   const { connect, createServer } = require('node:net');
@@ -16,10 +17,12 @@ describe.skipIf(!canCreateHosts)('members with literal addresses', () => {
 
   beforeAll(async () => {
     hosts = await Hosts.create(3);
-    const router = hosts.host(3);
-    router.spawn(process.execPath, ['-e', FORWARD_PORT], { stdio: 'ignore' });
-    const address = `${router.ip}:9443`;
-    const env = { MICROCLUSTER_ADDRESS: address, MICROCLUSTER_LISTEN_ADDRESS: '0.0.0.0:8443' };
+    const address = `${hosts.host(3).ip}:9443`;
+    const env = {
+      MICROCLUSTER_ADDRESS: address,
+      MICROCLUSTER_LISTEN_ADDRESS: '0.0.0.0:8443',
+      MICROCLUSTER_REQUEST_TIMEOUT: '2s',
+    };
     [direct, forwarded] = members = [
       daemonOn(hosts.host(1), { address: `${ipIn(0, 1)}:8443` }),
       daemonOn(hosts.host(2), { address, env }),
@@ -51,8 +54,17 @@ describe.skipIf(!canCreateHosts)('members with literal addresses', () => {
     );
   });
 
-  it('joins and is healthy behind a forwarded port', async () => {
-    await forwarded.join(await direct.issueToken('n2'));
+  it('joins only once its port is forwarded, and is then healthy', async () => {
+    const token = await direct.issueToken('n2');
+    // On a slow machine, another step may exceed the short request timeout first.
+    await eventually('the rejection', TIMEOUT_MS, () =>
+      expect(forwarded.join(token)).rejects.toThrow(
+        '"n1" cannot reach this member at 198.18.0.3:9443',
+      ),
+    );
+
+    hosts.host(3).spawn(process.execPath, ['-e', FORWARD_PORT], { stdio: 'ignore' });
+    await eventually('the join', TIMEOUT_MS, () => forwarded.join(token));
     await write(forwarded, 'forwarded');
     await readiness(forwarded, 200);
     expect(await diagnosis(forwarded, 'quorum')).not.toMatch(/"address"|reach|respond/);

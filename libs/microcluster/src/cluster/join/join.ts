@@ -16,6 +16,7 @@ import type { Peers } from '../peers/peers.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import { announce, ANNOUNCE_TIMEOUT_MS } from './announce.js';
 import { completeJoin } from './complete-join.js';
+import { confirmReachable } from './confirm-reachable.js';
 import {
   firstSteps,
   initializeMember,
@@ -112,6 +113,7 @@ function joinSteps(
       done: 'join:announced',
       async run() {
         reached = await announce(peers, self());
+        await confirmReachable(deps, self(), admission.admission.trusted_member, signal);
       },
     },
     { done: 'join:introduced', run: () => introduce(deps, reached, self()) },

@@ -100,6 +100,13 @@ describe('a network listener', () => {
     },
   );
 
+  it('uses an inherited IPv4 wildcard for all interfaces, as a member with a host name asks', async () => {
+    const [, port] = (await freeAddress()).split(':');
+    const daemon = await start(inherited('core', `0.0.0.0:${port}`));
+    await daemon.openTls('core', `[::]:${port}`);
+    expect(daemon.listeners.addressOf('core')).toBe(`0.0.0.0:${port}`);
+  });
+
   it('prefers the socket with its name if two match its address', () => {
     const file = path.join(directory, 'socket');
     const twice = inherited('other', file);

@@ -170,10 +170,7 @@ export class ListenerSet {
       isRecipient,
       ...(keyPair !== undefined && { keyPair }),
     });
-    const fd = this.options.inherited?.descriptorFor(
-      name,
-      (bound) => Address.tryParse(bound)?.covers(address) === true,
-    );
+    const fd = this.options.inherited?.descriptorFor(name, (bound) => canServe(bound, address));
     if (fd === undefined) await requireNotAccepting(address);
     try {
       await listener.open(fd === undefined ? { host: address.host, port: address.port } : { fd });
@@ -197,7 +194,7 @@ export class ListenerSet {
     }
     const address = parseAddress(text);
     const { inherited } = this.options;
-    if (inherited?.has((bound) => Address.tryParse(bound)?.covers(address) === true)) return;
+    if (inherited?.has((bound) => canServe(bound, address))) return;
     await requireNotAccepting(address);
     try {
       await tryListening({ host: address.host, port: address.port });
@@ -285,4 +282,13 @@ export class ListenerSet {
       isMember: this.options.isMember ?? (() => false),
     });
   }
+}
+
+/** A member with a host name asks for `[::]`, which cannot be bound while the service manager holds `0.0.0.0`. */
+function canServe(inherited: string, wanted: Address): boolean {
+  const bound = Address.tryParse(inherited);
+  if (bound === undefined) return false;
+  return (
+    bound.covers(wanted) || (bound.isWildcard && wanted.isWildcard && bound.port === wanted.port)
+  );
 }

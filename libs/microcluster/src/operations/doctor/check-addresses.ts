@@ -1,10 +1,27 @@
-/** Checks that each member still has its address, and that the address leads to the local member. */
+/** Checks that the members still have their addresses, and that their host names resolve. */
 import { hasHostName } from '../../protocol/address.js';
-import { reportersOf, type Reporter } from './fact-queries.js';
+import { formatList, isOnlineButUnresolved, reportersOf, type Reporter } from './fact-queries.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 
 export function checkAddresses(facts: Facts): Finding[] {
+  return [...ownAddresses(facts), ...unresolvedNames(facts)];
+}
+
+function unresolvedNames(facts: Facts): Finding[] {
+  return facts.members
+    .filter((member) => isOnlineButUnresolved(facts, member))
+    .map(({ name, address }) => ({
+      severity: 'warning',
+      check: 'address',
+      member: name,
+      problem: `${name} is online, but this machine cannot resolve the host name in ${address}`,
+      repair:
+        "Check this machine's DNS servers before you restart the daemon, which is using their last answer",
+    }));
+}
+
+function ownAddresses(facts: Facts): Finding[] {
   return reportersOf(facts).flatMap((reporter) => {
     const { name, report } = reporter;
     if (report.lost_address !== undefined) return [lostAddress(reporter, report.lost_address)];
@@ -35,7 +52,7 @@ function unreachableAddress({ name, address, report }: Reporter, from: readonly 
     severity: 'critical',
     check: 'address',
     member: name,
-    problem: `${new Intl.ListFormat('en').format(from)} cannot reach ${name} at ${address}, although it listens on ${report.listen_address}`,
+    problem: `${formatList(from)} cannot reach ${name} at ${address}, although it listens on ${report.listen_address}`,
     repair: `Check that ${route}, and that no firewall blocks the port`,
   };
 }

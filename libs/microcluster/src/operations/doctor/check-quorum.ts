@@ -4,6 +4,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { Facts } from './facts.js';
 import type { Finding } from './finding.js';
 import {
+  hasLostOwnAddress,
   isUp,
   formatList,
   microctl,
@@ -17,6 +18,8 @@ import {
 const WANTED_VOTERS = 3;
 
 export function checkQuorum(facts: Facts): Finding[] {
+  // A recovery on a machine that is merely disconnected would split the cluster.
+  if (hasLostOwnAddress(facts)) return [];
   const votes = quorumStatus(facts);
   if (votes === undefined) return withoutLeader(facts);
   const { voters, up, down, needed } = votes;

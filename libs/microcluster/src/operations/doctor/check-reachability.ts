@@ -4,7 +4,12 @@ import { sameAddress } from '../../protocol/address.js';
 import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
 import { isBlockedByUpgrade } from './upgrade-state.js';
-import { microctl, quorumStatus } from './fact-queries.js';
+import {
+  hasLostOwnAddress,
+  isOnlineButUnresolved,
+  microctl,
+  quorumStatus,
+} from './fact-queries.js';
 
 export function checkReachability(facts: Facts): Finding[] {
   return [...localDaemon(facts), ...facts.members.flatMap((member) => machine(facts, member))];
@@ -47,7 +52,8 @@ function withoutCluster(facts: Facts): Finding {
   };
 }
 
-function machine(facts: Facts, { name: knownName, address, response }: MemberFacts): Finding[] {
+function machine(facts: Facts, member: MemberFacts): Finding[] {
+  const { name: knownName, address, response } = member;
   // A node that appears only in the Raft configuration has no name.
   const name = knownName || address;
   const endpoint = knownName === '' ? address : `${name} at ${address}`;
@@ -56,6 +62,8 @@ function machine(facts: Facts, { name: knownName, address, response }: MemberFac
     case 'unreachable':
       // `localDaemon` reports this case.
       if (isSelf && facts.daemonError !== undefined) return [];
+      // `checkAddresses` reports these cases, in which the cause is on this machine.
+      if (hasLostOwnAddress(facts) || isOnlineButUnresolved(facts, member)) return [];
       return [
         {
           severity: 'warning',

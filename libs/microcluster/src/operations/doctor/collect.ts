@@ -4,13 +4,17 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { NodeDirectory } from '@microcluster/dqlite/internal';
+import { resolver } from '@microcluster/dqlite/internal/dialing';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
-import { sameAddress } from '../../protocol/address.js';
+import { findSystemProblem } from '../../errors/hints.js';
+import { PROBLEMS } from '../../errors/problems.js';
+import { Address, sameAddress } from '../../protocol/address.js';
 import { parseValue } from '../../protocol/parse-body.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { exposedKeys } from '../../state/certificates/exposed-keys.js';
@@ -96,7 +100,7 @@ export async function collectFacts(
       const response =
         isSelf && daemonError === undefined
           ? localResponse
-          : await queryMember(endpoint, credentials, (client) => requestReport(client, call));
+          : await queryMember(endpoint, credentials, call);
       return { ...endpoint, response };
     }),
   );
@@ -202,13 +206,34 @@ async function findOneWayPeers(
 async function queryMember(
   endpoint: Endpoint,
   credentials: MemberCredentials | string,
-  query: (client: MicroclusterClient) => Promise<MemberResponse>,
+  call: Call,
 ): Promise<MemberResponse> {
   if (typeof credentials === 'string') return { kind: 'skipped', reason: credentials };
-  return withMember(endpoint, credentials, query).catch((error: unknown) => ({
-    kind: 'unreachable',
-    reason: errorMessage(error),
-  }));
+  try {
+    return (
+      (await checkHostName(endpoint, call)) ??
+      (await withMember(endpoint, credentials, (client) => requestReport(client, call)))
+    );
+  } catch (error) {
+    return { kind: 'unreachable', reason: errorMessage(error) };
+  }
+}
+
+/** Resolves the name separately, because a request that times out does not show whether the resolver was the cause. */
+async function checkHostName(
+  { address }: Endpoint,
+  call: Call,
+): Promise<MemberResponse | undefined> {
+  const { host } = Address.parse(address);
+  const signals = [timeLimit(call.timeoutMs), ...(call.signal === undefined ? [] : [call.signal])];
+  try {
+    await resolver.resolve(host, AbortSignal.any(signals));
+    return undefined;
+  } catch (error) {
+    const { description } =
+      findSystemProblem('connect-member', error) ?? PROBLEMS.RESOLVER_UNAVAILABLE;
+    return { kind: 'unreachable', reason: description, isUnresolved: true };
+  }
 }
 
 async function withMember<T>(

@@ -27,7 +27,43 @@ interface Case {
   readonly found: readonly Partial<Finding>[];
 }
 
+const unresolved = { kind: 'unreachable', reason: 'no answer', isUnresolved: true } as const;
+
 const cases: readonly Case[] = [
+  {
+    when: 'this machine has lost its address, and so reaches no member',
+    facts: healthy(
+      members(
+        machine(1, reported(report(1, { lost_address: 'it is gone' }))),
+        machine(2, unreachable),
+        machine(3, unreachable),
+      ),
+    ),
+    found: [{ severity: 'critical', check: 'address', member: 'c1' }],
+  },
+  {
+    when: 'the other members cannot reach this one',
+    facts: healthy({ unreachableFrom: ['c2'] }),
+    found: [
+      {
+        severity: 'critical',
+        check: 'address',
+        problem: expect.stringMatching(/^c2 cannot reach c1/),
+      },
+    ],
+  },
+  {
+    when: 'DNS is down, and the daemon still reaches one of the other members',
+    facts: healthy({
+      table: [row(1), row(2), row(3, { status: 'UNREACHABLE' })],
+      ...members(machine(1), machine(2, unresolved), machine(3, unresolved)),
+    }),
+    found: [
+      { severity: 'warning', check: 'quorum', problem: expect.stringContaining('2 of 3 voters') },
+      { severity: 'warning', check: 'address', member: 'c2' },
+      { severity: 'warning', check: 'daemon', member: 'c3' },
+    ],
+  },
   {
     when: 'the member table is empty',
     facts: healthy({ table: [] }),

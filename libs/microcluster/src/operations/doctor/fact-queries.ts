@@ -41,10 +41,27 @@ export function isResponding({ response }: MemberFacts): boolean {
   );
 }
 
+/** Whether the daemon reaches a member whose name the doctor cannot resolve. The daemon keeps the last DNS answer. */
+export function isOnlineButUnresolved(facts: Facts, { address, response }: MemberFacts): boolean {
+  const row = facts.table?.find((member) => sameAddress(member.address, address));
+  return (
+    response.kind === 'unreachable' && response.isUnresolved === true && row?.status === 'ONLINE'
+  );
+}
+
+/** Whether the local machine has lost its address. A member that does not respond to it may then be running. */
+export function hasLostOwnAddress(facts: Facts): boolean {
+  return reportersOf(facts).some(
+    ({ name, report }) => name === facts.self?.name && report.lost_address !== undefined,
+  );
+}
+
 /** Whether the member at a node's address responds. */
 export function isUp(facts: Facts, { address }: { readonly address: string }): boolean {
   return facts.members.some(
-    (member) => sameAddress(member.address, address) && isResponding(member),
+    (member) =>
+      sameAddress(member.address, address) &&
+      (isResponding(member) || isOnlineButUnresolved(facts, member)),
   );
 }
 

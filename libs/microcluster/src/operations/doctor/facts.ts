@@ -55,6 +55,7 @@ export type MemberResponse =
   | { readonly kind: 'no-report'; readonly version: string }
   /** The member responds, but does not trust the local member. */
   | { readonly kind: 'forbidden'; readonly reason: string }
-  | { readonly kind: 'unreachable'; readonly reason: string }
+  /** With `isUnresolved`, the doctor could not resolve the member's host name, and sent no request. */
+  | { readonly kind: 'unreachable'; readonly reason: string; readonly isUnresolved?: true }
   /** No request was sent, because the doctor cannot read the local member's key. */
   | { readonly kind: 'skipped'; readonly reason: string };

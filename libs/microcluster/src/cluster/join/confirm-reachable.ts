@@ -1,0 +1,48 @@
+/** Lets a joining member confirm that its advertised address leads to it. */
+import { performance, sleep } from '@microcluster/dqlite/internal/timers';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { coreListenAddress } from '../../settings/member-addresses.js';
+import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import type { Daemon } from '../member/daemon.js';
+import type { Peers } from '../peers/peers.js';
+
+const RETRY_MS = 500;
+
+export interface ConfirmDeps {
+  readonly args: Pick<ParsedDaemonArgs, 'listenAddress' | 'timeouts'>;
+  readonly daemon: Pick<Daemon, 'isReady'>;
+  readonly peers: Pick<Peers, 'with'>;
+}
+
+type Member = { readonly name: string; readonly address: string };
+
+/**
+ * A join needs only outbound connections, so it would succeed with a wrong DNS record or port forwarding, and leave a
+ * member that never gets a role. `peer` probes this member when it lists the members. A new DNS record may take a while
+ * to reach it, so this retries for one request timeout.
+ *
+ * @throws MicroclusterError 400 if `peer` cannot reach this member. If `peer` does not respond, the check passes.
+ */
+export async function confirmReachable(
+  { args, daemon, peers }: ConfirmDeps,
+  self: Member,
+  peer: Member,
+  signal: AbortSignal,
+): Promise<void> {
+  const listenAddress = coreListenAddress(self.address, args);
+  // A member that listens on its address has that IP. One that is still starting fails every probe.
+  if (listenAddress === self.address || !daemon.isReady) return;
+  const deadline = performance.now() + args.timeouts.request;
+  while (performance.now() < deadline) {
+    const members = await peers
+      .with(peer.address, (client) => client.clusterMembers({ signal }))
+      .catch(() => []);
+    if (members.find(({ name }) => name === self.name)?.status !== 'UNREACHABLE') return;
+    await sleep(RETRY_MS, undefined, { signal });
+  }
+  throw new MicroclusterError('BAD_REQUEST', {
+    reason:
+      `"${peer.name}" cannot reach this member at ${self.address}, although it listens on ${listenAddress}; check ` +
+      'the address, its DNS record or port forwarding, and the firewall',
+  });
+}
