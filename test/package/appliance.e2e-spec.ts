@@ -45,10 +45,11 @@ class Machine {
     closeSync(log);
   }
 
-  async stop(): Promise<void> {
+  /** @returns the exit code */
+  async stop(): Promise<number | null> {
     const exited = once(this.daemon, 'exit', { signal: AbortSignal.timeout(POLL.timeout) });
     this.daemon.kill('SIGTERM');
-    expect(await exited).toEqual([0, null]);
+    return (await exited)[0];
   }
 
   control(...args: string[]): Promise<string> {
@@ -124,13 +125,13 @@ it.skipIf(!canCreateHosts)(
 
     await inProject(...(await section('Build a second release')), build);
     for (const machine of [n1, n2]) {
-      await machine.stop();
+      expect(await machine.stop()).toBe(0);
       await machine.install(project);
       machine.start(start.text);
       await expect.poll(() => machine.readiness(), POLL).toMatch(/upgrade/i);
       await expect.poll(() => n1.curl(read.text), POLL).toEqual([{ id: 1, text: 'hello' }]);
     }
-    await n3.stop();
+    expect(await n3.stop()).toBe(0);
     await n3.install(project);
     n3.start(start.text);
     await allReady();
