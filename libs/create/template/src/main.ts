@@ -1,4 +1,4 @@
 import { runDaemon } from '@microcluster/nest';
 import { AppModule } from './app.module.js';
 
-await runDaemon(AppModule, { flags: true });
+await runDaemon(AppModule, { flags: { name: '__name__' } });
