@@ -3,9 +3,17 @@
  * Markdown, with links relative to that page. `scripts/reference.spec.ts` compares the names with the source.
  */
 export const WARNING_EVENTS = {
+  'address-changed': {
+    description: 'This member has moved to the address that it is configured with.',
+    hint: 'No action needed.',
+  },
   'address-lost': {
     description: 'The machine no longer has the IP at which the other members reach it.',
     hint: 'Restore the IP, or [give the member another address](how-to/addresses.md#when-a-member-loses-its-address).',
+  },
+  'address-not-announced': {
+    description: 'This member has stopped telling offline members its new address.',
+    hint: 'Fix the cause that the line names, then restart the daemon.',
   },
   'application-not-started': {
     description: 'A Nest lifecycle hook or a `databaseOpen` hook failed.',
@@ -153,6 +161,11 @@ export const WARNING_EVENTS = {
     description: 'The daemon exited during a bootstrap or join, which has now been rolled back.',
     hint: 'Run `microctl init` again.',
   },
+  'ip-changed': {
+    description:
+      'The configured address has no host, and the machine has a new IP. The daemon exits.',
+    hint: 'Start it again if no service manager does. It then [moves to the new IP](how-to/addresses.md#follow-a-dhcp-lease).',
+  },
   'join-address-unreachable': {
     description: 'One of the addresses in the join token is unreachable.',
     hint: 'No action needed if the join succeeded through another address.',
@@ -216,6 +229,10 @@ export const WARNING_EVENTS = {
   'metrics-failed': {
     description: 'A request for metrics failed.',
     hint: 'See the reason in the line.',
+  },
+  'move-delayed': {
+    description: 'This member cannot move to its new address yet, and keeps retrying.',
+    hint: 'Follow the advice in the line. See [If a member cannot move](how-to/addresses.md#if-a-member-cannot-move).',
   },
   'new-member-hook-failed': {
     description:

@@ -217,6 +217,18 @@ export const catalog: readonly Row[] = [
     reached: { open: { status: 500, error: 'No valid hook found for the given type' } },
   }),
   // Our own additions.
+  row('POST',   '/core/internal/move/check',              internal, true,  false, {
+    body: '{}',
+    reached: { closed: { status: 400 }, open: { status: 400 } },
+  }),
+  row('PUT',    '/core/internal/move',                    internal, false, false, {
+    body: '{}',
+    reached: { open: { status: 400 } },
+  }),
+  row('PUT',    '/core/internal/move/announcement',       internal, true,  false, {
+    body: '{}',
+    reached: { closed: { status: 400 }, open: { status: 400 } },
+  }),
   row('GET',    '/core/1.0/livez',                        all,      true,  true,  {
     duringShutdown: true,
     reached: { closed: ok, open: ok, stopping: ok },

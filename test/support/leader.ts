@@ -1,7 +1,7 @@
 /** Queries a daemon's database through the Core API's tunnel to find out whether it is the leader. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DqliteConnection, dialTunnel } from '@microcluster/dqlite';
+import { DqliteConnection, dialTunnel, type NodeInfo } from '@microcluster/dqlite';
 
 const TIMEOUT_MS = 5_000;
 
@@ -13,7 +13,19 @@ export interface MemberAt {
 }
 
 /** Whether the member's database reports itself as the leader. */
-export async function leads(member: MemberAt): Promise<boolean> {
+export function leads(member: MemberAt): Promise<boolean> {
+  return withNode(member, async (node) => (await node.leader())?.address === member.address);
+}
+
+/** The Raft configuration in the member's own log. */
+export function configurationOf(member: MemberAt): Promise<NodeInfo[]> {
+  return withNode(member, (node) => node.cluster());
+}
+
+async function withNode<T>(
+  member: MemberAt,
+  work: (node: DqliteConnection) => Promise<T>,
+): Promise<T> {
   const { identity, trusted } = await identityOf(member);
   const connection = await DqliteConnection.connect({
     dial: (address, signal) => dialTunnel({ address, identity, trusted, signal }),
@@ -21,7 +33,7 @@ export async function leads(member: MemberAt): Promise<boolean> {
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
   try {
-    return (await connection.leader())?.address === member.address;
+    return await work(connection);
   } finally {
     connection.close();
   }

@@ -19,6 +19,8 @@ export class Writer {
   constructor(
     private readonly daemon: Daemon,
     private readonly prefix: string,
+    /** The pause after each acknowledged write, in milliseconds. */
+    private readonly pauseMs = 0,
   ) {
     this.done = this.write();
   }
@@ -30,6 +32,7 @@ export class Writer {
         const response = await this.daemon.request('POST', '/1.0/items', { name });
         if (response.status === 200) this.acknowledged.push(name);
         else await sleep(RETRY_MS);
+        if (this.pauseMs > 0) await sleep(this.pauseMs);
       } catch {
         await sleep(RETRY_MS); // the daemon may be the one that was killed
       }

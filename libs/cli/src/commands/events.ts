@@ -41,6 +41,8 @@ function formatEvent(event: StreamedEvent): string {
       return `${event.member} joined at ${event.address}${event.role && ` as ${event.role}`}`;
     case 'member-left':
       return `${event.member} left`;
+    case 'address-changed':
+      return `${event.member} is now at ${event.to} (was ${event.from})`;
     case 'role-changed':
       return `${event.member} is now ${event.to} (was ${event.from})`;
     case 'leader-changed':

@@ -110,7 +110,7 @@ export class DqliteApp {
       options,
       directory,
       store,
-      connector: new LeaderConnector({ dial, servers: () => store.members }),
+      connector: new LeaderConnector({ dial, servers: () => leaderCandidates(store, options) }),
       prober: new Prober(dial),
       emit: (event) => options.onEvent?.(event),
       holdClients: (timeout) => holdClients(clients, timeout),
@@ -188,8 +188,7 @@ export class DqliteApp {
     options: Omit<DqliteClientOptions, 'dial' | 'servers' | 'database'> = {},
   ): DqliteClient {
     this.#checkOpen();
-    const { store } = this.#context;
-    const servers = () => store.members;
+    const servers = () => leaderCandidates(this.#context.store, this.#context.options);
     const onTransaction = (isOpen: boolean): void => {
       this.#transactions.changed(isOpen);
       options.onTransaction?.(isOpen);
@@ -389,6 +388,12 @@ export class DqliteApp {
     const { id, address, directory } = this.#context;
     return new DqliteError('NODE_REMOVED', { id, address, directory: directory.path });
   }
+}
+
+/** The known members, then the discovered addresses. Those count as spares, so they are polled last. */
+function leaderCandidates({ members }: MemberStore, { discover }: ResolvedOptions): NodeInfo[] {
+  const discovered = discover().map((address): NodeInfo => ({ id: 0n, address, role: 'spare' }));
+  return [...members, ...discovered];
 }
 
 /** Starts the native node. A failed first start leaves no files behind. */

@@ -37,6 +37,11 @@ export interface DqliteAppOptions {
   readonly address: string;
   /** The addresses of the members to join. Omit it to bootstrap a new cluster. Ignored if the node already exists. */
   readonly join?: readonly string[];
+  /**
+   * Returns further addresses at which to look for the leader. A node needs them if all voters that it knows have
+   * changed their addresses. Default: none.
+   */
+  readonly discover?: () => readonly string[];
   /** Runs the native node. The app takes ownership of it. */
   readonly host: NodeHost;
   /** Connects to other members. The local node is reached through `host`. */
@@ -87,6 +92,7 @@ export function resolveOptions(options: DqliteAppOptions): ResolvedOptions {
   const resolved = {
     transport: { kind: 'tcp' } as const,
     join: [],
+    discover: () => [],
     voters: 3,
     standBys: 3,
     failureDomain: 0n,

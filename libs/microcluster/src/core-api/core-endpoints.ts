@@ -13,6 +13,7 @@ import { HealthEndpoints } from './health.endpoints.js';
 import { HeartbeatEndpoints } from './heartbeat.endpoints.js';
 import { HooksEndpoints } from './hooks.endpoints.js';
 import { ImportEndpoints } from './import.endpoints.js';
+import { MoveEndpoints } from './move.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
@@ -25,6 +26,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ServerEndpoints,
   ControlEndpoints,
   ClusterEndpoints,
+  MoveEndpoints,
   TokensEndpoints,
   FormationEndpoints,
   TruststoreEndpoints,

@@ -180,6 +180,28 @@ export const MICROCLUSTER_ERRORS = {
     'The cluster removed the member "{name}" while it was offline',
     'it can join again with a new token',
   ),
+  /**
+   * The member started with a new address, and the cluster rejected the change. The member's data is unchanged.
+   *
+   * @remedy Follow the advice in the message, or start the member with its old address. See
+   * [Change a member's address](how-to/addresses.md#change-a-members-address).
+   */
+  MOVE_REJECTED: entry(409, 'Cannot move the member "{name}" from {from} to {to}: {reason}'),
+  /**
+   * The machine has lost the IP that the member had, and no address is configured.
+   *
+   * @remedy [Set the member's address](how-to/addresses.md#change-a-members-address).
+   */
+  ADDRESS_GONE: entry(
+    500,
+    'This machine no longer has the address {address} of its member',
+    'set the new address with --address, MICROCLUSTER_ADDRESS or the option address, or set ":{port}" to follow the IP of this machine. If the machine is a clone, start it with an empty state directory',
+  ),
+  NO_OWN_ADDRESS: entry(
+    503,
+    'The configured address has no host, and this machine has no route to the other members from which to take one',
+    'check the network, or configure an address with a host',
+  ),
   INCOMPATIBLE_DEPENDENCY: entry(
     500,
     'The installed version of {dependency} is not compatible with @microcluster/nest: {api} is missing or has changed. Install the version of {dependency} that last worked, or upgrade @microcluster/nest',

@@ -39,6 +39,14 @@ const memberLeft = z.object({
   role: z.string(),
 });
 
+/** A member has a new address. */
+const addressChanged = z.object({
+  type: z.literal('address-changed'),
+  ...common,
+  from: z.string(),
+  to: z.string(),
+});
+
 /** A member's Raft role has changed. */
 const roleChanged = z.object({
   type: z.literal('role-changed'),
@@ -107,6 +115,7 @@ export const featureEventSchema = z.object({
 export const clusterEventSchema = z.discriminatedUnion('type', [
   memberJoined,
   memberLeft,
+  addressChanged,
   roleChanged,
   leaderChanged,
   memberOffline,

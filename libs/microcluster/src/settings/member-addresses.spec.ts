@@ -18,7 +18,7 @@ it('reads each address from its option, or else from the environment', () => {
 });
 
 it.each([
-  [{ address: '0.0.0.0:1' }, {}, /^The option address: .*wildcard/],
+  [{ address: '224.0.0.1:1' }, {}, /^The option address: .*multicast/],
   [{}, { MICROCLUSTER_ADDRESS: 'n1:0' }, /^MICROCLUSTER_ADDRESS: .*from 1 to 65535/],
   [{ listenAddress: 'n1:1' }, {}, /^The option listenAddress: .*literal IP/],
   [{}, { MICROCLUSTER_LISTEN_ADDRESS: 'https://x' }, /^MICROCLUSTER_LISTEN_ADDRESS: .*URL/],

@@ -30,7 +30,7 @@ export function parseMemberAddresses(
     }
   };
   return {
-    address: read('address', 'MICROCLUSTER_ADDRESS', parseAdvertised),
+    address: read('address', 'MICROCLUSTER_ADDRESS', parseOwnAddress),
     listenAddress: read('listenAddress', 'MICROCLUSTER_LISTEN_ADDRESS', checkListenAddress),
   };
 }
@@ -67,6 +67,13 @@ export function localAddress(address: string, settings: Partial<MemberAddresses>
 export function parseAdvertised(text: string): string {
   const address = withFixedPort(text, Address.parse(text, { defaultPort: DEFAULT_PORT }));
   return parseMemberAddress(address.toString(), ownIps()).toString();
+}
+
+/** `:port` and the wildcards stand for this machine's IP, which `resolveOwnAddress` determines. */
+function parseOwnAddress(text: string): string {
+  const withHost = /^:\d+$/.test(text) ? `0.0.0.0${text}` : text;
+  const address = Address.parse(withHost, { defaultPort: DEFAULT_PORT });
+  return address.isWildcard ? withFixedPort(text, address).toString() : parseAdvertised(text);
 }
 
 /** Returns the text unchanged, because its default port is known only when the member starts. */

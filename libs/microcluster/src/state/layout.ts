@@ -109,6 +109,7 @@ export const STATE_LAYOUT = {
 
   // Journals
   initializationJournal: file('initialising.json', PRIVATE),
+  moveJournal: file('moving.json', PRIVATE),
   recoveryJournal: file('recovering.json', PRIVATE),
   wipeJournal: file('.wipe', PRIVATE, unmanaged),
   serverKeyPairJournal: file('.server.pair', PRIVATE, secret),

@@ -117,6 +117,19 @@ export class NodeDirectory {
     await this.#guard(() => writeFileAtomic(this.#info, formatNode(node), NODE_FILE_MODE));
   }
 
+  /**
+   * Gives the stopped node's log to a new node. The leader must have removed the old node and added the new one.
+   * Idempotent.
+   */
+  async replaceNode(
+    node: Pick<NodeInfo, 'id' | 'address'>,
+    servers: readonly NodeInfo[],
+  ): Promise<void> {
+    await this.writeServers(servers);
+    await this.writeInfo(node);
+    await this.#guard(() => removeFileDurably(this.#removed));
+  }
+
   /** The node's identity, or `undefined` before its first start. */
   async readInfo(): Promise<NodeInfo | undefined> {
     return this.#guard(async () => {

@@ -9,6 +9,7 @@ import { InvalidValueError } from '../../errors/invalid-value-error.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ParsedFormation } from '../../settings/formation-settings.js';
 import { routeTo } from '../../settings/network-routes.js';
+import { resolveOwnAddress } from '../../settings/own-address.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
@@ -199,9 +200,11 @@ export class Formation {
     const action = step.kind === 'join' ? 'Joining the cluster' : 'Bootstrapping the cluster';
     // During a retry, the previous error is more useful.
     if (this.failures === 0) status.setWaiting({ problem: action, repair: '' });
-    const { name, address } = settings;
+    const { name, founders } = settings;
     const token = step.kind === 'join' ? step.token : '';
     try {
+      const others = founders.map((founder) => founder.address);
+      const address = await resolveOwnAddress(settings.address, { others });
       const control = { name, address, config: {}, bootstrap: token === '', join_token: token };
       await membership.initialize(control, daemon.signal);
       this.failures = 0;

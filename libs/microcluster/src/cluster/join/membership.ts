@@ -5,6 +5,7 @@ import { specificError } from '../../errors/specific-error.js';
 import { ownIps, parseMemberAddress } from '../../protocol/member-address.js';
 import { parseMemberName } from '../../protocol/member-name.js';
 import type { ClusterMember, Control, TokenResponse } from '../../protocol/schemas.js';
+import { resolveOwnAddress } from '../../settings/own-address.js';
 import type { LifecycleHookGate } from '../hooks/lifecycle-hook-gate.js';
 import { admit, type AdmissionDeps } from './admit.js';
 import { bootstrapCluster } from './bootstrap.js';
@@ -79,7 +80,8 @@ export class Membership {
     { name, address }: InitializationRequest,
     signal: AbortSignal,
   ): Promise<void> {
-    const { address: configured = address, listenAddress } = this.deps.args;
+    const { address: setting = address, listenAddress } = this.deps.args;
+    const configured = await resolveOwnAddress(setting, { recorded: address, others: [] });
     // The member would move to the configured address at its next start.
     if (configured !== address) {
       throw new MicroclusterError('BAD_REQUEST', {

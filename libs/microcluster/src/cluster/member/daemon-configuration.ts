@@ -119,14 +119,14 @@ export class DaemonConfiguration {
   /** The other members identify this one by its name and address. */
   private requireSameMember(change: DaemonConfigPatch): void {
     const { identity } = this.deps;
-    for (const [key, label] of [
-      ['name', 'Name'],
-      ['address', 'Address'],
+    for (const [key, label, remedy] of [
+      ['name', 'Name', 'remove the member and let it join again'],
+      ['address', 'Address', 'restart the daemon with the new address'],
     ] as const) {
       const wanted = change[key];
       if (wanted !== undefined && wanted !== '' && wanted !== identity[key]) {
         throw new MicroclusterError('BAD_REQUEST', {
-          reason: `${label} is immutable: it is "${identity[key]}", not "${wanted}"; to change it, remove the member and let it join again`,
+          reason: `${label} is immutable: it is "${identity[key]}", not "${wanted}"; to change it, ${remedy}`,
         });
       }
     }

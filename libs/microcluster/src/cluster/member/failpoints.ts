@@ -38,10 +38,23 @@ export const FAILPOINTS_BY_OPERATION = {
   /** On a member that is restarting. */
   restart: [
     'restart:identified',
+    'restart:address-settled',
     'restart:listening',
     'restart:database-opened',
     'restart:row-found',
     'restart:schema-passed',
+  ],
+  /** On a member that restarts with another address, and from `checked` to `retired` on the leader. */
+  move: [
+    'move:requested',
+    'move:checked',
+    'move:vacated',
+    'move:recorded',
+    'move:added',
+    'move:retired',
+    'move:accepted',
+    'move:switched',
+    'move:announced',
   ],
   /** A join, on the leader. */
   admission: ['admission:checked', 'admission:row-written', 'admission:trust-stored'],

@@ -11,7 +11,11 @@ import type { ErrorReason } from '../../errors/reasons.js';
 /** The lifecycle state of a daemon. */
 export type LifeCycleState =
   | { readonly name: 'not-initialised' }
-  | { readonly name: 'starting' }
+  | {
+      readonly name: 'starting';
+      /** Why the start cannot continue yet. */
+      readonly obstacle?: string;
+    }
   | {
       readonly name: 'waiting';
       readonly blockedBy: readonly string[];
@@ -29,6 +33,8 @@ export type LifeCycleEvent =
   | { readonly type: 'start' }
   /** The start found no member in the state directory. */
   | { readonly type: 'uninitialised' }
+  /** The start cannot continue yet, or, without an obstacle, continues. */
+  | { readonly type: 'delay'; readonly obstacle: string | undefined }
   /** The database waits until the named members are upgraded, or until failed migrations can be applied. */
   | { readonly type: 'wait'; readonly blockedBy: readonly string[]; readonly failure?: string }
   | { readonly type: 'opened' }
@@ -46,6 +52,7 @@ type Transitions = {
 const accepted: Transitions = {
   start: ['not-initialised'],
   uninitialised: ['starting'],
+  delay: ['starting'],
   wait: ['starting', 'waiting'],
   opened: ['starting', 'waiting'],
   reset: ['starting', 'waiting', 'ready'],
@@ -70,6 +77,11 @@ export function nextState(
       return { name: 'starting' };
     case 'uninitialised':
       return { name: 'not-initialised' };
+    case 'delay':
+      return {
+        name: 'starting',
+        ...(event.obstacle !== undefined && { obstacle: event.obstacle }),
+      };
     case 'wait':
       return {
         name: 'waiting',
@@ -119,7 +131,7 @@ export function databaseStatus(state: LifeCycleState): DatabaseStatus {
         open: false,
         transactions: false,
         reason: 'DATABASE_STARTING',
-        text: 'Database is still starting',
+        text: `Database is still starting${state.obstacle === undefined ? '' : `: ${state.obstacle}`}`,
       };
     case 'waiting':
       return {

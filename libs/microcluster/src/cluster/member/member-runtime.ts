@@ -108,6 +108,7 @@ export class MemberRuntime {
         address: this.deps.identity.address,
         directory: this.deps.state.databasePath,
         trust: this.tunnelTrust(),
+        memberAddresses: () => this.deps.trust.list().map(({ address }) => address),
         exemptFromMemoryLimit: this.deps.features.all.flatMap((it) => it.exemptFromMemoryLimit),
         signal,
       },

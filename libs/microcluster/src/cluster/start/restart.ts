@@ -17,10 +17,13 @@ import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import { readPendingIdentity } from '../certificates/pending-identity.js';
 import { guessIdentity, settleIdentity } from '../certificates/settle-identity.js';
+import type { DaemonState } from '../member/daemon-state.js';
 import type { Failpoints } from '../member/failpoints.js';
 import { forgetMember } from '../member/forget-member.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import { StepRun, type Step } from '../member/steps.js';
+import { MemberMove } from '../move/move-member.js';
+import { announceAddress, claimAddress } from '../move/settle-move.js';
 import type { Peers } from '../peers/peers.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
 import { trustFromTable } from '../records/trust-from-table.js';
@@ -42,6 +45,7 @@ export interface RestartDeps {
   readonly schema: SchemaGate;
   readonly peers: Peers;
   readonly records: ClusterRecords;
+  readonly life: Pick<DaemonState, 'accepts' | 'transition'>;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
 }
@@ -76,16 +80,24 @@ export async function restartMember(
 
 /** No step needs an undo. A failed start closes everything, and leaves the disk as the next start expects it. */
 function restartSteps(deps: RestartDeps, signal: AbortSignal, waiting: Waiting): readonly Step[] {
+  const move = new MemberMove(deps);
   return [
     { done: 'restart:identified', run: () => identify(deps, signal) },
+    {
+      done: 'restart:address-settled',
+      async run() {
+        if (await move.resume()) await unlessRemoved(deps, signal, (timeout) => move.run(timeout));
+      },
+    },
     { done: 'restart:listening', run: () => deps.runtime.openListener() },
     {
       done: 'restart:database-opened',
       run: () =>
-        openUnlessRemoved(deps, signal).catch(async (error: unknown) =>
-          failedWith('Failed to re-establish cluster connection')(
-            await withCertificateFaults(deps, error, signal),
-          ),
+        unlessRemoved(deps, signal, (timeout) => openDatabase(deps, move, timeout)).catch(
+          async (error: unknown) =>
+            failedWith('Failed to re-establish cluster connection')(
+              await withCertificateFaults(deps, error, signal),
+            ),
         ),
     },
     { done: 'restart:row-found', run: () => requireOwnRow(deps, signal) },
@@ -112,19 +124,39 @@ async function identify(deps: RestartDeps, signal: AbortSignal): Promise<void> {
   await guessIdentity(deps, () => isAccepted({ ...deps, probeMs: args.timeouts.probe }, signal));
 }
 
-/** Opens the database, and aborts if the peers show in the meantime that this member was removed. */
-async function openUnlessRemoved(deps: RestartDeps, signal: AbortSignal): Promise<void> {
-  const { identity, runtime } = deps;
+/** If this member has abandoned a move, a leader may have removed its node. It then moves to its old address. */
+async function openDatabase(
+  { runtime }: RestartDeps,
+  move: MemberMove,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await runtime.openDatabase({ kind: 'restart' }, signal);
+  } catch (error) {
+    if (signal.aborted || !isRemovalError(error) || !(await move.wasRequested())) throw error;
+    await runtime.close();
+    await move.run(signal, { hasLostNode: true });
+    await runtime.openListener();
+    await runtime.openDatabase({ kind: 'restart' }, signal);
+  }
+}
+
+/** Runs `work`, and aborts it if the peers show in the meantime that this member was removed. */
+async function unlessRemoved(
+  deps: RestartDeps,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const { identity } = deps;
   const watching = new AbortController();
   const opening = new AbortController();
   const rejection = untilRemoved(deps, AbortSignal.any([signal, watching.signal])).then(
     () => opening.abort(new MicroclusterError('MEMBER_REMOVED', { name: identity.name })),
-    // The watch ends when the database is open, or the daemon stops.
+    // The watch ends when the work is done, or the daemon stops.
     () => undefined,
   );
   try {
-    const timeout = AbortSignal.any([signal, opening.signal]);
-    await runtime.openDatabase({ kind: 'restart' }, timeout);
+    await work(AbortSignal.any([signal, opening.signal]));
   } catch (error) {
     opening.signal.throwIfAborted();
     throw error;
@@ -192,9 +224,13 @@ async function requireOwnRow(deps: RestartDeps, signal: AbortSignal): Promise<vo
   if (!own || !isSameCertificate(own.certificate, identity.server.certificate)) {
     throw new MicroclusterError('MEMBER_REMOVED', { name: identity.name });
   }
+  const isMoving = await claimAddress(deps);
+  const current = isMoving ? await records.writeEarly(({ members }) => members.list()) : rows;
   // A recovery's patch revokes members. The trust store already reflects that, and the table does not yet.
-  if (await deps.schema.hasPatch()) return;
-  await trustFromTable(identity.name, await withNewAddresses(deps, rows, signal), trust);
+  if (!(await deps.schema.hasPatch())) {
+    await trustFromTable(identity.name, await withNewAddresses(deps, current, signal), trust);
+  }
+  if (isMoving) await announceAddress(deps, signal);
 }
 
 /**

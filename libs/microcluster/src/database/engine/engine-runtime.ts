@@ -25,6 +25,8 @@ export interface OpenOptions {
   /** The directory of the engine's files. */
   readonly directory: string;
   readonly trust: TunnelTrust;
+  /** The members' current addresses. The engine also looks for the leader there. */
+  readonly memberAddresses?: () => readonly string[];
   /** Tables that accept new rows while memory is low. */
   readonly exemptFromMemoryLimit?: readonly string[];
   readonly signal: AbortSignal;
@@ -76,6 +78,8 @@ export interface OpenEngine {
   members(signal: AbortSignal): Promise<readonly NodeInfo[]>;
   /** Probes the nodes, and returns those that are offline or about to stop. */
   unavailableMembers(signal: AbortSignal): Promise<readonly NodeInfo[]>;
+  /** Adds a node to the Raft configuration as a spare. It need not be running. Idempotent. */
+  addMember(node: Pick<NodeInfo, 'id' | 'address'>, signal: AbortSignal): Promise<void>;
   /** Removes a node from the Raft configuration. Idempotent. */
   removeMember(id: bigint, signal: AbortSignal): Promise<void>;
   /**

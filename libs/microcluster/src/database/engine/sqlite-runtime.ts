@@ -66,6 +66,7 @@ export function openSqlite(
     view: () => Promise.resolve({ leader: self.address, members: [self] }),
     members: () => Promise.resolve([self]),
     unavailableMembers: () => Promise.resolve([]),
+    addMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     removeMember: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     transferLeadership: () => Promise.reject(new MicroclusterError('ENGINE_HAS_NO_PEERS', {})),
     refreshRoles: () => undefined,

@@ -5,6 +5,7 @@ import {
   DqliteEngine,
   DqliteProcess,
   type Dial,
+  type NodeTransport,
   type SqlEngine,
 } from '@microcluster/dqlite';
 import { generateKeyPair } from '../../state/certificates/generate.js';
@@ -37,8 +38,6 @@ export async function openStandaloneNode(
   address: string,
   signal?: AbortSignal,
 ): Promise<StandaloneNode> {
-  // The transport requires a certificate, although it is never presented.
-  const keyPair = await generateKeyPair({ commonName: 'standalone' });
   const host = new DqliteProcess();
   const dial: Dial = (_address, timeout) => host.dialLocal(timeout);
   const app = await DqliteApp.open({
@@ -47,13 +46,7 @@ export async function openStandaloneNode(
     host,
     dial,
     networkLatencyMs: LATENCY_MS,
-    transport: {
-      kind: 'tunnel',
-      identity: keyPair,
-      serving: keyPair,
-      trustedServers: [keyPair.certificate],
-      trustedPeers: [],
-    },
+    transport: await isolatedTransport(),
   });
   const sql = new DqliteEngine({ client: app.client(DATABASE_NAME) });
   const close = async () => {
@@ -71,4 +64,21 @@ export async function openStandaloneNode(
     await close();
     throw error;
   }
+}
+
+/**
+ * A transport that no peer trusts, and that trusts no peer.
+ *
+ * @param peers the addresses that the node would otherwise dial in vain
+ */
+export async function isolatedTransport(peers: readonly string[] = []): Promise<NodeTransport> {
+  const keyPair = await generateKeyPair({ commonName: 'standalone' });
+  return {
+    kind: 'tunnel',
+    identity: keyPair,
+    serving: keyPair,
+    trustedServers: [keyPair.certificate],
+    trustedPeers: [],
+    blockedAddresses: peers,
+  };
 }

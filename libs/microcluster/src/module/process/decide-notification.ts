@@ -26,7 +26,7 @@ export function decideNotification(facts: NotificationFacts): Notification {
       return { status: formation ?? 'Not a member of a cluster yet; bootstrap it or join one' };
     case 'starting':
       return {
-        status: 'Starting: connecting to the other members',
+        status: `Starting: ${state.obstacle ?? 'connecting to the other members'}`,
         extendMs: facts.startTimeoutMs,
       };
     case 'waiting':

@@ -125,7 +125,7 @@ export const MEMBER_PROVIDERS: Provider[] = [
           return isInitialized(state);
         },
         restart: (signal, waiting) =>
-          restartMember({ ...startupDeps, peers, schema, records }, signal, waiting),
+          restartMember({ ...startupDeps, peers, schema, records, life }, signal, waiting),
       });
     },
   },

@@ -6,6 +6,8 @@ import { Membership } from '../../cluster/join/membership.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { Failpoints } from '../../cluster/member/failpoints.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { IpWatch } from '../../cluster/move/ip-watch.js';
+import { MoveCoordinator } from '../../cluster/move/move-coordinator.js';
 import { Peers } from '../../cluster/peers/peers.js';
 import { TrustPropagation } from '../../cluster/peers/trust-propagation.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
@@ -247,6 +249,46 @@ export const MEMBERSHIP_PROVIDERS: Provider[] = [
         queue,
         logger: args.logger,
       }),
+  },
+  {
+    provide: MoveCoordinator,
+    inject: [
+      DAEMON_ARGS,
+      MemberIdentity,
+      TrustStore,
+      Failpoints,
+      Peers,
+      MemberRuntime,
+      ClusterRecords,
+      MembershipQueue,
+    ],
+    useFactory: (
+      args: ParsedDaemonArgs,
+      identity: MemberIdentity,
+      trust: TrustStore,
+      failpoints: Failpoints,
+      peers: Peers,
+      runtime: MemberRuntime,
+      records: ClusterRecords,
+      queue: MembershipQueue,
+    ) =>
+      new MoveCoordinator({
+        args,
+        identity,
+        trust,
+        failpoints,
+        peers,
+        runtime,
+        records,
+        queue,
+        logger: args.logger,
+      }),
+  },
+  {
+    provide: IpWatch,
+    inject: [DAEMON_ARGS, MemberIdentity, Peers, Daemon],
+    useFactory: (args: ParsedDaemonArgs, identity: MemberIdentity, peers: Peers, daemon: Daemon) =>
+      new IpWatch({ args, identity, peers, daemon }),
   },
   {
     provide: TargetProxy,

@@ -58,6 +58,18 @@ function eventsOf(...polls: readonly Observation[]): EventDraft[] {
 
 const brief = (events: readonly EventDraft[]) => events.map(({ type, member }) => [type, member]);
 
+it('reports a new address once, and not as a new member', () => {
+  const moved = [row('m1', 1), row('m2', 1, { address: 'm2.example.com:8443' })];
+  const events = eventsOf(
+    observe(1, [row('m1', 1), row('m2', 1)]),
+    observe(1, moved),
+    observe(1, moved),
+  );
+  expect(events).toMatchObject([
+    { type: 'address-changed', member: 'm2', from: '10.0.0.2:8443', to: 'm2.example.com:8443' },
+  ]);
+});
+
 describe('the first observation', () => {
   it('produces no events', () => {
     const rows = [row('m1', 9), row('m2', 1), row('m3', 9, { role: 'spare' })];

@@ -125,6 +125,9 @@ function diffMember(
   events: EventDraft[],
 ): KnownMember {
   const member = row.name;
+  if (row.address !== known.address) {
+    events.push({ type: 'address-changed', time, member, from: known.address, to: row.address });
+  }
   // An unknown role is not a role change.
   const role = row.role === '' ? known.role : row.role;
   if (role !== known.role && known.role !== '') {

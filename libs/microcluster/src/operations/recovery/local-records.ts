@@ -2,6 +2,7 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { removeFileDurably, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import { moveJournal } from '../../cluster/move/move-journal.js';
 import { readDaemonConfigFile, writeDaemonConfigFile } from '../../state/daemon-config.js';
 import { readWithoutLossIfPresent } from '../../state/file-presence.js';
 import { STATE_LAYOUT } from '../../state/layout.js';
@@ -19,8 +20,9 @@ const PATCH_FILE = STATE_LAYOUT.patch.name;
 const MEMBER_UPDATES =
   /^UPDATE core_cluster_members SET (?:address|certificate) = '(?:[^']|'')*' WHERE name = '(?:[^']|'')*';\n/gm;
 
-/** Updates this member's address in `daemon.yaml`, and keeps the other settings. */
+/** Updates this member's address in `daemon.yaml`, and keeps the other settings. It replaces any pending move. */
 export async function writeLocalAddress(stateDir: string, self: RecoveredMember): Promise<void> {
+  await moveJournal.end(stateDir);
   const file = path.join(stateDir, 'daemon.yaml');
   const config = (await readDaemonConfigFile(file)) ?? { name: self.name, servers: {} };
   await writeDaemonConfigFile(file, { ...config, address: self.address });

@@ -180,6 +180,22 @@ export class TrustStore {
   }
 
   /**
+   * Changes the address of a member. Does nothing if it is not in the store.
+   *
+   * @throws InvalidValueError if the address is invalid
+   */
+  async setAddress(name: string, address: string): Promise<void> {
+    await this.#exclusive(async () => {
+      this.#applyFiles(await this.#read());
+      const member = this.#byName.get(name);
+      if (member === undefined || member.address === address) return;
+      const entry = trustEntry({ ...member, address });
+      await writeTrustFile(this.#directory, entry);
+      this.#set(new Map([...this.#files, [trustFileName(name), entry]]));
+    });
+  }
+
+  /**
    * Removes a member.
    *
    * @returns whether the member was in the store
