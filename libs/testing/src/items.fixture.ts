@@ -130,6 +130,7 @@ export class HookLog {
       socketGroup: 'no-such-group',
       version: '1.0.0',
       preInitListenAddress: '192.0.2.1:8000',
+      formation: { name: 'n1', founders: 'n1=192.0.2.1', secretFile: '/nonexistent/secret' },
       engine: 'dqlite',
       entities: [Item],
       migrations: [CreateItems1700000000000],

@@ -22,18 +22,21 @@ export interface TestSettings {
 
 /**
  * Returns the adjustment that prepares an application for a test. It replaces the state directory, engine and logger,
- * and moves every listen address to a free loopback address. It also removes the socket group, which may not exist on
- * this machine.
+ * and moves every listen address to a free loopback address. It also removes the member's address, the socket group,
+ * which may not exist on this machine, and the founders, because the test forms the cluster.
  */
 export function adjustmentFor(settings: TestSettings): DaemonArgsAdjustment {
   const { stateDir, engine, logger, addresses, daemon, routes } = settings;
   return async (args) => {
-    const { socketGroup: _theirs, preInitListenAddress, metrics, ...kept } = args;
+    const { socketGroup: _theirs, address: _address, listenAddress: _listen, ...portable } = args;
+    const { preInitListenAddress, metrics, ...kept } = portable;
     const { servers, ...chosen } = daemon;
     return {
       ...kept,
       engine,
       logger,
+      // An empty list also overrides the environment.
+      formation: { founders: {}, joinOnly: false },
       ...(preInitListenAddress !== undefined && {
         preInitListenAddress: await addresses.addressOf('pre-init'),
       }),
