@@ -6,12 +6,15 @@ import { Admissions } from './admissions.js';
 
 let tables: FixtureTables['tables'];
 let admissions: Admissions;
+let abandoned: string[];
+const reaper = { reportAbandoned: (name: string) => void abandoned.push(name) };
 
 beforeEach(async () => {
   const fixture = await openTables();
   onTestFinished(() => fixture.close());
   ({ tables } = fixture);
-  admissions = new Admissions({ records: fixture.records, tokenFor: (secret) => secret });
+  abandoned = [];
+  admissions = new Admissions({ records: fixture.records, reaper, tokenFor: (secret) => secret });
   await tables.formation.create('A');
   await join(1);
 });
@@ -48,9 +51,10 @@ describe('a member', () => {
     expect((await admissions.request('c2')).kind).toBe('token');
   });
 
-  it('lets an interrupted join retry once its row is gone', async () => {
+  it('reports an interrupted join to the reaper, and lets it retry once its row is gone', async () => {
     await addPending(tables, 2);
     expect((await admissions.request('c2')).kind).toBe('later');
+    expect(abandoned).toEqual(['c2']);
     await tables.members.remove('c2');
     expect((await admissions.request('c2')).kind).toBe('token');
   });
@@ -73,7 +77,11 @@ describe('a member', () => {
 
   it('asks the machine to wait while there is no leader', async () => {
     const fail = () => Promise.reject(noLeader());
-    const leaderless = new Admissions({ records: { read: fail, write: fail }, tokenFor: String });
+    const leaderless = new Admissions({
+      records: { read: fail, write: fail },
+      reaper,
+      tokenFor: String,
+    });
     expect(await leaderless.request('c2')).toEqual({
       kind: 'later',
       reason: 'its cluster has no leader',

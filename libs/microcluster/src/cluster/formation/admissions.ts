@@ -6,6 +6,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { generateTokenSecret } from '../../protocol/join-token.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { ClusterRecords, Tables } from '../records/cluster-records.js';
+import type { Reaper } from '../removal/reaper.js';
 import { decideRefusal, isSameName, type Roster } from './decide-admission.js';
 import type { Admission } from './messages.js';
 
@@ -18,6 +19,7 @@ const READ_TIMEOUT_MS = 3_000;
 
 export interface AdmissionsDeps {
   readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly reaper: Pick<Reaper, 'reportAbandoned'>;
   /** Encodes the join token that has this secret. @throws if this member cannot have peers */
   readonly tokenFor: (secret: string) => string;
 }
@@ -27,10 +29,12 @@ export class Admissions {
 
   /** Decides about the machine `name`, which has proved that it knows the secret. Never rejects. */
   async request(name: string): Promise<Admission> {
-    const { records } = this.deps;
+    const { records, reaper } = this.deps;
     try {
       // A rejected machine asks again every second, which must not cause a write.
       const roster = await records.read(readRoster, { deadlineMs: READ_TIMEOUT_MS });
+      // The machine could not withdraw its join, for example because all machines lost power together.
+      if (roster.joining.includes(name)) reaper.reportAbandoned(name);
       return (
         decideRefusal(name, roster) ??
         (await records.write((tables) => this.issue(tables, name), { idempotent: true }))

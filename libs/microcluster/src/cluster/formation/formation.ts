@@ -21,6 +21,7 @@ import type { DaemonState } from '../member/daemon-state.js';
 import type { Daemon } from '../member/daemon.js';
 import type { MemberRuntime } from '../member/member-runtime.js';
 import type { ClusterRecords } from '../records/cluster-records.js';
+import type { Reaper } from '../removal/reaper.js';
 import { holdsMember } from '../start/holds-member.js';
 import type { SchemaGate } from '../upgrade/schema-gate.js';
 import { Admissions } from './admissions.js';
@@ -51,6 +52,7 @@ export interface FormationDeps {
   readonly schema: SchemaGate;
   readonly records: ClusterRecords;
   readonly membership: Membership;
+  readonly reaper: Reaper;
   readonly hookGate: Pick<LifecycleHookGate, 'hooksUsedDatabase'>;
   readonly status: FormationStatus;
 }
@@ -73,7 +75,7 @@ export class Formation {
       if (deps.runtime.opened.name === 'dqlite') return encodeTokenOf(deps, secret);
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
     };
-    this.admissions = new Admissions({ records: deps.records, tokenFor });
+    this.admissions = new Admissions({ records: deps.records, reaper: deps.reaper, tokenFor });
   }
 
   /** @throws InvalidValueError if the secret file is unusable. A member starts anyway, because it needs no secret. */

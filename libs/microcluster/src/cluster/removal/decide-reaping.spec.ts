@@ -47,6 +47,19 @@ describe('reaping', () => {
     ]);
   });
 
+  it('gives no grace period to a joiner that has rolled back, and ignores such a report about a member', () => {
+    const { due } = decideReaping({
+      self: leader.address,
+      rows: [leader, joiner, { id: 3, name: 'c3', address: '10.0.0.3:8443', heartbeat: alive }],
+      nodes: [leaderNode, node],
+      since: new Map(),
+      now: 0,
+      gracePeriods,
+      abandoned: new Set(['c2', 'c3']),
+    });
+    expect(due.map(({ name }) => name)).toEqual(['c2']);
+  });
+
   it('removes a node that has no row', () => {
     expect(dueAfter(60_000, { rows: [leader], nodes: [leaderNode, node] })).toEqual([
       { key: 'node 22', name: undefined, address: node.address, nodeId: 22n },

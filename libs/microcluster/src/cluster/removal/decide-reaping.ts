@@ -25,6 +25,8 @@ export interface ReapingInput {
   readonly since: ReadonlyMap<string, number>;
   readonly now: number;
   readonly gracePeriods: GracePeriods;
+  /** The names of joiners that are known to have rolled back. They get no grace period. Default: none. */
+  readonly abandoned?: ReadonlySet<string>;
 }
 
 /** An orphaned node, or a member that never finished joining. */
@@ -56,7 +58,9 @@ export function decideReaping(input: ReapingInput): ReapingDecision {
   for (const suspect of suspectsOf(input)) {
     const first = input.since.get(suspect.key) ?? input.now;
     since.set(suspect.key, first);
-    (input.now - first >= gracePeriodOf(suspect, input.gracePeriods) ? due : early).push(suspect);
+    const isAbandoned = suspect.name !== undefined && input.abandoned?.has(suspect.name) === true;
+    const hasExpired = input.now - first >= gracePeriodOf(suspect, input.gracePeriods);
+    (isAbandoned || hasExpired ? due : early).push(suspect);
   }
   return { since, due, early };
 }

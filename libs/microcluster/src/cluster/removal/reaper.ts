@@ -42,6 +42,7 @@ export class Reaper {
   private since: ReadonlyMap<string, number> = new Map();
   /** The number of consecutive checks in which each suspect has timed out. */
   private readonly silences = new Map<string, number>();
+  private abandoned = new Set<string>();
   private running: Promise<void> | undefined;
   private readonly gracePeriods: GracePeriods;
   private readonly now: () => number;
@@ -72,8 +73,18 @@ export class Reaper {
     return this.running;
   }
 
+  /**
+   * Ends the grace period of the unfinished join of `name` at the next check, because that machine has rolled it back.
+   * The check still probes the joiner first, so a wrong or outdated report cannot remove a running one.
+   */
+  reportAbandoned(name: string): void {
+    this.abandoned.add(name);
+  }
+
   private async reap(round: EngineRound, signal: AbortSignal): Promise<void> {
     const { records, identity } = this.deps;
+    const { abandoned } = this;
+    this.abandoned = new Set();
     const rows = await records.read(({ members }) => members.list());
     const now = this.now();
     const { since, due, early } = decideReaping({
@@ -83,6 +94,7 @@ export class Reaper {
       since: this.since,
       now,
       gracePeriods: this.gracePeriods,
+      abandoned,
     });
     this.since = since;
     // A slow join has not failed. Restarting the period also gives a machine that reboots right after joining time to

@@ -8,6 +8,7 @@ import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { Daemon } from '../../cluster/member/daemon.js';
 import { MemberRuntime } from '../../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { Reaper } from '../../cluster/removal/reaper.js';
 import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -33,6 +34,7 @@ export const FORMATION_PROVIDERS: Provider[] = [
       SchemaGate,
       ClusterRecords,
       Membership,
+      Reaper,
       LifecycleHookGate,
       FormationStatus,
     ],
@@ -47,6 +49,7 @@ export const FORMATION_PROVIDERS: Provider[] = [
       schema: SchemaGate,
       records: ClusterRecords,
       membership: Membership,
+      reaper: Reaper,
       hookGate: LifecycleHookGate,
       status: FormationStatus,
     ): Promise<Formation | null> => {
@@ -63,6 +66,7 @@ export const FORMATION_PROVIDERS: Provider[] = [
         schema,
         records,
         membership,
+        reaper,
         hookGate,
         status,
       });
