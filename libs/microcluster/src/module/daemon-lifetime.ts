@@ -1,11 +1,11 @@
 /** Starts and stops the daemon with the Nest application. */
 import {
-  Inject,
   Injectable,
   type BeforeApplicationShutdown,
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
 import { FORMATION } from '../cluster/formation/formation-status.js';
 import type { Formation } from '../cluster/formation/formation.js';
 import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
@@ -24,8 +24,13 @@ export class DaemonLifetime
     private readonly daemon: Daemon,
     private readonly heartbeats: HeartbeatService,
     private readonly schemaUpdates: SchemaAutoUpdate,
-    @Inject(FORMATION) private readonly formation: Formation | null,
+    private readonly modules: ModuleRef,
   ) {}
+
+  /** Looked up instead of injected, because a deeper dependency would change the order of Nest's lifecycle hooks. */
+  private get formation(): Formation | null {
+    return this.modules.get<Formation | null>(FORMATION);
+  }
 
   async onApplicationBootstrap(): Promise<void> {
     await this.daemon.start();
