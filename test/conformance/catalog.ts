@@ -264,6 +264,7 @@ export const catalog: readonly Row[] = [
     reached: { closed: ok, open: ok },
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/internal/host-names',              internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
   // Our additions: the bus, and the commands of libraries.
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
