@@ -289,7 +289,7 @@ export const PROBLEMS = {
   ADDRESS_NOT_LOCAL: {
     system: ['listen', 'EADDRNOTAVAIL'],
     description: 'no network interface of this machine has this address',
-    hint: 'if the address of the machine has changed, set the new one with --address, MICROCLUSTER_ADDRESS or the option address. If the machine is a clone, start it with an empty state directory',
+    hint: 'if the address of the machine has changed, set the new one with --address, MICROCLUSTER_ADDRESS or the option address. Behind NAT, also set --listen-address. If the machine is a clone, start it with an empty state directory',
   },
   PORT_PRIVILEGED: {
     system: ['listen', 'EACCES'],
