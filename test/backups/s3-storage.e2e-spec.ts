@@ -179,7 +179,7 @@ describe.skipIf(weed === undefined)('the S3 storage', () => {
   });
 
   it('aborts only the old uploads of scheduled backups', async () => {
-    const [old, recent] = [new Date(0), new Date()].map((time) => scheduledName(time, MARK, true));
+    const [old, recent] = [new Date(0), new Date()].map((time) => scheduledName(time, MARK));
     for (const name of [old, recent, 'other'])
       await server.request('POST', `left/${name}?uploads=`);
     await storageAt('left').removeAbandoned(signal);

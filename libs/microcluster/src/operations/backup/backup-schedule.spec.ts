@@ -81,14 +81,17 @@ describe('a schedule that the members share', () => {
     expect([...files.values()]).toEqual(['c2']);
   });
 
-  it('loses neither backup if two members take one at the same time', async () => {
-    leaders = ['c1', 'c2'];
-    start('c1');
-    await vi.advanceTimersByTimeAsync(2_000);
-    start('c2');
-    await vi.advanceTimersByTimeAsync(MINUTE);
-    expect([...files.values()]).toEqual(['c1', 'c2']);
-  });
+  it.each([0, 2_000])(
+    'loses neither backup if a second member begins one %d ms later',
+    async (ms) => {
+      leaders = ['c1', 'c2'];
+      start('c1');
+      await vi.advanceTimersByTimeAsync(ms);
+      start('c2');
+      await vi.advanceTimersByTimeAsync(MINUTE);
+      expect([...files.values()]).toEqual(['c1', 'c2']);
+    },
+  );
 
   it('deletes nothing while uploads fail, and publishes the failure and the recovery once', async () => {
     const failing = start('c1', { write: denied });

@@ -1,4 +1,5 @@
 /** Takes the backups of one destination when they are due, and deletes the oldest ones. */
+import { randomBytes } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { clearTimeout, currentDate, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { untilAbort } from '@microcluster/dqlite/until-abort';
@@ -13,6 +14,8 @@ import type { BackupStorage, Bytes } from './storage/backup-storage.js';
 
 /** The longest delay before a failed backup is retried. */
 const RETRY_DELAY_MS = 60_000;
+/** How often a member checks whether its database has opened, so that a wrong setting shows soon after the start. */
+const OPEN_POLL_MS = 2_000;
 /** Longer waits are split, because timer delays are limited. */
 const MAX_TIMER_MS = 24 * 3_600_000;
 /** How long a member waits for the responsible one to take a due backup, at least. */
@@ -68,7 +71,9 @@ export class BackupSchedule {
     let delayMs = 0;
     while (await elapses(Math.min(delayMs, MAX_TIMER_MS), signal)) {
       try {
-        delayMs = this.deps.isOpen() ? await this.takeIfDue(signal) : this.retryMs;
+        delayMs = this.deps.isOpen()
+          ? await this.takeIfDue(signal)
+          : Math.min(OPEN_POLL_MS, this.retryMs);
       } catch (error) {
         if (!signal.aborted) this.failed(error);
         delayMs = this.retryMs;
@@ -97,7 +102,9 @@ export class BackupSchedule {
     const isOverdue = now - this.dueSince >= this.takeoverMs;
     if (!isOverdue && !(await this.destination.isResponsible(signal))) return this.retryMs;
 
-    const name = scheduledName(new Date(now), mark, encrypt !== undefined);
+    // With the same name, one member's cleanup after a failure would delete another member's backup.
+    const tag = this.destination.kind === 's3' ? randomBytes(3).toString('hex') : undefined;
+    const name = scheduledName(new Date(now), mark, { isEncrypted: encrypt !== undefined, tag });
     this.unfinished = now;
     await storage.removeAbandoned(signal);
     await this.store(storage, name, encrypt, signal);

@@ -1,15 +1,22 @@
 /** Decides from a listing when the next scheduled backup is due, and which backups to delete. */
 
-const NAME = /^backup-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8}|[0-9a-f]{16})\.mcb(\.age)?$/;
+const NAME =
+  /^backup-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8}|[0-9a-f]{16})(?:-[0-9a-f]{6})?\.mcb(\.age)?$/;
 
 /**
  * The file name of a backup taken at `time`. The time is in UTC, so names sort chronologically.
  *
  * @param mark the schedule's ID in hexadecimal digits: 8 for a member, and 16 for a cluster
+ * @param options.tag six hexadecimal digits that distinguish backups of the same second
  */
-export function scheduledName(time: Date, mark: string, isEncrypted = false): string {
+export function scheduledName(
+  time: Date,
+  mark: string,
+  options: { readonly isEncrypted?: boolean; readonly tag?: string | undefined } = {},
+): string {
   const text = time.toISOString().replace(/\.\d+Z$/, 'Z');
-  return `backup-${text.replaceAll(':', '')}-${mark}.mcb${isEncrypted ? '.age' : ''}`;
+  const id = options.tag === undefined ? mark : `${mark}-${options.tag}`;
+  return `backup-${text.replaceAll(':', '')}-${id}.mcb${options.isEncrypted === true ? '.age' : ''}`;
 }
 
 export interface ScheduledName {

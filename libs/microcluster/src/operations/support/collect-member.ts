@@ -1,4 +1,5 @@
 /** Collects the details, events and metrics of one member. */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { MicroclusterClient } from '../../client/microcluster-client.js';
 import { errorMessage } from '../../errors/causes.js';
@@ -9,8 +10,8 @@ import { allowedEvents, allowedMetrics } from './allowlist.js';
 import type { ArchiveContents } from './archive-contents.js';
 import { memberDetailsSchema, SUPPORT_PATH } from './member-details.js';
 
-/** An event stream has no end. Its retained events arrive at once, so it is read for this long after it opens. */
-const REPLAY_MS = 1_000;
+/** An event stream has no end. Its retained events arrive without a pause, so it is read until one this long. */
+const PAUSE_MS = 1_000;
 const OLD_RELEASE = 'The member runs an earlier release or another implementation';
 
 export interface Call {
@@ -51,20 +52,23 @@ export async function collectMember(
   }
 }
 
-/** A stream that is to resume after an unknown ID begins with all retained events. */
+/** A stream that is to resume after an unknown ID begins with a `gap`, followed by all retained events. */
 async function replayEvents(client: MicroclusterClient, call: Call): Promise<unknown[]> {
   const events: unknown[] = [];
-  const enough = new AbortController();
-  const stream = client.events({
-    timeoutMs: call.timeoutMs,
-    signal: AbortSignal.any([call.signal, enough.signal]),
-    lastEventId: 'start',
-    onOpen: () => timeLimit(REPLAY_MS).addEventListener('abort', () => enough.abort()),
-  });
+  const paused = new AbortController();
+  const signal = AbortSignal.any([call.signal, paused.signal, timeLimit(call.timeoutMs)]);
+  let timer: NodeJS.Timeout | undefined;
   try {
-    for await (const event of stream) events.push(encodeValue(streamedEventSchema, event));
+    for await (const event of client.events({ timeoutMs: 0, signal, lastEventId: 'start' })) {
+      events.push(encodeValue(streamedEventSchema, event));
+      timer = timer?.refresh() ?? setTimeout(() => paused.abort(), PAUSE_MS);
+    }
   } catch (error) {
-    if (!enough.signal.aborted) throw error;
+    if (!signal.aborted) throw error;
+    if (events.length === 0)
+      throw new Error(`No response within ${call.timeoutMs} ms`, { cause: error });
+  } finally {
+    clearTimeout(timer);
   }
   return events;
 }

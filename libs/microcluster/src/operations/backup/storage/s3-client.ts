@@ -29,6 +29,7 @@ const HINTS = new Map([
   ['SignatureDoesNotMatch', WRONG_KEY],
   ['ExpiredToken', 'renew the credentials'],
   ['NoSuchBucket', 'check the name of the bucket, or create it'],
+  ['NoSuchKey', 'name an existing object, or pass --latest for a prefix'],
   ['PermanentRedirect', WRONG_REGION],
   ['AuthorizationHeaderMalformed', WRONG_REGION],
   ['RequestTimeTooSkewed', "correct this machine's clock"],
