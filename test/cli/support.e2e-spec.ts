@@ -67,7 +67,7 @@ beforeAll(async () => {
     });
   }
   // A daemon with founders is not ready until it is in a cluster.
-  for (const member of cluster.members) member.spawn();
+  c1.spawn();
   await eventually('c1 to look for a cluster', 120_000, async () => {
     const { error } = await c1.request('GET', '/core/1.0/ready');
     if (!error.includes('join-only')) throw new Error(error);
@@ -121,12 +121,9 @@ it('collects from all members, and leaves out secrets and application data', asy
     '--config',
     `key=${PLANTED.initConfig}`,
   );
+  await c2.start();
   const token = await c1.issueToken('c3');
   secrets.push(token, JSON.parse(Buffer.from(token, 'base64').toString()).secret);
-  await cluster.until(
-    'c2 to join',
-    (rows) => rows.filter(({ status }) => status === 'ONLINE').length === 2,
-  );
   for (const key of [c1.file('server.key'), c1.file('cluster.key'), c2.file('server.key')]) {
     secrets.push((await key).split('\n')[2] ?? '');
   }

@@ -29,15 +29,17 @@ export class SeaweedFs implements AsyncDisposable {
   private constructor(
     readonly endpoint: string,
     private readonly directory: string,
+    private readonly ports: readonly string[],
   ) {}
 
   /** Starts the program `weed`, and resolves once its bucket accepts objects. */
   static async start(weed: string): Promise<SeaweedFs> {
     const addresses = await freeAddresses(PORT_FLAGS.length);
+    const ports = addresses.map((address) => address.split(':')[1] ?? '');
     const directory = await mkdtemp(join(tmpdir(), 'seaweedfs-'));
-    const server = new SeaweedFs(`http://${addresses[0]}`, directory);
+    const server = new SeaweedFs(`http://${addresses[0]}`, directory, ports);
     try {
-      await server.spawn(weed, addresses);
+      await server.spawn(weed);
       await eventually('SeaweedFS to store an object', START_TIMEOUT_MS, async () => {
         await server.request('PUT', '').catch(() => undefined);
         await server.request('PUT', 'probe', Buffer.alloc(4096));
@@ -71,10 +73,15 @@ export class SeaweedFs implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.groups.destroy();
+    // The server also creates these sockets, at paths that cannot be configured.
+    for (const [at, flag] of PORT_FLAGS.entries()) {
+      const name = `seaweedfs-${flag.split('.')[0]}-grpc-${this.ports[at]}.sock`;
+      await rm(join('/tmp', name), { force: true });
+    }
     await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  private async spawn(weed: string, addresses: readonly string[]): Promise<void> {
+  private async spawn(weed: string): Promise<void> {
     const { directory } = this;
     const { accessKeyId: accessKey, secretAccessKey: secretKey } = this.credentials;
     const identity = { name: 'test', credentials: [{ accessKey, secretKey }], actions: ['Admin'] };
@@ -85,7 +92,7 @@ export class SeaweedFs implements AsyncDisposable {
       `-dir=${directory}`,
       '-ip=127.0.0.1',
       '-ip.bind=127.0.0.1',
-      ...PORT_FLAGS.map((flag, at) => `-${flag}=${addresses[at]?.split(':')[1]}`),
+      ...PORT_FLAGS.map((flag, at) => `-${flag}=${this.ports[at]}`),
       '-master.telemetry=false',
       '-master.peers=none',
       '-master.volumeSizeLimitMB=256',

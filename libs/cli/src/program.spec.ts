@@ -39,8 +39,8 @@ function wrongUses({ path, isGroup, required, optional }: Described): string[][]
 describe('microctl', () => {
   it('exits with 1 and prints the help after every usage error of every command', async () => {
     const uses = (await commandTree()).flatMap(wrongUses);
-    expect(uses).toEqual(expect.arrayContaining([['restore'], ['tokens', 'add'], ['cluster']]));
-    for (const argv of [...uses, ['restore', '--yes']]) {
+    expect(uses).toEqual(expect.arrayContaining([['import'], ['tokens', 'add'], ['cluster']]));
+    for (const argv of [...uses, ['restore'], ['restore', '--yes'], ['backups', 'verify']]) {
       const { code, out, err } = await microctl(argv, { STATE_DIR: '/nowhere' });
       expect({ argv, code, out, err }).toEqual({
         argv,

@@ -84,9 +84,6 @@ export async function selectBackup(
   flags: SourceFlags,
 ): Promise<{ readonly source: string; readonly options: BackupSourceOptions }> {
   const { latest = false, identity } = flags;
-  if (named === undefined && !latest) {
-    throw new Error('Missing backup: pass a file, an s3:// URL, or --latest');
-  }
   const isLocal = named !== undefined && bucketOf(named) === undefined;
   const daemon = isLocal ? undefined : await daemonSettings(settings);
   const source = named ?? destinationsOf(daemon)[0];

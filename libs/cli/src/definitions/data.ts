@@ -84,7 +84,13 @@ function withSourceOptions(command: Command): Command {
   command
     .option('--latest', "use the newest backup in a directory or S3 prefix; default: the daemon's")
     .option('-i, --identity <file>', 'decrypt with the age private key in this file')
-    .addHelpText('after', '\nThe backup is a file or s3://BUCKET/KEY.');
+    .addHelpText('after', '\nThe backup is a file or s3://BUCKET/KEY.')
+    .hook('preAction', () => {
+      if (command.args.length > 0 || command.opts<SourceFlags>().latest === true) return;
+      command.error(
+        "error: missing required argument 'backup'; pass a file, an s3:// URL, or --latest",
+      );
+    });
   return withS3Options(command);
 }
 

@@ -2,9 +2,11 @@
 
 /** An access key. */
 export interface S3Credentials {
+  /** The key's ID, as in `AWS_ACCESS_KEY_ID`. */
   readonly accessKeyId: string;
+  /** The key's secret, as in `AWS_SECRET_ACCESS_KEY`. */
   readonly secretAccessKey: string;
-  /** Only for temporary credentials. */
+  /** The token of temporary credentials. Default: none. */
   readonly sessionToken?: string;
 }
 

@@ -1,4 +1,4 @@
-/** The S3 storage against SeaweedFS, through a proxy that injects faults. */
+/** Tests the S3 storage against SeaweedFS, through a proxy that injects faults. `s3.e2e-spec.ts` runs these cases. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -9,16 +9,14 @@ import {
 } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { scheduledName } from '../../libs/microcluster/src/operations/backup/decide-schedule.js';
 import { PART_BYTES } from '../../libs/microcluster/src/operations/backup/storage/s3-client.js';
 import { S3Storage } from '../../libs/microcluster/src/operations/backup/storage/s3-storage.js';
 import type { S3Connection } from '../../libs/microcluster/src/settings/s3-options.js';
 import { parseS3Location } from '../../libs/microcluster/src/settings/s3-settings.js';
-import { ciTool } from '../support/ci-tool.js';
-import { SeaweedFs } from '../support/seaweedfs.js';
+import type { SeaweedFs } from '../support/seaweedfs.js';
 
-const weed = await ciTool('weed');
 const signal = new AbortController().signal;
 const MARK = '0123456789abcdef';
 const SMALL = randomBytes(5_000);
@@ -38,7 +36,8 @@ function respond(response: ServerResponse, status: number, code: string, message
   return 'handled';
 }
 
-describe.skipIf(weed === undefined)('the S3 storage', () => {
+/** @param running returns the server once the suite has begun */
+export function storageCases(running: () => SeaweedFs): void {
   let server: SeaweedFs;
   let fault: Fault;
   const proxy = createServer((request, response) => {
@@ -70,15 +69,14 @@ describe.skipIf(weed === undefined)('the S3 storage', () => {
   }
 
   beforeAll(async () => {
-    server = await SeaweedFs.start(weed ?? '');
+    server = running();
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
   });
   beforeEach(() => {
     fault = () => undefined;
   });
-  afterAll(async () => {
+  afterAll(() => {
     proxy.close().closeAllConnections();
-    await server?.[Symbol.asyncDispose]();
   });
 
   it('uploads and downloads in parts, and repeats each request whose response is lost', async () => {
@@ -196,4 +194,4 @@ describe.skipIf(weed === undefined)('the S3 storage', () => {
     );
     await expect(buffer(storageAt('x').read('a', signal))).rejects.toThrow('404 NoSuchKey');
   });
-});
+}

@@ -12,6 +12,7 @@ import type { Daemon } from '../support/daemon.js';
 import { eventually } from '../support/eventually.js';
 import { runFile, runProgram } from '../support/programs.js';
 import { SeaweedFs } from '../support/seaweedfs.js';
+import { storageCases } from './storage-cases.js';
 
 const [weed = '', age = '', keygen = ''] = await Promise.all(
   ['weed', 'age', 'age-keygen'].map(ciTool),
@@ -24,8 +25,14 @@ const NO_AWS = Object.fromEntries(
 );
 const listing = z.array(z.object({ location: z.string(), owner: z.string() }));
 
+// All cases share one server, because a new one delays uploads for up to 15 s.
+let server: SeaweedFs;
+beforeAll(async () => {
+  if (weed) server = await SeaweedFs.start(weed);
+});
+afterAll(() => server?.[Symbol.asyncDispose]());
+
 describe.skipIf(!weed || !age)('backups in S3', () => {
-  let server: SeaweedFs;
   let cluster: TestCluster;
   /** The machine that replaces the cluster. Its folder also holds the keys. */
   let spare: TestCluster;
@@ -65,7 +72,6 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
 
   beforeAll(async () => {
     spare = await TestCluster.prepare(1, { args: ['--verbose'] });
-    server = await SeaweedFs.start(weed);
     for (const name of ['key', 'other-key']) await runFile(keygen, ['-o', file(name)]);
     recipient = /age1\w+/.exec(await readFile(file('key'), 'utf8'))?.[0] ?? '';
     await writeCredentials(server.credentials.secretAccessKey);
@@ -87,7 +93,6 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
   afterAll(async () => {
     await cluster?.close();
     await spare?.close();
-    await server?.[Symbol.asyncDispose]();
   });
 
   it('are taken by the leader, and continue under one ID after it is killed', async () => {
@@ -206,4 +211,8 @@ describe.skipIf(!weed || !age)('backups in S3', () => {
       expect(out, err).toMatch(/created on c1.*\n.*\.mcb\.age is intact\n$/);
     });
   });
+});
+
+describe.skipIf(!weed)('the S3 storage', () => {
+  storageCases(() => server);
 });
