@@ -57,6 +57,8 @@ const notABus: Reached = {
   status: 400,
   error: /^This endpoint accepts only WebSocket connections/,
 };
+const notFound: Reached = { status: 404, error: 'not found' };
+const noFounders: Reached = { status: 409, error: /^This daemon has no list of founders/ };
 const closedDatabase: Reached = {
   status: 503,
   error: /^Database is (not yet initialized|still starting)$/,
@@ -139,6 +141,13 @@ export const catalog: readonly Row[] = [
     sent: '/core/control/tokens/nobody',
     reached: { open: { status: 404, error: 'CoreTokenRecord not found' } },
   }),
+  // Our additions. This daemon has no formation settings; `test/formation` tests one that has.
+  row('POST',   '/core/internal/formation',               ['N'],    true,  true,  { reached: { closed: notFound, open: notFound } }),
+  row('PUT',    '/core/control/formation/admissions/{name}', local, false, false, {
+    sent: '/core/control/formation/admissions/nobody',
+    reached: { open: noFounders },
+  }),
+  row('DELETE', '/core/control/formation',                local,    true,  false, { reached: { closed: noFounders, open: noFounders } }),
   row('POST',   '/core/internal/cluster',                 internal, true,  true,  {
     body: '{}',
     reached: { closed: closedDatabase, open: { status: 400, error: /certificate|name/i } },
