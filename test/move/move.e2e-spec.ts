@@ -122,11 +122,11 @@ describe('three members', () => {
     expect(await lostOnceSettled()).toEqual([]);
   });
 
-  it('rejects a copy that was made before a move', async () => {
+  it('changes an IP to a host name, and then rejects a copy that was made before', async () => {
     const [, mover] = await roles();
     await mover.daemon.kill();
     const copy = await machines.copy(mover);
-    await move(mover);
+    await move(mover, mover.address.replace('127.0.0.1', 'localhost'));
     await mover.daemon.kill();
     expect(await failsToMove(copy)).toContain('this state directory is an outdated copy');
     await mover.daemon.start();
@@ -166,7 +166,7 @@ describe('three members', () => {
 
   const onLeader = ['move:checked', 'move:recorded', 'move:added', 'move:retired'] as const;
 
-  it.each(pointsOf(onLeader, 'move:added'))(
+  it.each(pointsOf(onLeader))(
     'completes a move after the leader is killed at %s',
     async (point) => {
       const [leader, mover] = await roles();
@@ -211,11 +211,6 @@ describe('five members', () => {
     await standBy.delayed(`that address belongs to the member "${voter.name}"`);
     await Promise.all([voter.at(first).start(), standBy.ready()]);
     await offline.daemon.start();
-    expect(await lostOnceSettled()).toEqual([]);
-  });
-
-  it('changes an IP to a host name', async () => {
-    await move(member(4), member(4).address.replace('127.0.0.1', 'localhost'));
     expect(await lostOnceSettled()).toEqual([]);
   });
 

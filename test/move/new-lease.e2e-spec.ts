@@ -10,6 +10,8 @@ it.skipIf(!canCreateHosts)(
     const member = (number: number) => {
       const daemon = daemonOn(hosts.host(number), { address: `${ipIn(0, number)}:8443` });
       daemon.nextEnvironment['MICROCLUSTER_ADDRESS'] = ':8443';
+      // A member without its IP waits for the whole timeout.
+      daemon.nextEnvironment['MICROCLUSTER_HANDOVER_TIMEOUT'] = '0s';
       return daemon;
     };
     const [voter, spare] = [member(1), member(2)];

@@ -72,6 +72,13 @@ it('rejects a move if no online member supports moves', () => {
   expect(decide(voters, [unsupported, report()]).kind).toBe('wait');
 });
 
+it('does not report a missed rotation as a lost quorum', () => {
+  expect(decide(['spare', 'voter'], [{ ...peer, kind: 'untrusted' }])).toEqual({
+    kind: 'wait',
+    reason: expect.stringContaining('missed a rotation'),
+  });
+});
+
 it('finds the leader in any report', () => {
   expect(leaderIn([silent, report(), report({ leader: '10.0.0.3:1' })])).toBe('10.0.0.3:1');
   expect(leaderIn([silent, report()])).toBeUndefined();

@@ -67,6 +67,13 @@ export function decideAttempt({ check, findings, self, nodes }: AttemptInput): R
 }
 
 function noQuorum({ from }: MoveCheck, findings: readonly Finding[]): Objection {
+  const untrusted = findings.find(({ kind }) => kind === 'untrusted');
+  if (untrusted !== undefined) {
+    return wait(
+      `"${untrusted.name}" presents an unknown certificate. If this member has missed a rotation of the cluster ` +
+        `certificate, start it once at ${from}, or remove it and join it again`,
+    );
+  }
   const states = findings.map((finding) => `"${finding.name}" ${stateOf(finding)}`);
   return wait(
     `the other members have no quorum without it (${states.join(', ')}). Start them, or restart this member at ` +

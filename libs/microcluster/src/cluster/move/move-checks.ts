@@ -71,6 +71,7 @@ export async function collectFindings(
     if ('answer' in reply) return { name, address, kind: 'report', report: reply.answer };
     const { error } = reply;
     if (isUnsupported(error)) return { name, address, kind: 'unsupported' };
+    if (isClientError(error, 'UNTRUSTED')) return { name, address, kind: 'untrusted' };
     return isClientError(error, 'REPLIED') && error.status === 403
       ? { name, address, kind: 'distrusts' }
       : { name, address, kind: 'silent' };

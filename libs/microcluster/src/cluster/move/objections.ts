@@ -14,6 +14,8 @@ export type Finding = { readonly name: string; readonly address: string } & (
   | { readonly kind: 'unsupported' }
   /** It does not trust the caller. */
   | { readonly kind: 'distrusts' }
+  /** The caller does not trust the server at its address. */
+  | { readonly kind: 'untrusted' }
   | { readonly kind: 'silent' }
 );
 
