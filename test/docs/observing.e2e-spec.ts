@@ -21,20 +21,20 @@ describe('the systemd units', () => {
   it('contain only sections and settings, and refer to each other', async () => {
     const units = await unitFiles();
     expect(units.map(({ name }) => name)).toEqual([
-      'microd.service',
-      'microd-control.socket',
-      'microd-core.socket',
-      'microd-metrics.socket',
+      'notes.service',
+      'notes-control.socket',
+      'notes-core.socket',
+      'notes-metrics.socket',
     ]);
     for (const { name, text } of units) {
       const wrong = text
         .split('\n')
         .slice(1)
-        .filter((line) => line !== '' && !/^(\[[A-Z]\w+\]|[A-Z]\w+=\S.*)$/.test(line));
+        .filter((line) => line !== '' && !/^(\[[A-Z]\w+\]|[A-Z]\w+=(\S.*)?)$/.test(line));
       expect({ name, wrong }).toEqual({ name, wrong: [] });
     }
     expect(units[0]?.text).toMatch(/^Type=notify$/m);
-    for (const { text } of units.slice(1)) expect(text).toMatch(/^Service=microd\.service$/m);
+    for (const { text } of units.slice(1)) expect(text).toMatch(/^Service=notes\.service$/m);
   });
 
   const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
@@ -44,7 +44,7 @@ describe('the systemd units', () => {
       const units = await unitFiles();
       for (const { name, text } of units) {
         // The program and the user exist only on a real installation.
-        const here = text.replace('/usr/bin/microd', process.execPath).replace(/^User=.*$/m, '');
+        const here = text.replace('/usr/bin/notes', process.execPath).replace(/^User=.*$/m, '');
         await writeFile(join(directory, name), here.replace(/^Socket(User|Group)=.*$/gm, ''));
       }
       const files = units.map(({ name }) => join(directory, name));
@@ -52,7 +52,7 @@ describe('the systemd units', () => {
         encoding: 'utf8',
         env: { ...process.env, SYSTEMD_UNIT_PATH: `${directory}:` },
       });
-      const ours = stderr.split('\n').filter((line) => line.includes('microd'));
+      const ours = stderr.split('\n').filter((line) => line.includes('notes'));
       expect({ status, ours }).toEqual({ status: 0, ours: [] });
     } finally {
       await rm(directory, { recursive: true, force: true });

@@ -43,6 +43,9 @@ it('an application gets all packages from one git URL, with the engine once it c
     ${USE_PACKAGES}
     ${USE_ENGINE}
     test ! -e node_modules/sqlite3
+    mkdir dist && echo "import '@microcluster/nest';" > dist/main.js
+    npx --no microcluster bundle
+    ls bundle/node_modules/@microcluster/engine-*/lib/libdqlite.so.0
   `);
 
   expect(code, output).toBe(0);

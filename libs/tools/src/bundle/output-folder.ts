@@ -1,10 +1,11 @@
 /** Replaces the output folder atomically, and only if it holds nothing but an earlier bundle. */
 import { existsSync, rmSync } from 'node:fs';
-import { chmod, mkdir, mkdtemp, readFile, realpath, rename, rm } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, readdir, realpath, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import koffi from 'koffi';
 import { ToolError } from '../tool-error.js';
 import { EXECUTABLE, FileTree } from './file-tree.js';
+import { ancestors } from './installed-package.js';
 
 /** Lists the files that were written, one on each line. */
 const FILE_LIST = '.bundle-files';
@@ -54,13 +55,27 @@ export async function withStagingFolder(
 async function assertReplaceable(target: string): Promise<void> {
   if (!existsSync(target)) return;
   const list = await readFile(join(target, FILE_LIST), 'utf8').catch(() => '');
-  const written = new Set([FILE_LIST, ...list.split('\n')]);
-  const foreign = (await new FileTree(target).files()).find((file) => !written.has(file));
+  const written = new Set([FILE_LIST, ...list.split('\n').flatMap((file) => ancestors(file))]);
+  const foreign = await findForeign(target, '.', written);
   if (foreign === undefined) return;
   throw new ToolError(
     `Cannot replace ${target}: it contains ${foreign}, which this command did not create. ` +
       'Move or delete the folder, or choose another one with --out.',
   );
+}
+
+async function findForeign(
+  root: string,
+  folder: string,
+  written: ReadonlySet<string>,
+): Promise<string | undefined> {
+  for (const entry of await readdir(join(root, folder), { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (!written.has(path)) return path;
+    const foreign = entry.isDirectory() ? await findForeign(root, path, written) : undefined;
+    if (foreign !== undefined) return foreign;
+  }
+  return undefined;
 }
 
 /**
