@@ -214,6 +214,24 @@ describe('five members', () => {
     expect(await lostOnceSettled()).toEqual([]);
   });
 
+  it.each(pointsOf(['move:vacated', 'move:recorded']))(
+    'completes a swap after the leader is killed at %s',
+    async (point) => {
+      const byName = await machines.settled();
+      const [leader] = await roles();
+      const [one, other] = machines.members.filter(({ name }) => byName[name] !== 'voter');
+      if (!one || !other) throw new Error(JSON.stringify(byName));
+      const [first, second] = [one.address, other.address];
+      await Promise.all([one.daemon.kill(), other.daemon.kill(), leader.killAt(point)]);
+      one.at(second).spawn();
+      other.at(first).spawn();
+      expect(await leader.daemon.exit()).toMatchObject({ signal: 'SIGKILL' });
+      await leader.daemon.gone();
+      await Promise.all([leader.daemon.start(), one.ready(), other.ready()]);
+      expect(await lostOnceSettled()).toEqual([]);
+    },
+  );
+
   it('keeps a removed member out', async () => {
     const removed = member(5);
     await removed.daemon.stop();
