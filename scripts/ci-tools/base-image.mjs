@@ -1,5 +1,6 @@
 /** Builds a substitute for Docker Hub's Node image from Debian's and npm's packages, so that tests need no registry. */
 import { appendFile, copyFile, mkdir, writeFile } from 'node:fs/promises';
+import { machine } from 'node:os';
 import { join } from 'node:path';
 import { debianArchive } from '../setup/apt.mjs';
 import { runOrThrow } from '../setup/run.mjs';
@@ -22,17 +23,28 @@ const OMITTED = ['doc', 'info', 'locale', 'man'].map(
  * @returns {import('./sources.mjs').Tool}
  */
 export function withBaseImage(buildah) {
-  const install = async (name, { target, shared }) => {
+  const install = async (name, { target, entry, shared }) => {
     if (process.getuid() !== 0) throw new Error('building its base image needs root');
     await buildah.install(name, { target, shared });
     const folder = join(shared, 'base-image');
     const root = join(folder, 'debian');
     await mkdir(folder);
+    await embedLibraryPath(target, entry, { target: folder, shared });
     await bootstrapDebian(root, { target: folder, shared });
     await addNode(root, folder);
     await importImage(root, target, folder);
   };
   return { ...buildah, install };
+}
+
+/** For each `RUN`, Buildah starts a copy of itself from memory, where neither `LD_LIBRARY_PATH` nor `$ORIGIN` helps. */
+async function embedLibraryPath(target, entry, folders) {
+  await fromDebian('0.14.3', ['patchelf']).install('patchelf', folders);
+  const path = ['--force-rpath', '--set-rpath', join(entry, `root/usr/lib/${machine()}-linux-gnu`)];
+  await runOrThrow(join(folders.target, 'bin/patchelf'), [
+    ...path,
+    join(target, 'root/usr/bin/buildah'),
+  ]);
 }
 
 async function bootstrapDebian(root, folders) {

@@ -21,9 +21,9 @@ export async function installTools(root, names, log) {
   for (const name of names) {
     const { version, install } = CI_TOOLS[name];
     try {
-      await cacheEntry(cache, entryName(name), ({ target }) => install(name, { target, shared }), {
-        log,
-      });
+      const entry = join(cache, entryName(name));
+      const fill = ({ target }) => install(name, { target, entry, shared });
+      await cacheEntry(cache, entryName(name), fill, { log });
       log(`${name} ${version} is installed`);
     } catch (error) {
       failures.push(`Cannot install ${name} ${version}: ${error.message}`);

@@ -9,8 +9,8 @@ import { hasProgram } from '../setup/system-packages.mjs';
  * @typedef {object} Tool
  * @property {string} version
  * @property {readonly string[]} programs what `install` puts into `bin`
- * @property {(name: string, folders: {target: string, shared: string}) => Promise<void>} install
- *   fills `target`, which is renamed afterwards. All tools of one run keep their package lists in `shared`.
+ * @property {(name: string, folders: {target: string, entry: string, shared: string}) => Promise<void>} install
+ *   fills `target`, which is then renamed to `entry`. All tools of one run keep their package lists in `shared`.
  */
 
 /**
@@ -63,7 +63,7 @@ export function fromDebian(version, programs) {
     if (!apts.has(shared)) apts.set(shared, await PrivateApt.open(join(shared, 'apt')));
     const apt = apts.get(shared);
     await apt.unpackWithDependencies([`${name}=${version}*`], join(target, 'root'));
-    await mkdir(join(target, 'bin'));
+    await mkdir(join(target, 'bin'), { recursive: true });
     for (const program of programs) {
       await writeFile(join(target, 'bin', program), LAUNCHER, { mode: 0o755 });
     }
