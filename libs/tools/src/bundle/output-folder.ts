@@ -60,7 +60,7 @@ async function assertReplaceable(target: string): Promise<void> {
   if (foreign === undefined) return;
   throw new ToolError(
     `Cannot replace ${target}: it contains ${foreign}, which this command did not create. ` +
-      'Move or delete the folder, or choose another one with --out.',
+      'Choose another folder with --out, or move that out of this one.',
   );
 }
 
