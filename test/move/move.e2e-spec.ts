@@ -194,9 +194,21 @@ describe('three members', () => {
       expect(await lostOnceSettled()).toEqual([]);
     },
   );
+
+  it('keeps a removed member out', async () => {
+    const removed = member(3);
+    await removed.daemon.stop();
+    await member(1).daemon.control('cluster', 'remove', removed.name, '--force', '--yes');
+    machines.members.pop();
+    await removed.at(await freeAddress()).start();
+    expect(await removed.daemon.log(1_000)).toContain('removed-while-away');
+    expect(await readdir(removed.stateDir)).not.toContain('moving.json');
+    expect(await lostOnceSettled()).toEqual([]);
+  });
 });
 
-describe('five members', () => {
+// Five daemons take too long for every run. `move-model.spec.ts` always covers swaps.
+describe.runIf(process.env['ALL_FAILPOINTS'] === '1')('five members', () => {
   beforeAll(() => machines.growTo(5));
 
   it('lets two members swap addresses while a third is offline', async () => {
@@ -214,7 +226,7 @@ describe('five members', () => {
     expect(await lostOnceSettled()).toEqual([]);
   });
 
-  it.each(pointsOf(['move:vacated', 'move:recorded']))(
+  it.each(['move:vacated', 'move:recorded'] as const)(
     'completes a swap after the leader is killed at %s',
     async (point) => {
       const byName = await machines.settled();
@@ -231,15 +243,4 @@ describe('five members', () => {
       expect(await lostOnceSettled()).toEqual([]);
     },
   );
-
-  it('keeps a removed member out', async () => {
-    const removed = member(5);
-    await removed.daemon.stop();
-    await member(1).daemon.control('cluster', 'remove', removed.name, '--force', '--yes');
-    machines.members.pop();
-    await removed.at(await freeAddress()).start();
-    expect(await removed.daemon.log(1_000)).toContain('removed-while-away');
-    expect(await readdir(removed.stateDir)).not.toContain('moving.json');
-    expect(await lostOnceSettled()).toEqual([]);
-  });
 });
