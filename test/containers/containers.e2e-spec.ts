@@ -303,5 +303,14 @@ describe.skipIf(!canRun)('a generated project', () => {
       await untilReady([...PODS, 'notes-3']);
       expect((await notesOn('notes-3')).json).toHaveLength(2);
     });
+
+    it.sequential('the fourth member can be removed before its pod', async () => {
+      await kubelet.exec('notes-0', 'notesctl', 'cluster', 'remove', 'notes-3');
+      await plane.kubectl(['scale', 'statefulset/notes', '--replicas=3']);
+      await untilEvent('notes-3 deleted');
+      await untilReady(PODS);
+      const list = await kubelet.exec('notes-0', 'notesctl', 'cluster', 'list');
+      expect(list.match(/^\| notes-\d/gm), list).toHaveLength(3);
+    });
   });
 });
