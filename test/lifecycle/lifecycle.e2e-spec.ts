@@ -46,6 +46,13 @@ describe('a program with the standard flags', () => {
     expect(run('--version')).toMatchObject({ status: 0, stdout: '1\n', stderr: '' });
   });
 
+  it('rejects a secret without founders', () => {
+    expect(run('--state-dir', '/nonexistent/state', '--secret-file', 'secret')).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('pass --founders or set MICROCLUSTER_FOUNDERS'),
+    });
+  });
+
   it('says how to set the state directory', () => {
     expect(run()).toMatchObject({
       status: 1,

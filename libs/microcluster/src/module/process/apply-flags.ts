@@ -4,6 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import { MicroclusterAdapter } from '../../http/routing/microcluster-adapter.js';
 import { withAdjustment, type DaemonArgsAdjustment } from '../adjust-daemon-args.js';
+import type { DaemonArgs } from '../daemon-args.js';
 import { withSettings, type DaemonFlags, type DaemonProgram } from '../flags/daemon-flags.js';
 import type { DaemonLoggerOptions } from './daemon-logger.js';
 
@@ -33,11 +34,24 @@ export async function applyFlags<Options extends FlaggedOptions>(
     options: withSettings({ ...options, ...(tryUpdates !== undefined && { tryUpdates }) }, ofLogs),
     adjust: (args) => {
       const adjusted = withSettings(args, ofModule);
-      if (adjusted.stateDir || process.env['STATE_DIR']) return adjusted;
-      throw new ConfigurationError('Missing state directory: pass --state-dir or set STATE_DIR');
+      assertComplete(adjusted, values);
+      return adjusted;
     },
     printsVersion: version === true,
   };
+}
+
+/** Rejects a command line that lacks a setting which neither the code nor the environment provides. */
+function assertComplete({ stateDir, formation }: DaemonArgs, values: DaemonFlags['values']): void {
+  if (!stateDir && !process.env['STATE_DIR']) {
+    throw new ConfigurationError('Missing state directory: pass --state-dir or set STATE_DIR');
+  }
+  const hasFounders = formation?.founders || process.env['MICROCLUSTER_FOUNDERS'];
+  if ((values['secretFile'] || values['name']) && !hasFounders) {
+    throw new ConfigurationError(
+      '--secret-file and --name need the founders to contact: pass --founders or set MICROCLUSTER_FOUNDERS',
+    );
+  }
 }
 
 async function parsed(flags: DaemonProgram | DaemonFlags): Promise<DaemonFlags> {
