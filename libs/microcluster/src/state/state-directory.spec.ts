@@ -178,7 +178,7 @@ describe('daemon.yaml', () => {
     expect(await state.readDaemonConfig()).toEqual({ name: '1e3', address: '', servers: {} });
   });
 
-  it.each(['name: [', 'just text', 'name: c1\naddress: host:1\n', 'servers: [1]'])(
+  it.each(['name: [', 'just text', 'name: c1\naddress: no host:1\n', 'servers: [1]'])(
     'is rejected with its path if it contains %j',
     async (text) => {
       const state = await open();
