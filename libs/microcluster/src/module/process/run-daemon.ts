@@ -21,7 +21,7 @@ import { markDaemonProcess } from '../../settings/test-process.js';
 import { MemberIdentity } from '../../state/member-identity.js';
 import { withAdjustment } from '../adjust-daemon-args.js';
 import type { DaemonFlags, DaemonProgram } from '../flags/daemon-flags.js';
-import { applyFlags, versionOf } from './apply-flags.js';
+import { applyFlags, versionOf, type AppliedFlags } from './apply-flags.js';
 import { DaemonLogger, type DaemonLoggerOptions } from './daemon-logger.js';
 import { ServiceManager } from './service-manager.js';
 import { superviseDaemon } from './supervision.js';
@@ -91,9 +91,15 @@ export interface RunDaemonOptions {
  * If `NOTIFY_SOCKET` is set, it notifies the service manager of readiness, status and shutdown, and sends watchdog
  * keep-alives if the service manager expects them.
  */
-export async function runDaemon(module: Type, inCode: RunDaemonOptions = {}): Promise<void> {
+export async function runDaemon(module: Type, options: RunDaemonOptions = {}): Promise<void> {
   markDaemonProcess();
-  const { options, adjust, printsVersion } = await applyFlags(inCode);
+  await run(module, await applyFlags(options));
+}
+
+async function run(
+  module: Type,
+  { options, adjust, printsVersion }: AppliedFlags<RunDaemonOptions>,
+): Promise<void> {
   if (printsVersion) process.exit(await print(() => versionOf(module)));
   const { tryUpdates = fromEnvironment(process.env['MICROCLUSTER_TRY_UPDATES']) } = options;
   if (tryUpdates !== false) {
