@@ -40,6 +40,8 @@ it(
 
     await first.control('cluster', 'remove', 'c2', '--force');
     await first.control('cluster', 'remove', 'c3', '--force');
+    // A member resets itself after it has responded to the leader, so the command can return first.
+    await expect.poll(() => second.log(1_000)).toContain('from=resetting to=not-initialised');
     await cluster.join(second);
     expect(await itemsAt(second)).toEqual(kept);
   },
