@@ -138,10 +138,13 @@ it.skipIf(!canCreateHosts)(
 
     expect(await n1.curl(read.text)).toEqual([{ id: 1, text: 'hello', pinned: false }]);
     expect(await n2.control('--version')).toBe('0.2.0\n');
-    const members = JSON.parse(await n2.control('cluster', 'list', '--format', 'json'));
-    expect(members).toMatchObject(
-      ['n1', 'n2', 'n3'].map((name) => ({ name, address: `${name}:8443`, role: 'voter' })),
-    );
+    // The roles in the list are updated once per heartbeat.
+    const members = async () => JSON.parse(await n2.control('cluster', 'list', '--format', 'json'));
+    await expect
+      .poll(members, POLL)
+      .toMatchObject(
+        ['n1', 'n2', 'n3'].map((name) => ({ name, address: `${name}:8443`, role: 'voter' })),
+      );
   },
   900_000,
 );
