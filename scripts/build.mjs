@@ -64,7 +64,7 @@ async function compileAndBundle(log, tests) {
 
 /** A hash that changes whenever an input of the bundles changes. */
 async function fingerprint() {
-  const libraries = ['cli', 'dqlite', 'microcluster', 'services', 'testing'];
+  const libraries = ['cli', 'console', 'dqlite', 'microcluster', 'services', 'testing'];
   const compiled = ['build', ...libraries.map((name) => `libs/${name}/dist`)];
   const files = ['package-lock.json', 'scripts/build.mjs'];
   for (const folder of compiled) {

@@ -13,7 +13,7 @@ import { root, setUp } from './setup.mjs';
 
 /** Matches the file names that `npm pack` gives our packages, for any version and platform. */
 const TARBALL =
-  /^microcluster-(?:cli|create|dqlite|nest|services|testing|tools|engine-[a-z]+-[a-z\d]+)-\d.*\.tgz$/;
+  /^microcluster-(?:cli|console|create|dqlite|nest|services|testing|tools|engine-[a-z]+-[a-z\d]+)-\d.*\.tgz$/;
 const NO_ENGINE = '--no-engine';
 
 try {

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import ts from 'typescript';
 
-const PACKAGES = ['cli', 'dqlite', 'microcluster', 'services', 'testing'];
+const PACKAGES = ['cli', 'console', 'dqlite', 'microcluster', 'services', 'testing'];
 const printer = ts.createPrinter({ removeComments: true });
 
 /** Returns the reports by path. Reads the declaration files of the last build. */

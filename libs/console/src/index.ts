@@ -1,0 +1,2 @@
+/** `@microcluster/console`: a web console for a cluster. */
+export { ConsoleModule } from './console.module.js';
