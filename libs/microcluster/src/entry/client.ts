@@ -61,7 +61,17 @@ export type {
 export type { CollectOptions } from '../operations/doctor/collect.js';
 export type { MemberEngine } from '../operations/doctor/check-database-processes.js';
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';
-export type { RemovalPlan } from '../operations/doctor/removal-plan.js';
+export type { MemberRemovalPlan, RemovalPlan } from '../operations/doctor/removal-plan.js';
+export type {
+  DoctorReport,
+  MemberStatus,
+  Overview,
+  OverviewMember,
+  OverviewQuorum,
+  OverviewUpgrade,
+  Problem,
+  ProblemFix,
+} from '../protocol/overview.js';
 export type { LoadOptions } from '../operations/recovery/load.js';
 export type { LoadOutcome } from '../operations/recovery/load-archive.js';
 export type { MemberLogPosition } from '../operations/recovery/log-position.js';

@@ -22,6 +22,12 @@ export interface RemovalPlan {
   readonly after: Quorum;
 }
 
+/** The response to `GET /core/1.0/cluster/{name}/removal-plan`. */
+export interface MemberRemovalPlan extends RemovalPlan {
+  /** Whether the removal fails without `force`, because the member does not respond. */
+  readonly needs_force: boolean;
+}
+
 /** The number of members, of voters, of online voters, and of voters needed for a quorum. */
 export interface Quorum {
   readonly members: number;

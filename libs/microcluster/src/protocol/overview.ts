@@ -1,0 +1,108 @@
+/** The responses of the status routes. Times are RFC 3339, and a value that is not available is `null`. */
+
+/** The state of the cluster as one member sees it: the response to `GET /core/1.0/overview`. */
+export interface Overview {
+  /** When the serving member collected the state, by its own clock. */
+  readonly time: string;
+  /** The name of the serving member. */
+  readonly member: string;
+  readonly initialized: boolean;
+  /** The name of the leader. */
+  readonly leader: string | null;
+  readonly quorum: OverviewQuorum;
+  /** Sorted by name. Empty before initialization. */
+  readonly members: readonly OverviewMember[];
+  /** The doctor's findings, most severe first. */
+  readonly problems: readonly Problem[];
+  /** The rolling upgrade in progress. */
+  readonly upgrade: OverviewUpgrade | null;
+}
+
+export interface OverviewQuorum {
+  readonly members: number;
+  /** The number of members with the status `online`. */
+  readonly online: number;
+  readonly voters: number;
+  /** The number of voters that the serving member reaches, and whose database process runs. */
+  readonly voters_online: number;
+  /** The number of voters in a quorum. */
+  readonly needed: number;
+  /** Whether enough voters are online, and they have a leader. */
+  readonly has_quorum: boolean;
+  /** The number of voters that can fail at once without a loss of quorum. */
+  readonly tolerated: number;
+}
+
+/**
+ * - `online`: the member responds, and its database is open.
+ * - `offline`: no member that the serving member can ask reaches it.
+ * - `unreachable`: the serving member cannot reach it, but another member can.
+ * - `starting`: the member responds, but its database is not available yet.
+ * - `waiting`: the member waits for the upgrade of other members, or for a rollback.
+ */
+export type MemberStatus = 'online' | 'offline' | 'unreachable' | 'starting' | 'waiting';
+
+/** `version`, `engine` and `management_url` keep their last known values while a member does not respond. */
+export interface OverviewMember {
+  readonly name: string;
+  readonly address: string;
+  /** `voter`, `stand-by`, `spare`, `PENDING` during a join, or empty if it is unknown. */
+  readonly role: string;
+  readonly status: MemberStatus;
+  /** The reason for the status, without a final period. Empty if there is nothing to add. */
+  readonly detail: string;
+  readonly version: string | null;
+  /** The number of the application's migrations. */
+  readonly schema_version: number | null;
+  /** For example `libdqlite 1.18.7 (pinned)`, or `sqlite` for the embedded engine. */
+  readonly engine: string | null;
+  readonly last_heartbeat: string | null;
+  /** The file system of the state directory, in bytes. */
+  readonly disk: { readonly free: number; readonly total: number } | null;
+  /** The earliest expiry among the member's certificates. */
+  readonly certificate_expires_at: string | null;
+  readonly management_url: string | null;
+}
+
+/** A finding of the doctor, with an identity and a start time. */
+export interface Problem {
+  /** Stays the same while the problem lasts, even if its text changes. */
+  readonly id: string;
+  readonly severity: 'critical' | 'warning' | 'info';
+  readonly check: string;
+  /** The name of the affected member; empty if the problem concerns the whole cluster. */
+  readonly member: string;
+  readonly problem: string;
+  /** What to do, as text for the operator. */
+  readonly repair: string;
+  /** When the serving member first saw the problem. */
+  readonly since: string;
+  /** The automatic repair, which `POST /core/1.0/doctor/repairs/{id}` applies. */
+  readonly fix: ProblemFix | null;
+}
+
+export interface ProblemFix {
+  readonly id: string;
+  /** One clause, for example `add n2 to the trust store of 10.0.0.1:8443`. */
+  readonly description: string;
+  /** The scope that the repair requires. */
+  readonly scope: string;
+}
+
+export interface OverviewUpgrade {
+  readonly members: readonly {
+    readonly name: string;
+    readonly upgraded: boolean;
+    /** `serving`, `starting`, `waiting`, `failed`, `down` or `unknown`. */
+    readonly activity: string;
+  }[];
+}
+
+/** A new diagnosis by the serving member: the response to `GET /core/1.0/doctor`. */
+export interface DoctorReport {
+  /** The name of the serving member. */
+  readonly member: string;
+  readonly problems: readonly Problem[];
+  /** The engines of the members that have reported one. */
+  readonly engines: readonly { readonly member: string; readonly engine: string }[];
+}
