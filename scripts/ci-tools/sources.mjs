@@ -52,6 +52,13 @@ exec "$root/usr/bin/$(basename "$0")" "$@"
 /** One apt for each run, because it takes seconds to fetch the package lists. */
 const apts = new Map();
 
+/** Unpacks packages of Debian 12 into the folder `root` of `target`, with the dependencies that this machine lacks. */
+export async function unpackDebian(packages, { target, shared }) {
+  if (!(await hasProgram('apt-get'))) throw new Error('it needs Debian 12');
+  if (!apts.has(shared)) apts.set(shared, await PrivateApt.open(join(shared, 'apt')));
+  await apts.get(shared).unpackWithDependencies(packages, join(target, 'root'));
+}
+
 /**
  * A package of Debian 12, with the dependencies that this machine lacks.
  *
@@ -59,10 +66,7 @@ const apts = new Map();
  */
 export function fromDebian(version, programs) {
   const install = async (name, { target, shared }) => {
-    if (!(await hasProgram('apt-get'))) throw new Error('it needs Debian 12');
-    if (!apts.has(shared)) apts.set(shared, await PrivateApt.open(join(shared, 'apt')));
-    const apt = apts.get(shared);
-    await apt.unpackWithDependencies([`${name}=${version}*`], join(target, 'root'));
+    await unpackDebian([`${name}=${version}*`], { target, shared });
     await mkdir(join(target, 'bin'), { recursive: true });
     for (const program of programs) {
       await writeFile(join(target, 'bin', program), LAUNCHER, { mode: 0o755 });

@@ -1,5 +1,6 @@
 /** The programs that only some end-to-end tests need. `npm test` needs none of them. */
 import { withBaseImage } from './base-image.mjs';
+import { chromium } from './chromium.mjs';
 import { fromConda, fromDebian } from './sources.mjs';
 
 /**
@@ -16,5 +17,6 @@ export const CI_TOOLS = {
   seaweedfs: fromConda('4.18', ['weed']),
   age: fromDebian('1.1.1', ['age', 'age-keygen']),
   buildah: withBaseImage(fromDebian('1.28.2', ['buildah'])),
+  chromium,
   lintian: fromDebian('2.116.3', ['lintian']),
 };
