@@ -52,6 +52,8 @@ export class Daemon {
   readonly logFile: string;
   /** Added to the environment of the next start, for example to select another release. */
   readonly nextEnvironment: Record<string, string> = {};
+  /** Added to the command line of the next start, for flags that differ between the members. */
+  readonly nextArguments: string[] = [];
   private child: ChildProcess | undefined;
   private readonly groups: ProcessGroups;
 
@@ -89,6 +91,7 @@ export class Daemon {
         '--heartbeat',
         this.options.heartbeat ?? DEFAULT_HEARTBEAT,
         ...(this.options.args ?? []),
+        ...this.nextArguments,
       ],
       { detached: true, stdio: ['ignore', log, log], env: this.environment() },
     );
