@@ -4,6 +4,12 @@ import { Command, CommanderError } from 'commander';
 import { programNameRewriter } from './program-name.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
 import { groupOf, leaf, strict } from './command-line.js';
+import {
+  defineApiTokens,
+  defineAudit,
+  defineConsole,
+  defineSessions,
+} from './definitions/access.js';
 import { defineCertificates } from './definitions/certificates.js';
 import { defineCluster, defineInit } from './definitions/cluster.js';
 import {
@@ -51,7 +57,7 @@ export async function run(
   const terminal = { ...screen, err: (text: string) => screen.err(withProgramName(text)) };
   const command = new CommandRun(environment, terminal, signal);
   const program = createProgram(application, name, terminal);
-  const definitions = { name, perform: command.perform, withProgramName };
+  const definitions = { name, perform: command.perform, environment, withProgramName };
   defineCommands(program, definitions, terminal, application.commands);
   let isDebugging = false;
   program.hook('preAction', (_, action) => {
@@ -115,6 +121,10 @@ function defineCommands(
   if (!isAdded('secret')) defineSecret(program, terminal);
   if (!isAdded('formation')) defineFormation(program, definitions);
   defineCertificates(program, definitions);
+  if (!isAdded('console')) defineConsole(program, definitions);
+  if (!isAdded('api-tokens')) defineApiTokens(program, definitions);
+  if (!isAdded('sessions')) defineSessions(program, definitions);
+  if (!isAdded('audit')) defineAudit(program, definitions);
   defineData(program, definitions);
   if (!isAdded('backups')) defineBackups(program, definitions);
   if (!isAdded('import')) defineImport(program, definitions);

@@ -6,8 +6,8 @@ import { recordingTerminal } from '../terminal.fixture.js';
 const GROUPS = {
   metadata: [
     {
-      name: 'audit',
-      description: 'Read the audit log',
+      name: 'history',
+      description: 'Read the history log',
       commands: [
         {
           usage: 'list [actor]',
@@ -38,25 +38,25 @@ it("runs a library's command in the daemon, and prints its rows", async () => {
       ],
     },
   };
-  const table = await microctl(['audit', 'list', 'ann', '--max-age', '3'], [GROUPS, rows]);
+  const table = await microctl(['history', 'list', 'ann', '--max-age', '3'], [GROUPS, rows]);
   expect(table.requests[1]).toEqual([
     'POST',
-    '/core/control/commands/audit/list',
+    '/core/control/commands/history/list',
     { args: ['ann'], options: { maxAge: '3' } },
   ]);
   expect(table.out).toMatch(/ENTRY ID.*TEXT[^]*2[^]*1/);
   expect(table.out).not.toContain('\u001B');
-  const json = await microctl(['audit', 'list', '--format', 'json'], [GROUPS, rows]);
+  const json = await microctl(['history', 'list', '--format', 'json'], [GROUPS, rows]);
   expect(JSON.parse(json.out)).toEqual(rows.metadata.rows);
 });
 
 it('asks for confirmation on a terminal', async () => {
   const replies = [GROUPS, { metadata: { message: 'Cleared' } }];
-  expect(await microctl(['audit', 'clear'], replies, { answers: ['no'] })).toMatchObject({
+  expect(await microctl(['history', 'clear'], replies, { answers: ['no'] })).toMatchObject({
     code: 1,
     requests: { length: 1 },
   });
-  expect(await microctl(['audit', 'clear', '--yes'], replies, { answers: [] })).toMatchObject({
+  expect(await microctl(['history', 'clear', '--yes'], replies, { answers: [] })).toMatchObject({
     code: 0,
     out: 'Cleared\n',
   });
@@ -64,7 +64,7 @@ it('asks for confirmation on a terminal', async () => {
 
 it('lists the groups in the help, and does not fetch them for a built-in command', async () => {
   const { out } = await microctl(['--help'], [GROUPS]);
-  expect(out).toContain('Read the audit log');
+  expect(out).toContain('Read the history log');
   expect(out).not.toContain('Must not replace');
   expect((await microctl(['cluster', '--help'], [])).requests).toEqual([]);
   expect((await microctl(['--version'], [])).requests).toEqual([]);
@@ -72,10 +72,10 @@ it('lists the groups in the help, and does not fetch them for a built-in command
 
 it('explains an unknown command if the daemon cannot be asked', async () => {
   const terminal = recordingTerminal();
-  expect(await run(['--state-dir', '/nonexistent', 'audit', 'list'], {}, terminal)).toBe(1);
+  expect(await run(['--state-dir', '/nonexistent', 'history', 'list'], {}, terminal)).toBe(1);
   expect(terminal.printed.err).toMatch(
-    /unknown command "audit"[^]*The daemon may provide more commands/,
+    /unknown command "history"[^]*The daemon may provide more commands/,
   );
-  const older = await microctl(['audit'], [{ status: 404, error: 'not found' }]);
+  const older = await microctl(['history'], [{ status: 404, error: 'not found' }]);
   expect(older.err).not.toContain('The daemon may provide');
 });

@@ -59,12 +59,18 @@ export async function revokeToken(settings: Settings, name: string): Promise<voi
 
 /** Returns nanoseconds, as a `number` if that is exact. */
 function lifetime(text: string): number | bigint {
+  const nanoseconds = parseLifetime(text);
+  const number = Number(nanoseconds);
+  return Number.isSafeInteger(number) ? number : nanoseconds;
+}
+
+/** Parses the value of `--expire-after`, and returns nanoseconds. */
+export function parseLifetime(text: string): bigint {
   try {
     const nanoseconds = parseDuration(text);
     if (nanoseconds < 0n)
       throw new Error(`${quoted(text)} is negative; use 0 for a token that never expires`);
-    const number = Number(nanoseconds);
-    return Number.isSafeInteger(number) ? number : nanoseconds;
+    return nanoseconds;
   } catch (error) {
     throw new Error(`Invalid value for expire-after: ${describeError(error)}`, { cause: error });
   }

@@ -1,6 +1,6 @@
 /** Types and helpers that the command definitions share. */
 import type { RewriteProgramName } from '../program-name.js';
-import type { Perform } from '../perform.js';
+import type { Environment, Perform } from '../perform.js';
 import type { Settings } from '../settings.js';
 
 /** The dependencies of a command definition. */
@@ -8,6 +8,7 @@ export interface Definitions {
   /** The program name. */
   readonly name: string;
   readonly perform: Perform;
+  readonly environment: Environment;
   readonly withProgramName: RewriteProgramName;
 }
 

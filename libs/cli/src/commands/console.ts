@@ -1,0 +1,57 @@
+/** `microctl console`: prints a single-use login link. */
+import { userInfo } from 'node:os';
+import { visible } from '@microcluster/nest/operator-input';
+import { z } from 'zod';
+import { parseResponse, withDaemon } from '../connection.js';
+import type { Environment } from '../perform.js';
+import type { Settings } from '../settings.js';
+import { explainMissingEndpoint, parseScopes, timeCell } from './access.js';
+
+const linkSchema = z.object({
+  url: z.string(),
+  expires_at: z.string(),
+  /** `null` for a server without TLS. */
+  fingerprint: z.string().nullish(),
+});
+
+/** The flags of the command. */
+export interface ConsoleOptions {
+  readonly name?: string;
+  readonly scopes: string;
+}
+
+/** Prints only the link on standard output, so that a script can open it. */
+export async function printLoginLink(
+  settings: Settings,
+  options: ConsoleOptions,
+  environment: Environment,
+): Promise<void> {
+  const name = options.name ?? loginName(environment);
+  const scopes = parseScopes(options.scopes);
+  const response = await withDaemon(settings, (daemon) =>
+    daemon.request('POST', '/core/control/login-links', { body: { name, scopes } }),
+  ).catch(explainMissingEndpoint);
+  const { url, expires_at, fingerprint } = parseResponse(linkSchema, 'the login link', response);
+  const { out, err } = settings.terminal;
+  out(`${visible(url)}\n`);
+  err(
+    visible(
+      `The link logs in ${name} with the scopes ${scopes.join(', ')}. It works once, until ${timeCell(expires_at)}.\n` +
+        (fingerprint ? `SHA-256 fingerprint of the certificate: ${fingerprint}\n` : ''),
+    ),
+  );
+}
+
+/** The name of the person at the terminal, who is not the owner of the process under sudo or doas. */
+function loginName(environment: Environment): string {
+  return environment['SUDO_USER'] || environment['DOAS_USER'] || accountName();
+}
+
+function accountName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // A container can run under a user ID that has no account.
+    return `uid-${process.getuid?.()}`;
+  }
+}

@@ -1,0 +1,49 @@
+/** `microctl sessions`: lists and ends console sessions. */
+import { z } from 'zod';
+import { parseResponse, withDaemon } from '../connection.js';
+import { assertFormat, render } from '../output/render.js';
+import { wrap } from '../output/wrap.js';
+import type { Settings } from '../settings.js';
+import { explainMissingEndpoint, NOT_REPLICATED, revocationSchema, timeCell } from './access.js';
+
+const PATH = '/core/1.0/sessions';
+/** The width of the SCOPES column in tables, in characters. An administrator has more than ten scopes. */
+const SCOPES_WIDTH = 48;
+
+const sessionSchema = z.object({
+  id: z.string(),
+  name: z.string(),
+  scopes: z.array(z.string()),
+  member: z.string().nullable(),
+  expires_at: z.string().nullable(),
+});
+
+export async function listSessions(settings: Settings, format: string): Promise<void> {
+  assertFormat(format);
+  const response = await withDaemon(settings, (daemon) => daemon.request('GET', PATH)).catch(
+    explainMissingEndpoint,
+  );
+  const sessions = parseResponse(z.array(sessionSchema), 'the list of sessions', response);
+  settings.terminal.out(
+    await render(format, {
+      header: ['NAME', 'ID', 'SCOPES', 'MEMBER', 'EXPIRES AT'],
+      rows: sessions.map(({ id, name, scopes, member, expires_at }) => [
+        name,
+        id,
+        format === 'table' ? wrap(scopes.join(', '), SCOPES_WIDTH) : scopes.join(','),
+        member ?? '',
+        timeCell(expires_at),
+      ]),
+      objects: response,
+    }),
+  );
+}
+
+/** Prints nothing on success. */
+export async function revokeSession(settings: Settings, id: string): Promise<void> {
+  const response = await withDaemon(settings, (daemon) =>
+    daemon.request('DELETE', `${PATH}/${encodeURIComponent(id)}`),
+  );
+  const revocation = parseResponse(revocationSchema, 'the revocation', response);
+  if (revocation?.replicated === false) settings.terminal.err(NOT_REPLICATED);
+}
