@@ -94,7 +94,7 @@ await withApp({ imports, providers: [AuditBuffer] }, {}, async (app) => {
   await app.get(Audit).record('login');
   const response = await inject(app, {
     method: 'POST',
-    url: '/core/control/commands/audit/list',
+    url: '/core/control/commands/trail/list',
     payload: {},
   });
   console.log(`audit list: ${JSON.stringify(response.json().metadata.rows)}`);
