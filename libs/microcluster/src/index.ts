@@ -59,16 +59,31 @@ export {
   CliCommand,
   CliGroup,
   DoctorCheck,
+  ManagementAuthenticator,
+  ManagementFiles,
+  ManagementRoute,
   MemberRoute,
   OnClusterMessage,
   ReadinessCheck,
+  type ApplicationUser,
+  type AuthenticatorRequest,
   type CheckContext,
   type CheckFinding,
   type CliCall,
   type CliCommandOptions,
   type CliResult,
+  type ManagementFile,
+  type ManagementFileRequest,
+  type ManagementRequest,
+  type ManagementRouteOptions,
   type MemberRequest,
 } from './operations/extensions/decorators.js';
+export type { Actor } from './http/authorization/actor.js';
+export type { AuditDetails } from './http/authorization/audit-log.js';
+export type { RequestAuthorization } from './http/core-routes/core-route.js';
+export { ManagementServer } from './http/servers/management-server.js';
+export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
+export type { ManagementOptions } from './settings/management-settings.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {
@@ -99,6 +114,7 @@ export type {
   DaemonTimeouts,
   EngineName,
   FormationSettings,
+  ManagementArgs,
   MetricsArgs,
   ServerArgs,
   ServerListenConfig,

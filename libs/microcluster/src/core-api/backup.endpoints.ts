@@ -39,6 +39,8 @@ export class BackupEndpoints {
   ) {}
 
   @CoreRoute('GET', '/core/control/backup', {
+    scope: 'backup',
+    audit: 'backup.download',
     doc: { summary: 'Take a backup of the database', rawType: 'application/vnd.sqlite3' },
   })
   async backUp({ signal }: CoreRequest): Promise<RawReply> {
@@ -49,6 +51,7 @@ export class BackupEndpoints {
   }
 
   @CoreRoute('GET', BACKUP_SETTINGS_PATH, {
+    scope: 'backup',
     allowedBeforeInit: true,
     doc: { summary: 'Show where scheduled backups are stored', reply: backupSettingsSchema },
   })
@@ -67,6 +70,8 @@ export class BackupEndpoints {
   }
 
   @CoreRoute('POST', '/core/control/restore', {
+    scope: 'restore',
+    audit: 'backup.restore',
     streamsBody: true,
     doc: {
       summary: "Replace the cluster's data with the backup in the request body",

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { CertificateRotation } from '../cluster/certificates/certificate-rotation.js';
 import { LocalCertificates } from '../cluster/certificates/local-certificates.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
-import { PRE_INIT_LISTENER } from '../http/access/listener-names.js';
+import { CLUSTER_LISTENERS, PRE_INIT_LISTENER } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { parseValue } from '../protocol/parse-body.js';
 import { keyPairSchema } from '../protocol/schemas.js';
@@ -25,6 +25,9 @@ export class CertificatesEndpoints {
 
   /** The metadata is empty, or gives the reason for each member that did not get the new certificate. */
   @CoreRoute('PUT', '/core/1.0/cluster/certificates/{name}', {
+    scope: 'certificates',
+    audit: 'certificate.replace',
+    listeners: CLUSTER_LISTENERS,
     allowedBeforeInit: true,
     doc: {
       summary: 'Rotate a certificate on all members, and report the members that did not get it',

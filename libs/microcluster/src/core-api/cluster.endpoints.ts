@@ -7,6 +7,7 @@ import { MemberList } from '../cluster/records/member-list.js';
 import { MemberReset } from '../cluster/removal/member-reset.js';
 import { Removal } from '../cluster/removal/removal.js';
 import { MicroclusterError, isMicroclusterError } from '../errors/microcluster-error.js';
+import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
 import { Address } from '../protocol/address.js';
 import { ENVELOPE_CONTENT_TYPE, errorEnvelope, successEnvelope } from '../protocol/envelope.js';
@@ -38,6 +39,8 @@ export class ClusterEndpoints {
   ) {}
 
   @CoreRoute('GET', '/core/1.0/cluster', {
+    scope: 'status',
+    listeners: CLUSTER_LISTENERS,
     allowedBeforeInit: true,
     doc: { summary: 'List the members of the cluster', reply: clusterMembersSchema },
   })
@@ -80,6 +83,9 @@ export class ClusterEndpoints {
    * The metadata is empty, or lists the skipped steps. A forced removal skips those that need the unreachable member.
    */
   @CoreRoute('DELETE', '/core/1.0/cluster/{name}', {
+    scope: 'members',
+    audit: 'member.remove',
+    listeners: CLUSTER_LISTENERS,
     allowedWhileWaiting: true,
     doc: {
       summary: 'Remove a member from the cluster, and report any skipped steps',

@@ -25,6 +25,8 @@ export class ControlEndpoints {
 
   /** Rotates this member's certificate to the given key pair, or to a generated one. */
   @CoreRoute('POST', '/core/control/certificate', {
+    scope: 'certificates',
+    audit: 'certificate.rotate-member',
     doc: { summary: "Rotate this member's certificate", body: keyPairSchema },
   })
   async replaceCertificate({ body }: CoreRequest): Promise<void> {
@@ -34,6 +36,8 @@ export class ControlEndpoints {
   }
 
   @CoreRoute('POST', '/core/control/shutdown', {
+    scope: 'daemon',
+    audit: 'daemon.shutdown',
     allowedBeforeInit: true,
     outlastsDrain: true,
     doc: { summary: 'Stop the daemon' },

@@ -2,6 +2,7 @@
 import { Injectable } from '@nestjs/common';
 import { DaemonConfiguration } from '../cluster/member/daemon-configuration.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
+import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
@@ -30,6 +31,8 @@ export class DaemonEndpoints {
   constructor(private readonly configuration: DaemonConfiguration) {}
 
   @CoreRoute('GET', '/core/1.0/daemon/servers', {
+    scope: 'status',
+    listeners: CLUSTER_LISTENERS,
     doc: { summary: 'Show the addresses of the additional servers', reply: serverConfigsSchema },
   })
   async servers(): Promise<unknown> {
@@ -37,6 +40,9 @@ export class DaemonEndpoints {
   }
 
   @CoreRoute('PUT', '/core/1.0/daemon/servers', {
+    scope: 'daemon',
+    audit: 'daemon.configure',
+    listeners: CLUSTER_LISTENERS,
     doc: {
       summary: 'Change the addresses of the additional servers',
       body: serverListenConfigsSchema,
@@ -48,6 +54,8 @@ export class DaemonEndpoints {
   }
 
   @CoreRoute('GET', '/core/1.0/daemon/config', {
+    scope: 'status',
+    listeners: CLUSTER_LISTENERS,
     doc: {
       summary: 'Show the configuration of this member',
       reply: daemonConfigSchema,
@@ -67,6 +75,9 @@ export class DaemonEndpoints {
    * Replaces the whole configuration. Omitted keys revert to the application's options. Name and address cannot change.
    */
   @CoreRoute('PUT', '/core/1.0/daemon/config', {
+    scope: 'daemon',
+    audit: 'daemon.configure',
+    listeners: CLUSTER_LISTENERS,
     doc: {
       summary: 'Replace the configuration of this member',
       body: daemonConfigPatchSchema,
@@ -80,6 +91,9 @@ export class DaemonEndpoints {
 
   /** Replaces only the keys in the request. */
   @CoreRoute('PATCH', '/core/1.0/daemon/config', {
+    scope: 'daemon',
+    audit: 'daemon.configure',
+    listeners: CLUSTER_LISTENERS,
     doc: {
       summary: 'Update part of the configuration of this member',
       body: daemonConfigPatchSchema,

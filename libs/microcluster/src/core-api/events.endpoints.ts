@@ -20,6 +20,7 @@ export class EventsEndpoints {
   constructor(private readonly streams: EventStreams) {}
 
   @CoreRoute('GET', EVENTS_PATH, {
+    scope: 'status',
     listeners: [UNIX_LISTENER, CORE_LISTENER],
     allowedBeforeInit: true,
     doc: {

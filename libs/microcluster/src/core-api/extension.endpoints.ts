@@ -9,7 +9,7 @@ import {
   type CoreRequest,
   type CoreRouteDefinition,
 } from '../http/core-routes/core-route.js';
-import type { MemberRequest } from '../operations/extensions/decorators.js';
+import type { ManagementRequest, MemberRequest } from '../operations/extensions/decorators.js';
 import { ExtensionCommands } from '../operations/extensions/extension-commands.js';
 import type { ExtensionMethod } from '../operations/extensions/extension-methods.js';
 import {
@@ -19,6 +19,7 @@ import {
   COMMANDS_PATH,
 } from '../protocol/commands.js';
 import { parseValue } from '../protocol/parse-body.js';
+import { AUTHENTICATED } from '../protocol/scopes.js';
 
 @Injectable()
 export class ExtensionEndpoints {
@@ -35,6 +36,7 @@ export class ExtensionEndpoints {
   }
 
   @CoreRoute('GET', COMMANDS_PATH, {
+    scope: AUTHENTICATED,
     allowedBeforeInit: true,
     doc: {
       summary: 'List the commands that libraries add to microctl',
@@ -46,15 +48,18 @@ export class ExtensionEndpoints {
   }
 
   @CoreRoute('POST', `${COMMANDS_PATH}/{group}/{command}`, {
+    scope: AUTHENTICATED,
+    audit: 'command.run',
     doc: {
       summary: 'Run a command of a library',
       body: commandCallSchema,
       reply: commandResultSchema,
     },
   })
-  runCommand({ params, body, signal }: CoreRequest): Promise<unknown> {
+  runCommand(request: CoreRequest): Promise<unknown> {
+    const { params, body, signal } = request;
     const call = { ...parseValue(commandCallSchema, body, 'CommandCall'), signal };
-    return this.commands.run(params['group'] ?? '', params['command'] ?? '', call);
+    return this.commands.run(params['group'] ?? '', params['command'] ?? '', call, request);
   }
 }
 
@@ -74,5 +79,32 @@ export function memberRoute({ method, path, call }: ExtensionMethod<'route'>): C
       signal,
       member: context.peer?.name,
     } satisfies MemberRequest);
+  });
+}
+
+/** The endpoint of a `@ManagementRoute()` method. */
+export function managementRoute(route: ExtensionMethod<'management-route'>): CoreRouteDefinition {
+  const { method, path, call, scope, needsDatabase = true, proxyTarget = false } = route;
+  const options = {
+    listeners: proxyTarget ? [UNIX_LISTENER, CORE_LISTENER] : [UNIX_LISTENER],
+    scope,
+    ...(route.audit !== undefined && { audit: route.audit }),
+    allowedBeforeInit: !needsDatabase,
+    proxyTarget,
+    doc: { summary: 'A management route of a library' },
+  };
+  return defineCoreRoute(method, `/core/features/${path}`, options, (request) => {
+    const { params, query, body, headers, signal, actor, hasScope, requireScope, audit } = request;
+    return call({
+      params,
+      query,
+      body,
+      headers,
+      signal,
+      actor,
+      hasScope,
+      requireScope,
+      audit,
+    } satisfies ManagementRequest);
   });
 }

@@ -40,6 +40,8 @@ export class FormationEndpoints {
   }
 
   @CoreRoute('PUT', '/core/control/formation/admissions/{name}', {
+    scope: 'members',
+    audit: 'formation.admit',
     doc: { summary: 'Let a removed member join with the shared secret again' },
   })
   async admit({ params }: CoreRequest): Promise<void> {
@@ -47,6 +49,8 @@ export class FormationEndpoints {
   }
 
   @CoreRoute('DELETE', '/core/control/formation', {
+    scope: 'members',
+    audit: 'formation.reset',
     allowedBeforeInit: true,
     doc: { summary: 'Make this machine forget its promise and its former cluster' },
   })

@@ -20,6 +20,7 @@ import { ENVELOPE_CONTENT_TYPE, errorEnvelope } from '../protocol/envelope.js';
 
 /** Probes also respond during shutdown, when the daemon is live but not ready. */
 const PROBE = {
+  scope: 'public',
   listeners: [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER, FORMATION_LISTENER],
   allowedBeforeInit: true,
   allowedDuringShutdown: true,

@@ -44,6 +44,7 @@ export class ImportEndpoints {
   ) {}
 
   @CoreRoute('GET', IMPORTS_PATH, {
+    scope: 'sql',
     doc: { summary: 'List the running imports with their progress', reply: runningImportsSchema },
   })
   list(): RunningImport[] {
@@ -51,6 +52,8 @@ export class ImportEndpoints {
   }
 
   @CoreRoute('POST', SQL_IMPORT_PATH, {
+    scope: 'sql',
+    audit: 'import.sql',
     streamsBody: true,
     doc: {
       summary: 'Run the SQL script in the body',
@@ -66,6 +69,8 @@ export class ImportEndpoints {
   }
 
   @CoreRoute('POST', DATABASE_IMPORT_PATH, {
+    scope: 'sql',
+    audit: 'import.database',
     streamsBody: true,
     doc: {
       summary: 'Import the SQLite database in the body',

@@ -23,6 +23,7 @@ export function metricsRoute(
   const listeners = options.coreApi ? [UNIX_LISTENER, CORE_LISTENER] : [UNIX_LISTENER];
   const rule = {
     listeners,
+    scope: 'status',
     allowedBeforeInit: true,
     allowedDuringShutdown: true,
     doc: { summary: 'Show the metrics of this member', rawType: 'text/plain' },

@@ -51,6 +51,7 @@ export class ReportEndpoints {
   }
 
   @CoreRoute('GET', REPORT_PATH, {
+    scope: 'status',
     allowedBeforeInit: true,
     doc: {
       summary: 'Report the state of this member for microctl doctor',

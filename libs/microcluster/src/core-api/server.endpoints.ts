@@ -6,7 +6,7 @@ import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { specificError } from '../errors/specific-error.js';
-import { UNIX_LISTENER } from '../http/access/listener-names.js';
+import { CLUSTER_LISTENERS, UNIX_LISTENER } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { serverSchema } from '../protocol/schemas.js';
@@ -24,6 +24,8 @@ export class ServerEndpoints {
   ) {}
 
   @CoreRoute('GET', '/core/1.0', {
+    scope: 'authenticated',
+    listeners: CLUSTER_LISTENERS,
     allowedBeforeInit: true,
     allowUntrusted: true,
     doc: {
@@ -42,6 +44,8 @@ export class ServerEndpoints {
   }
 
   @CoreRoute('GET', '/core/1.0/ready', {
+    scope: 'authenticated',
+    listeners: CLUSTER_LISTENERS,
     allowedBeforeInit: true,
     doc: { summary: 'Respond with 200 once this member has finished starting' },
   })

@@ -18,6 +18,8 @@ import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../protocol/schem
 /** The timeout of one request. */
 const SQL_TIMEOUT_MS = 30_000;
 const DUMP: CoreRouteOptions = {
+  scope: 'sql',
+  audit: 'sql.dump',
   listeners: [UNIX_LISTENER],
   doc: {
     summary: 'Dump the database as SQL',
@@ -26,6 +28,8 @@ const DUMP: CoreRouteOptions = {
   },
 };
 const BATCH: CoreRouteOptions = {
+  scope: 'sql',
+  audit: 'sql.run',
   listeners: [UNIX_LISTENER],
   doc: {
     summary: 'Run SQL statements',

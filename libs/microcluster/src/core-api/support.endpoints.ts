@@ -25,6 +25,7 @@ export class SupportEndpoints {
   ) {}
 
   @CoreRoute('GET', SUPPORT_PATH, {
+    scope: 'daemon',
     allowedBeforeInit: true,
     doc: {
       summary: 'Report the events, metrics and settings of this member for microctl support',

@@ -9,6 +9,7 @@ import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { ClusterRecords } from '../cluster/records/cluster-records.js';
 import { ConsistencyCheck } from '../cluster/records/consistency-check.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
+import { CLUSTER_LISTENERS } from '../http/access/listener-names.js';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
 import { millisecondsOf } from '../protocol/duration.js';
 import { generateTokenSecret } from '../protocol/join-token.js';
@@ -30,11 +31,14 @@ export class TokensEndpoints {
   ) {}
 
   @CoreRoute('POST', '/core/control/tokens', {
+    scope: 'members',
+    audit: 'join-token.create',
     doc: { summary: 'Issue a join token', body: tokenRequestSchema, reply: z.string() },
   })
-  async issue({ body, signal }: CoreRequest): Promise<string> {
+  async issue({ body, signal, audit }: CoreRequest): Promise<string> {
     const request = parseValue(tokenRequestSchema, body, 'TokenRequest');
     const name = parseTokenName(request.name);
+    audit({ target: name });
     if (this.runtime.opened.name !== 'dqlite') {
       throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
     }
@@ -56,6 +60,7 @@ export class TokensEndpoints {
   }
 
   @CoreRoute('GET', '/core/control/tokens', {
+    scope: 'members',
     doc: { summary: 'List the join tokens', reply: tokenRecordsSchema },
   })
   async list(): Promise<unknown> {
@@ -71,12 +76,21 @@ export class TokensEndpoints {
     );
   }
 
-  @CoreRoute('DELETE', '/core/1.0/tokens/{name}', { doc: { summary: 'Revoke a join token' } })
+  @CoreRoute('DELETE', '/core/1.0/tokens/{name}', {
+    scope: 'members',
+    audit: 'join-token.revoke',
+    listeners: CLUSTER_LISTENERS,
+    doc: { summary: 'Revoke a join token' },
+  })
   revoke(request: CoreRequest): Promise<void> {
     return this.revokeNamed(request);
   }
 
-  @CoreRoute('DELETE', '/core/control/tokens/{name}', { doc: { summary: 'Revoke a join token' } })
+  @CoreRoute('DELETE', '/core/control/tokens/{name}', {
+    scope: 'members',
+    audit: 'join-token.revoke',
+    doc: { summary: 'Revoke a join token' },
+  })
   revokeOnSocket(request: CoreRequest): Promise<void> {
     return this.revokeNamed(request);
   }

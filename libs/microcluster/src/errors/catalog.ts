@@ -37,6 +37,17 @@ export const MICROCLUSTER_ERRORS = {
    */
   NOT_AUTHORIZED: entry(403, 'not authorized'),
   AUTHENTICATION_FAILED: entry(403, 'Failed to authenticate request: {reason}'),
+  /**
+   * A request to the management server has no credential, or one that is invalid, expired or revoked.
+   *
+   * @remedy Log in again with `microctl console`, or create an API token.
+   */
+  UNAUTHENTICATED: entry(401, '{reason}'),
+  SCOPE_MISSING: entry(
+    403,
+    'This request requires the scope "{scope}"',
+    'use a credential that has it',
+  ),
   SHUTTING_DOWN: entry(503, 'Daemon is shutting down'),
   DATABASE_NOT_OPEN: entry(503, '{reason}'),
   // Reading a request

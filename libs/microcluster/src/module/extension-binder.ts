@@ -3,7 +3,7 @@ import { Injectable } from '@nestjs/common';
 import { BusTransport } from '../cluster/bus/bus-transport.js';
 import { ClusterBus } from '../cluster/bus/cluster-bus.js';
 import { BUS_PATH } from '../cluster/bus/frames.js';
-import { memberRoute } from '../core-api/extension.endpoints.js';
+import { managementRoute, memberRoute } from '../core-api/extension.endpoints.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { ExtensionCommands } from '../operations/extensions/extension-commands.js';
 import { ExtensionMethods } from '../operations/extensions/extension-methods.js';
@@ -21,6 +21,8 @@ export class ExtensionBinder {
   bind(adapter: MicroclusterAdapter): void {
     adapter.serveCoreUpgrade(BUS_PATH, (upgrade) => this.transport.accept(upgrade));
     for (const route of this.methods.of('route')) adapter.addCoreRoute(memberRoute(route));
+    for (const route of this.methods.of('management-route'))
+      adapter.addCoreRoute(managementRoute(route));
     for (const { topic, call } of this.methods.of('message')) this.bus.on(topic, call);
     for (const command of this.methods.of('command')) this.commands.add(command);
   }

@@ -4,6 +4,10 @@ import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
 import {
+  parseManagementDefaults,
+  type ManagementOptions,
+} from '../settings/management-settings.js';
+import {
   parseDaemonArgs,
   type ParsedDaemonArgs,
   DAEMON_ARGS,
@@ -15,6 +19,7 @@ import {
 } from './adjust-daemon-args.js';
 import type { DaemonArgs, DynamicDaemonArgs } from './daemon-args.js';
 import { MicroclusterFeatureModule } from './feature.module.js';
+import { MicroclusterManagementModule } from './management.module.js';
 import { MicroclusterCoreModule } from './microcluster-core.module.js';
 import { pinTickObjectShape } from '../compat/node/next-tick-workaround.js';
 
@@ -50,11 +55,17 @@ export class MicroclusterModule {
    * @throws TypeError that lists every invalid option
    */
   static forRoot(args: DaemonArgs): DynamicModule {
-    // The state directory, the formation settings, the backups' destinations and the environment come from the
-    // operator. They are validated at startup, where an error is reported in one sentence, without a stack trace.
+    // The state directory, the formation and management settings, the backups' destinations and the environment come
+    // from the operator. They are validated at startup, where an error is reported in one sentence, without a stack trace.
     const backups = { ...args.backups, directory: args.backups?.directory ?? '.', s3: {} };
     parseDaemonArgs(
-      { ...args, stateDir: args.stateDir === '' ? '' : '.', formation: {}, backups },
+      {
+        ...args,
+        stateDir: args.stateDir === '' ? '' : '.',
+        formation: {},
+        management: {},
+        backups,
+      },
       {},
     );
     return MicroclusterModule.register(
@@ -85,6 +96,17 @@ export class MicroclusterModule {
    */
   static forFeature(options: FeatureOptions): DynamicModule {
     return MicroclusterFeatureModule.with(parseFeature(options));
+  }
+
+  /**
+   * Declares scopes, and supplies defaults for the management server's settings.
+   *
+   * @example
+   * MicroclusterModule.forManagement({ scopes: { 'volumes:read': { description: 'List volumes', preset: 'viewer' } } })
+   * @throws TypeError that lists every invalid option
+   */
+  static forManagement(options: ManagementOptions): DynamicModule {
+    return MicroclusterManagementModule.with(parseManagementDefaults(options));
   }
 
   private static register(

@@ -19,6 +19,9 @@ export const commandGroupsSchema = z.array(
         columns: z.array(z.string()).optional(),
         /** A question to ask on a terminal first. */
         confirm: z.string().optional(),
+        /** The scope that a client of the management server needs. */
+        scope: z.string().optional(),
+        read_only: z.boolean().optional(),
       }),
     ),
   }),

@@ -104,6 +104,27 @@ export interface MetricsArgs {
   readonly coreApi?: boolean;
 }
 
+/** The listener for people and scripts (`docs/how-to/grant-access.md`). */
+export interface ManagementArgs {
+  /**
+   * `ip:port`, or `:port` for all interfaces, with TLS. `http://127.0.0.1:port` serves plain HTTP, on loopback only.
+   * Port 0 selects a free port, and `off` disables the server. Default: the environment variable
+   * `MICROCLUSTER_MANAGEMENT_ADDRESS`, or else the address that a library such as the console supplies, or else none.
+   */
+  readonly address?: string;
+  /**
+   * The URL at which clients reach this member through a proxy. It may have a path prefix, which the proxy must strip.
+   * Default: the environment variable `MICROCLUSTER_MANAGEMENT_URL`, or else a URL derived from `address`.
+   */
+  readonly url?: string;
+  /**
+   * Further DNS names and IP addresses by which clients reach this member. The server accepts them in the `Host` header
+   * and adds them to its certificate. Default: the comma-separated environment variable
+   * `MICROCLUSTER_MANAGEMENT_HOST_NAMES`, or else none.
+   */
+  readonly hostNames?: readonly string[];
+}
+
 /** Scheduled backups, to a directory, to S3, or to both. */
 export interface BackupSettings {
   /**
@@ -278,6 +299,8 @@ export interface DynamicSettings {
   readonly timeouts?: DaemonTimeouts;
   /** Where to serve [metrics](#metrics) in addition to the control socket. Default: only the control socket. */
   readonly metrics?: MetricsArgs;
+  /** Opens the [management server](#management). Default: none, unless the environment or a library names an address. */
+  readonly management?: ManagementArgs;
   /**
    * How many bytes to keep free on the state directory's file system, 0 to 2^40. Below this, writes are rejected until
    * space is freed. 0 disables the check. With a low value, a full disk can prevent the member from starting. Default

@@ -15,6 +15,11 @@ import type {
   TypeormArgs,
 } from './daemon-settings.js';
 import { formationOptions, parseFormation, type ParsedFormation } from './formation-settings.js';
+import {
+  managementOptions,
+  parseManagement,
+  type ParsedManagement,
+} from './management-settings.js';
 import { parseMemberAddresses } from './member-addresses.js';
 import type { Routes } from './network-routes.js';
 import { typeormOptions } from './typeorm-options.js';
@@ -65,6 +70,8 @@ export interface ParsedDaemonArgs {
     readonly address: string | undefined;
     readonly coreApi: boolean;
   };
+  /** Without the defaults of libraries. `ManagementServer` has the settings in force. */
+  readonly management: ParsedManagement;
   readonly minimumFreeBytes: number;
   readonly poolSize?: number | undefined;
   readonly backups: ParsedBackups | undefined;
@@ -188,6 +195,7 @@ const settings = z.object({
       coreApi: z.boolean({ error: 'must be true or false' }).default(false),
     })
     .prefault({}),
+  management: managementOptions.optional(),
   formation: formationOptions.optional(),
   typeorm: typeormOptions.optional(),
   entities: listOf('entities').optional(),
@@ -277,6 +285,7 @@ export function parseDaemonArgs(
     formation,
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
+    management: parseManagement(data.management, environment),
     typeorm: args.typeorm ?? {},
     hooks: args.hooks ?? {},
     logger: eventLogger(args.logger ?? new Logger('Daemon'), {

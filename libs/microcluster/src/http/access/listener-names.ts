@@ -14,3 +14,12 @@ export const PRE_INIT_LISTENER = 'pre-init';
  * name.
  */
 export const FORMATION_LISTENER = 'core:formation';
+/** The management server, for people and scripts. No additional server can have this name. */
+export const MANAGEMENT_LISTENER = 'core:management';
+
+/** The listeners of the endpoints under `/core/1.0` that Microcluster defines. */
+export const CLUSTER_LISTENERS: readonly string[] = [
+  UNIX_LISTENER,
+  CORE_LISTENER,
+  PRE_INIT_LISTENER,
+];

@@ -3,15 +3,35 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
 import 'reflect-metadata';
 import type { z } from 'zod';
+import { PUBLIC } from '../../protocol/scopes.js';
 import type { AccessRule } from '../access/access-rule.js';
-import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
+import {
+  CLUSTER_LISTENERS,
+  CORE_LISTENER,
+  MANAGEMENT_LISTENER,
+  PRE_INIT_LISTENER,
+  UNIX_LISTENER,
+} from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
+import type { Actor } from '../authorization/actor.js';
+import type { AuditDetails } from '../authorization/audit-log.js';
 
 /** Methods that an endpoint may have (protocol.md, "Order of checks"). */
 export type EndpointMethod = 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH';
 
+/** The caller of a request, and what it may do. */
+export interface RequestAuthorization {
+  readonly actor: Actor;
+  /** Whether the actor has the scope, by name or through a preset. */
+  readonly hasScope: (scope: string) => boolean;
+  /** @throws MicroclusterError `SCOPE_MISSING` (403) unless the actor has the scope */
+  readonly requireScope: (scope: string) => void;
+  /** Refines the request's entry in the audit log, or drops it with `false`. */
+  readonly audit: (details: AuditDetails | false) => void;
+}
+
 /** The request that a Core API handler receives. */
-export interface CoreRequest {
+export interface CoreRequest extends RequestAuthorization {
   readonly method: string;
   /** The raw, percent-encoded path. */
   readonly path: string;
@@ -28,7 +48,7 @@ export interface CoreRequest {
   readonly context: RequestContext;
   /** The connection that the request arrived on. */
   readonly socket: Duplex;
-  /** Aborts if the client disconnects before it receives the response. */
+  /** Aborts if the client disconnects before it receives the response, or if its credential expires or is revoked. */
   readonly signal: AbortSignal;
   /** Aborts when the request's listener starts to close. A streaming response must end at that point. */
   readonly draining: AbortSignal;
@@ -57,6 +77,16 @@ export interface CoreRouteDoc {
 export interface CoreRouteOptions {
   /** The listeners that serve it. The default depends on the path prefix (protocol.md, "Listeners"). */
   readonly listeners?: readonly string[];
+  /**
+   * Also serves it on the management server, to actors with this scope. `public` and `authenticated` are allowed too.
+   * The pre-init listener trusts every client, so it is then not among the default listeners. Default: none.
+   */
+  readonly scope?: string;
+  /**
+   * The action in the audit log, such as `member.remove`, or `false` for a request that changes nothing. By default, a
+   * route with a scope is recorded by its method and path, unless the method is GET.
+   */
+  readonly audit?: string | false;
   /** Also serve it while the database is closed. Default `false`. */
   readonly allowedBeforeInit?: boolean;
   /** Also serve it while the database is waiting for an upgrade. Default `false`. */
@@ -69,7 +99,7 @@ export interface CoreRouteOptions {
   readonly proxyTarget?: boolean;
   /** Check trust before reporting a missing handler, as the database path requires. Default `false`. */
   readonly trustBeforeHandler?: boolean;
-  /** The maximum body size in bytes. A larger body gets a 413 response. Default 4 MiB. */
+  /** The maximum body size in bytes. A larger body gets a 413 response. Default 4 MiB, or 16 KiB if the scope is `public`. */
   readonly maxBodyBytes?: number;
   readonly doc?: CoreRouteDoc;
   /** Pass the body to the handler as a stream, without a size limit. Default `false`. */
@@ -93,6 +123,8 @@ export interface CoreRouteDefinition {
   /** The path pattern, with `{name}` for a parameter, such as `/core/1.0/tokens/{name}`. */
   readonly path: string;
   readonly rule: AccessRule;
+  readonly scope?: string | undefined;
+  readonly audit?: string | false | undefined;
   readonly trustBeforeHandler: boolean;
   readonly maxBodyBytes: number;
   readonly streamsBody: boolean;
@@ -103,6 +135,7 @@ export interface CoreRouteDefinition {
 
 const ROUTES = Symbol.for('@microcluster/nest/core-routes');
 const DEFAULT_MAX_BODY_BYTES = 4 * 1024 * 1024;
+const PUBLIC_MAX_BODY_BYTES = 16 * 1024;
 
 interface DeclaredRoute {
   readonly key: string;
@@ -149,12 +182,15 @@ export function defineCoreRoute(
   options: CoreRouteOptions,
   handler: CoreHandler,
 ): CoreRouteDefinition {
+  const { scope, audit } = options;
   return {
     method,
     path,
     handler,
+    scope,
+    audit,
     rule: {
-      listeners: options.listeners ?? defaultListeners(path),
+      listeners: listenersOf(path, options),
       allowedBeforeInit: options.allowedBeforeInit ?? false,
       allowedWhileWaiting: options.allowedWhileWaiting ?? false,
       allowedDuringShutdown: options.allowedDuringShutdown ?? false,
@@ -162,11 +198,20 @@ export function defineCoreRoute(
       proxyTarget: options.proxyTarget ?? false,
     },
     trustBeforeHandler: options.trustBeforeHandler ?? false,
-    maxBodyBytes: options.maxBodyBytes ?? DEFAULT_MAX_BODY_BYTES,
+    maxBodyBytes:
+      options.maxBodyBytes ?? (scope === PUBLIC ? PUBLIC_MAX_BODY_BYTES : DEFAULT_MAX_BODY_BYTES),
     ...(options.doc && { doc: options.doc }),
     streamsBody: options.streamsBody ?? false,
     outlastsDrain: options.outlastsDrain ?? false,
   };
+}
+
+/** A route is on the management server if and only if it has a scope. */
+function listenersOf(path: string, { listeners, scope }: CoreRouteOptions): readonly string[] {
+  const given = listeners?.filter((name) => name !== MANAGEMENT_LISTENER);
+  if (scope === undefined) return given ?? defaultListeners(path);
+  const others = given ?? defaultListeners(path).filter((name) => name !== PRE_INIT_LISTENER);
+  return [...others, MANAGEMENT_LISTENER];
 }
 
 /**
@@ -176,7 +221,7 @@ export function defineCoreRoute(
 function defaultListeners(path: string): readonly string[] {
   if (path.startsWith('/core/control')) return [UNIX_LISTENER];
   if (path.startsWith('/core/internal')) return [UNIX_LISTENER, CORE_LISTENER];
-  return [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER];
+  return CLUSTER_LISTENERS;
 }
 
 function declaredOn(prototype: object): readonly DeclaredRoute[] {

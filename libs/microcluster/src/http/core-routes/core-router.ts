@@ -9,13 +9,16 @@ import { isSystemError } from '../../errors/system-error.js';
 import { respondWithReport, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonView } from '../access/daemon-view.js';
 import { decideAccess } from '../access/decide-access.js';
+import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
+import type { Authorizer } from '../authorization/authorizer.js';
 import { INJECTED, listenerOf } from '../listeners/listener-identity.js';
 import { exemptFromDrain } from '../listeners/long-lived-requests.js';
 import { recordRoute } from '../listeners/request-observer.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 import { CorePath } from './core-path.js';
 import { type CoreRequest, type CoreRouteDefinition, RawReply } from './core-route.js';
+import { RequestAccess } from './request-access.js';
 import { parseRequestBody, readBody } from './request-body.js';
 
 /** Forwards a request with `?target=` to another member. Resolves with `undefined` if the target is this member. */
@@ -42,6 +45,8 @@ export class CoreRouter {
   private readonly logger = new Logger('CoreApi');
   /** Set by the daemon, which knows the members' addresses. */
   proxy: ProxyRequest | undefined;
+  /** Set by the daemon. Without it, no actor has a scope. */
+  authorizer: Authorizer | undefined;
 
   /** The endpoints that a listener serves. */
   servedOn(listener: string): readonly CoreRouteDefinition[] {
@@ -111,13 +116,21 @@ export class CoreRouter {
     view: DaemonView,
   ): Promise<void> {
     const after: (() => void | Promise<void>)[] = [];
+    let access: RequestAccess | undefined;
     try {
       const method = request.method ?? '';
       const found = this.find(method, target.path, context.listener);
       const { route, params } = found;
       recordRoute(request, route.path);
       if (route.outlastsDrain) exemptFromDrain(request);
-      this.decide(method, found, context, view);
+      access = new RequestAccess(this.authorizer, route, params, response);
+      if (context.listener === MANAGEMENT_LISTENER) {
+        await access.authorize(request, target);
+        this.decide(method, found, { ...context, trusted: true }, view);
+      } else {
+        this.decide(method, found, context, view);
+        access.adopt(request, context);
+      }
       const rawBody = route.streamsBody
         ? Buffer.alloc(0)
         : await readBody(request, route.maxBodyBytes);
@@ -132,26 +145,38 @@ export class CoreRouter {
         bodyStream: route.streamsBody ? request : undefined,
         context,
         socket: request.socket,
-        signal: abortOnDisconnect(response),
+        ...access.forHandler(),
         draining: (listenerOf(request) ?? INJECTED).draining,
         afterReply: (action) => {
           after.push(action);
         },
       };
-      const result = await this.run(route, coreRequest);
+      const result = await this.run(route, coreRequest, access);
+      // Recorded first, so that a client never has a result that the audit log lacks.
+      await access.record({ status: result instanceof RawReply ? result.status : 200 });
       if (result instanceof RawReply) await sendRaw(response, result);
       else respondWithSuccess(response, result);
     } catch (error) {
-      this.fail(request, response, target, error);
+      this.fail(request, response, target, (await access?.recordFailure(error)) ?? error);
     }
     await this.runAfterReply(response, after);
   }
 
-  private async run(route: CoreRouteDefinition, request: CoreRequest): Promise<unknown> {
+  private async run(
+    route: CoreRouteDefinition,
+    request: CoreRequest,
+    access: RequestAccess,
+  ): Promise<unknown> {
     const target = request.query.get('target') ?? '';
-    if (route.rule.proxyTarget && target !== '' && request.context.trusted && this.proxy) {
-      const proxied = await this.proxy(target, request);
-      if (proxied !== undefined) return proxied.metadata;
+    const mayProxy = request.context.trusted || request.actor.kind !== 'anonymous';
+    if (route.rule.proxyTarget && target !== '' && mayProxy && this.proxy) {
+      const headers = access.headersToForward(request.headers);
+      const proxied = await this.proxy(target, { ...request, headers });
+      if (proxied !== undefined) {
+        // The target has recorded the change.
+        request.audit(false);
+        return proxied.metadata;
+      }
     }
     return await route.handler(request);
   }
@@ -165,6 +190,8 @@ export class CoreRouter {
       const params = first === undefined ? undefined : endpoint.path.match(path);
       if (first === undefined || params === undefined) continue;
       const exact = served.find((route) => route.method === method);
+      // The management server does not reveal a path by the methods that it lacks.
+      if (exact === undefined && listener === MANAGEMENT_LISTENER) continue;
       return { route: exact ?? first, hasHandler: exact !== undefined, params };
     }
     throw new MicroclusterError('NOT_FOUND', {});
@@ -204,17 +231,6 @@ export class CoreRouter {
       }
     }
   }
-}
-
-/** A signal that aborts if the connection closes before the response is complete. */
-function abortOnDisconnect(response: ServerResponse): AbortSignal {
-  const controller = new AbortController();
-  response.once('close', () => {
-    if (!response.writableFinished) {
-      controller.abort(new Error('The client disconnected before it received the response'));
-    }
-  });
-  return controller.signal;
 }
 
 /** Resolves once the response has been flushed or its connection has closed. */

@@ -18,6 +18,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Placement } from '../access/access-metadata.js';
 import type { AccessRule } from '../access/access-rule.js';
 import { DETACHED_VIEW, type DaemonView, type DaemonViews } from '../access/daemon-view.js';
+import type { Authorizer } from '../authorization/authorizer.js';
 import { coreRoutesOf, type CoreRouteDefinition } from '../core-routes/core-route.js';
 import { CoreRouter, type ProxyRequest } from '../core-routes/core-router.js';
 import type { OnCoreUpgrade } from '../core-routes/core-upgrades.js';
@@ -213,6 +214,15 @@ export class MicroclusterAdapter extends FastifyAdapter {
    */
   addCoreRoute(route: CoreRouteDefinition): void {
     this.core.add(route);
+  }
+
+  /**
+   * Sets the authorization step of the Core API.
+   *
+   * @internal
+   */
+  setAuthorizer(authorizer: Authorizer): void {
+    this.core.authorizer = authorizer;
   }
 
   /**

@@ -7,6 +7,7 @@ import { EVENT_PROVIDERS } from './event.providers.js';
 import { EXTENSION_PROVIDERS } from './extension.providers.js';
 import { FORMATION_PROVIDERS } from './formation.providers.js';
 import { HEARTBEAT_PROVIDERS } from './heartbeat.providers.js';
+import { MANAGEMENT_PROVIDERS } from './management.providers.js';
 import { MEMBER_PROVIDERS } from './member.providers.js';
 import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
 import { MONITORING_PROVIDERS } from './monitoring.providers.js';
@@ -30,4 +31,5 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...HEARTBEAT_PROVIDERS,
   ...BACKUP_PROVIDERS,
   ...EXTENSION_PROVIDERS,
+  ...MANAGEMENT_PROVIDERS,
 ];

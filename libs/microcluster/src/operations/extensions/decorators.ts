@@ -1,8 +1,9 @@
 /** The decorators with which a library adds routes, checks, commands and message listeners to the daemon. */
+import type { IncomingHttpHeaders } from 'node:http';
 import 'reflect-metadata';
 import { requireTopic, type ClusterMessageInfo } from '../../cluster/bus/cluster-bus.js';
 import { ConfigurationError } from '../../errors/expected-failure.js';
-import type { EndpointMethod } from '../../http/core-routes/core-route.js';
+import type { EndpointMethod, RequestAuthorization } from '../../http/core-routes/core-route.js';
 import type { Severity } from '../doctor/finding.js';
 
 /** The request that a `@MemberRoute()` method receives. */
@@ -16,6 +17,63 @@ export interface MemberRequest {
   readonly member: string | undefined;
   /** Aborts if the caller disconnects. */
   readonly signal: AbortSignal;
+}
+
+/** The request that a `@ManagementRoute()` method receives. */
+export interface ManagementRequest extends RequestAuthorization {
+  /** The percent-decoded values of the path's `{name}` parameters. */
+  readonly params: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+  /** The parsed JSON body, or `undefined` if there is none. */
+  readonly body: unknown;
+  readonly headers: IncomingHttpHeaders;
+  /** Aborts if the caller disconnects, or if its credential expires or is revoked. */
+  readonly signal: AbortSignal;
+}
+
+export interface ManagementRouteOptions {
+  /** A built-in or declared scope, `authenticated` for any valid credential, or `public` for none. */
+  readonly scope: string;
+  /** Responds with 503 while the database is closed. Default `true`. */
+  readonly needsDatabase?: boolean;
+  /**
+   * The action in the audit log, such as `volume.delete`, or `false` for a request that changes nothing. By default, a
+   * request is recorded by its method and path, unless the method is GET.
+   */
+  readonly audit?: string | false;
+  /** Forwards a request with `?target=NAME` to that member, after the scope has been checked. Default `false`. */
+  readonly proxyTarget?: boolean;
+}
+
+/** What a `@ManagementFiles()` method receives. */
+export interface ManagementFileRequest {
+  /** The raw, percent-encoded path. It starts with `/`, and may contain `..`, so never join it to a directory. */
+  readonly path: string;
+  readonly headers: IncomingHttpHeaders;
+}
+
+/** The response of a `@ManagementFiles()` method. */
+export interface ManagementFile {
+  readonly body: Buffer | string;
+  /** Include `Content-Type`. `Content-Security-Policy` and `Cache-Control` replace the server's strict defaults. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** Default 200. */
+  readonly status?: number;
+}
+
+/** What a `@ManagementAuthenticator()` method receives. */
+export interface AuthenticatorRequest {
+  readonly headers: IncomingHttpHeaders;
+  /** Aborts after 5 s. The request is then rejected. */
+  readonly signal: AbortSignal;
+}
+
+/** One of the application's own users. */
+export interface ApplicationUser {
+  /** The name in the audit log. */
+  readonly name: string;
+  /** The names of scopes and presets. */
+  readonly scopes: readonly string[];
 }
 
 /** What a doctor check or a readiness check receives. */
@@ -43,6 +101,10 @@ export interface CliCommandOptions {
   readonly columns?: readonly string[];
   /** A question to ask on a terminal first. The command then has `--yes`. */
   readonly confirm?: string;
+  /** The scope that a client of the management server needs. Default `commands`, which only `admin` includes. */
+  readonly scope?: string;
+  /** The command changes nothing, so it is not recorded in the audit log. Default `false`. */
+  readonly readOnly?: boolean;
 }
 
 /** One invocation of a `@CliCommand()` method. */
@@ -62,6 +124,12 @@ export type CliResult = string | readonly object[] | void;
 export type Extension =
   | { readonly kind: 'message'; readonly topic: string }
   | { readonly kind: 'route'; readonly method: EndpointMethod; readonly path: string }
+  | ({
+      readonly kind: 'management-route';
+      readonly method: EndpointMethod;
+      readonly path: string;
+    } & ManagementRouteOptions)
+  | { readonly kind: 'management-files' | 'authenticator' }
   | { readonly kind: 'doctor' | 'readiness'; readonly name: string }
   | ({ readonly kind: 'command'; readonly usage: string } & CliCommandOptions);
 
@@ -102,14 +170,44 @@ export function MemberRoute(
   method: EndpointMethod,
   path: string,
 ): ExtensionDecorator<(request: MemberRequest) => unknown> {
-  requireMatch(
-    'The method of @MemberRoute()',
-    method,
-    /^(?:GET|PUT|POST|DELETE|PATCH)$/,
-    'GET, PUT, POST, DELETE or PATCH',
-  );
-  requireMatch('The path of @MemberRoute()', path, ROUTE, 'a path such as audit/entries/{id}');
+  requireRoute('@MemberRoute()', method, path);
   return declare({ kind: 'route', method, path });
+}
+
+/**
+ * Serves the method at `/core/features/<path>`, on the management server and the control socket. The application's
+ * prefix, guards, pipes, interceptors and filters do not apply.
+ *
+ * @param path starts with the library's name, and has `{name}` for a parameter: `volumes/{name}`
+ */
+export function ManagementRoute(
+  method: EndpointMethod,
+  path: string,
+  options: ManagementRouteOptions,
+): ExtensionDecorator<(request: ManagementRequest) => unknown> {
+  requireRoute('@ManagementRoute()', method, path);
+  requireMatch('The scope of @ManagementRoute()', options?.scope, /./, 'the name of a scope');
+  return declare({ ...options, kind: 'management-route', method, path });
+}
+
+/**
+ * Serves static files on the management server, **without authentication**. The method is called for GET and HEAD
+ * requests outside `/core`, and returns `undefined` if it has no such file.
+ */
+export function ManagementFiles(): ExtensionDecorator<
+  (request: ManagementFileRequest) => MaybePromise<ManagementFile | undefined>
+> {
+  return declare({ kind: 'management-files' });
+}
+
+/**
+ * Lets the application's own users use the management server. The method is called for each request that has no session
+ * and no API token, and returns `undefined` if it does not recognize the caller.
+ */
+export function ManagementAuthenticator(): ExtensionDecorator<
+  (request: AuthenticatorRequest) => MaybePromise<ApplicationUser | undefined>
+> {
+  return declare({ kind: 'authenticator' });
 }
 
 /** Runs the method on every member for `microctl doctor`, if the member's database is open and has a leader. */
@@ -162,6 +260,16 @@ function declare(extension: Extension): (target: object, key: string | symbol) =
   return (target, key) => {
     Reflect.defineMetadata(EXTENSIONS, [...extensionsOf(target), { ...extension, key }], target);
   };
+}
+
+function requireRoute(decorator: string, method: string, path: string): void {
+  requireMatch(
+    `The method of ${decorator}`,
+    method,
+    /^(?:GET|PUT|POST|DELETE|PATCH)$/,
+    'GET, PUT, POST, DELETE or PATCH',
+  );
+  requireMatch(`The path of ${decorator}`, path, ROUTE, 'a path such as audit/entries/{id}');
 }
 
 function requireMatch(what: string, value: unknown, pattern: RegExp, expected: string): void {

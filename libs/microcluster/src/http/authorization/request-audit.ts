@@ -1,0 +1,62 @@
+/** Builds the audit entry of one request. */
+import { describeError } from '../../errors/error-mapping.js';
+import type { Actor } from './actor.js';
+import type { AuditDetails, AuditOutcome, AuditRecord } from './audit-log.js';
+
+/** The parts of a route that determine its entry. */
+export interface AuditedRoute {
+  readonly method: string;
+  readonly path: string;
+  readonly audit?: string | false | undefined;
+}
+
+/** How a request ended. */
+export type RequestResult =
+  | { readonly status: number }
+  | { readonly error: unknown; readonly wasAborted: boolean };
+
+export class RequestAudit {
+  /** `undefined` if the request is not recorded. */
+  private details: AuditDetails | undefined;
+
+  constructor(
+    private readonly route: AuditedRoute,
+    private readonly params: Readonly<Record<string, string>>,
+  ) {
+    const isRecorded = route.audit === undefined ? route.method !== 'GET' : route.audit !== false;
+    this.details = isRecorded ? {} : undefined;
+  }
+
+  /** Refines the entry, or drops it. The last call decides whether there is one. */
+  readonly update = (details: AuditDetails | false): void => {
+    this.details = details === false ? undefined : { ...this.details, ...details };
+  };
+
+  /** Anonymous requests have no entry, so that unauthenticated clients cannot fill the log. */
+  entry(caller: Actor, source: string, result: RequestResult): AuditRecord | undefined {
+    const { route, params, details } = this;
+    const actor = details?.actor ?? caller;
+    if (details === undefined || actor.kind === 'anonymous') return undefined;
+    const { outcome, code } = outcomeOf(result);
+    return {
+      actor,
+      action: details.action ?? (route.audit || `${route.method} ${route.path}`),
+      target: (details.target ?? Object.values(params).join('/')) || undefined,
+      outcome,
+      detail: [details.detail, code].filter(Boolean).join('; ') || undefined,
+      source,
+    };
+  }
+}
+
+function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string } {
+  if ('status' in result) {
+    if (result.status < 400) return { outcome: 'succeeded' };
+    return { outcome: 'failed', code: `HTTP ${result.status}` };
+  }
+  const { status, reason, code = `HTTP ${status}` } = describeError(result.error);
+  if (code === 'SCOPE_MISSING') return { outcome: 'denied', code };
+  // A handler that was interrupted may have made a part of its change.
+  const isUnknown = code === 'OUTCOME_UNKNOWN' || code === 'TIMEOUT' || result.wasAborted;
+  return { outcome: isUnknown ? 'unknown' : 'failed', code: reason ?? code };
+}

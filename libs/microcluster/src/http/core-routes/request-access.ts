@@ -1,0 +1,117 @@
+/** The authorization state of one Core API request: its caller, its lifetime and its audit entry. */
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { RequestContext } from '../access/request-context.js';
+import { ANONYMOUS_ACTOR } from '../authorization/actor.js';
+import {
+  callerOnClusterListener,
+  type Authorizer,
+  type Identified,
+} from '../authorization/authorizer.js';
+import { headersFor } from '../authorization/forwarded-actor.js';
+import { RequestAudit, type RequestResult } from '../authorization/request-audit.js';
+import type { RequestTarget } from '../listeners/request-target.js';
+import type { CoreRouteDefinition, RequestAuthorization } from './core-route.js';
+
+const UNIDENTIFIED: Identified = { actor: ANONYMOUS_ACTOR, source: '', isAudited: false };
+
+export class RequestAccess {
+  private caller = UNIDENTIFIED;
+  private readonly audit: RequestAudit;
+  private readonly aborted = new AbortController();
+  private hasReachedHandler = false;
+
+  constructor(
+    private readonly authorizer: Authorizer | undefined,
+    private readonly route: CoreRouteDefinition,
+    params: Readonly<Record<string, string>>,
+    private readonly response: ServerResponse,
+  ) {
+    this.audit = new RequestAudit(route, params);
+    response.once('close', () => {
+      if (response.writableFinished) return;
+      this.aborted.abort(new Error('The client disconnected before it received the response'));
+    });
+  }
+
+  /**
+   * Authenticates a request on the management server, and checks the route's scope.
+   *
+   * @throws MicroclusterError 401 or 403
+   */
+  async authorize(request: IncomingMessage, target: RequestTarget): Promise<void> {
+    const { authorizer, route, response } = this;
+    if (authorizer === undefined || route.scope === undefined) {
+      throw new MicroclusterError('NOT_FOUND', {});
+    }
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+    this.caller = await authorizer.authenticate(request, target, route.scope, closed.signal);
+    this.requireScope(route.scope);
+    const { ended } = this.caller;
+    if (ended?.aborted) this.endCredential();
+    else ended?.addEventListener('abort', () => this.endCredential(), { signal: closed.signal });
+  }
+
+  /**
+   * Identifies the caller on any other listener, after the trust check.
+   *
+   * @throws MicroclusterError 403 if a member has forwarded the request for an actor without the route's scope
+   */
+  adopt(request: IncomingMessage, context: RequestContext): void {
+    this.caller = callerOnClusterListener(request, context);
+    const { scope } = this.route;
+    if (scope !== undefined && context.peer !== undefined) this.requireScope(scope);
+  }
+
+  /** @throws if the credential has ended while the body was read */
+  forHandler(): RequestAuthorization & { readonly signal: AbortSignal } {
+    if (this.caller.ended?.aborted) throw credentialEnded();
+    this.hasReachedHandler = true;
+    return {
+      actor: this.caller.actor,
+      hasScope: (scope) => this.hasScope(scope),
+      requireScope: (scope) => this.requireScope(scope),
+      audit: this.audit.update,
+      signal: this.aborted.signal,
+    };
+  }
+
+  /** The headers for the member named by `?target=`. They name the actor, and never include its credential. */
+  headersToForward(received: IncomingHttpHeaders): IncomingHttpHeaders {
+    return this.route.scope === undefined ? received : headersFor(this.caller, received);
+  }
+
+  /** Writes the audit entry, if the request has one. Later calls do nothing. */
+  async record(result: RequestResult): Promise<void> {
+    const { actor, source, isAudited } = this.caller;
+    if (!isAudited || this.route.scope === undefined) return;
+    const entry = this.audit.entry(actor, source, result);
+    this.audit.update(false);
+    if (entry !== undefined) await this.authorizer?.record(entry);
+  }
+
+  /** @returns the error to respond with */
+  async recordFailure(error: unknown): Promise<unknown> {
+    await this.record({ error, wasAborted: this.hasReachedHandler && this.aborted.signal.aborted });
+    return error;
+  }
+
+  private hasScope(scope: string): boolean {
+    return this.authorizer?.allows(this.caller.actor, scope) === true;
+  }
+
+  private requireScope(scope: string): void {
+    if (!this.hasScope(scope)) throw new MicroclusterError('SCOPE_MISSING', { scope });
+  }
+
+  private endCredential(): void {
+    this.aborted.abort(credentialEnded());
+  }
+}
+
+function credentialEnded(): MicroclusterError {
+  return new MicroclusterError('UNAUTHENTICATED', {
+    reason: 'The credential expired or was revoked during the request',
+  });
+}
