@@ -275,6 +275,7 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/host-names',              internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/audit',                        local,    true,  false, { reached: { closed: ok, open: ok } }),
   // Our additions: the bus, and the commands of libraries.
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
   row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),

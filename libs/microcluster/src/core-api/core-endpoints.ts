@@ -1,5 +1,6 @@
 /** Lists the endpoint classes of the Core API. */
 import type { Type } from '@nestjs/common';
+import { AuditEndpoints } from './audit.endpoints.js';
 import { BackupEndpoints } from './backup.endpoints.js';
 import { CertificatesEndpoints } from './certificates.endpoints.js';
 import { ClusterEndpoints } from './cluster.endpoints.js';
@@ -40,6 +41,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   SupportEndpoints,
   HealthEndpoints,
   CertificatesEndpoints,
+  AuditEndpoints,
   BackupEndpoints,
   ImportEndpoints,
   ExtensionEndpoints,

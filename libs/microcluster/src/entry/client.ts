@@ -89,6 +89,7 @@ export {
 export type { StorageOptions, StoredBackup } from '../operations/backup/stored-backups.js';
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';
+export type { AuditEntry, AuditPage } from '../protocol/audit.js';
 export type { DaemonBackupSettings } from '../protocol/backup-status.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {

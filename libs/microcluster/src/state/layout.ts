@@ -66,6 +66,7 @@ export const STATE_LAYOUT = {
   lock: file('node.lock', PRIVATE, { scope: 'daemon' }),
   daemonConfig: file('daemon.yaml', PUBLIC),
   formation: file('formation.json', PRIVATE, { scope: 'daemon' }),
+  auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
   backupMark: file('backups.mark', PRIVATE),
 
   // Certificates and keys

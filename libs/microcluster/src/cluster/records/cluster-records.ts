@@ -1,6 +1,7 @@
 /** Transactions on the framework's own tables: the members of the cluster and the join tokens. */
 import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microcluster/dqlite';
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
+import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
@@ -14,6 +15,7 @@ import { LastSeenMembers, type SeenMembers } from './last-seen-members.js';
 
 /** The tables, bound to one transaction or connection. */
 export interface Tables {
+  readonly audit: AuditTable;
   readonly members: MembersTable;
   readonly tokens: TokensTable;
   readonly removals: RemovalsTable;
@@ -101,6 +103,7 @@ export class ClusterRecords {
 
 function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): Tables {
   return {
+    audit: new AuditTable(executor),
     members,
     tokens: new TokensTable(executor),
     removals: new RemovalsTable(executor),

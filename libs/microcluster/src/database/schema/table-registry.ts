@@ -77,6 +77,7 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_exposed_keys', 'definition'),
   frameworkTable('core_formation', 'definition'),
   frameworkTable('core_formation_members', 'definition'),
+  frameworkTable('core_audit_log', 'definition'),
   frameworkTable('core_backup_id', 'definition'),
   frameworkTable('core_commits', 'definition'),
   frameworkTable('core_patches', 'definition'),

@@ -30,4 +30,11 @@ export interface AuditRecord {
 export abstract class AuditLog {
   /** The router waits for the result before it responds. A failure is logged, and does not change the response. */
   abstract record(entry: AuditRecord): void | Promise<void>;
+
+  /**
+   * Records a change that is still running, so that it leaves a trace if the process is killed.
+   *
+   * @returns a function like {@link record}, which replaces that entry
+   */
+  abstract begin(entry: AuditRecord): AuditLog['record'];
 }

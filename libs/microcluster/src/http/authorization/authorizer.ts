@@ -65,13 +65,26 @@ export class Authorizer {
   }
 
   /** Never rejects: the change has already been made. */
-  async record(entry: AuditRecord): Promise<void> {
+  async record(entry: AuditRecord, replace?: AuditLog['record']): Promise<void> {
     try {
-      await this.deps.audit.record(entry);
+      await (replace === undefined ? this.deps.audit.record(entry) : replace(entry));
     } catch (error) {
-      const { action, actor, outcome } = entry;
-      this.deps.logger.error({ event: 'audit-failed', action, actor: actor.name, outcome, error });
+      this.auditFailed(entry, error);
     }
+  }
+
+  /** Never throws. Pass the result to {@link record}. */
+  begin(entry: AuditRecord): AuditLog['record'] | undefined {
+    try {
+      return this.deps.audit.begin(entry);
+    } catch (error) {
+      this.auditFailed(entry, error);
+      return undefined;
+    }
+  }
+
+  private auditFailed({ action, actor, outcome }: AuditRecord, error: unknown): void {
+    this.deps.logger.error({ event: 'audit-failed', action, actor: actor.name, outcome, error });
   }
 }
 

@@ -10,8 +10,9 @@ export interface AuditedRoute {
   readonly audit?: string | false | undefined;
 }
 
-/** How a request ended. */
+/** How a request ended, if it has. */
 export type RequestResult =
+  | 'running'
   | { readonly status: number }
   | { readonly error: unknown; readonly wasAborted: boolean };
 
@@ -50,6 +51,7 @@ export class RequestAudit {
 }
 
 function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string } {
+  if (result === 'running') return { outcome: 'unknown' };
   if ('status' in result) {
     if (result.status < 400) return { outcome: 'succeeded' };
     return { outcome: 'failed', code: `HTTP ${result.status}` };

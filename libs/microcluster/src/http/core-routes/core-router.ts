@@ -178,6 +178,7 @@ export class CoreRouter {
         return proxied.metadata;
       }
     }
+    access.recordStart();
     return await route.handler(request);
   }
 

@@ -1,8 +1,10 @@
 /** The authorization state of one Core API request: its caller, its lifetime and its audit entry. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { setImmediate } from '@microcluster/dqlite/internal/timers';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { RequestContext } from '../access/request-context.js';
 import { ANONYMOUS_ACTOR } from '../authorization/actor.js';
+import type { AuditLog, AuditRecord } from '../authorization/audit-log.js';
 import {
   callerOnClusterListener,
   type Authorizer,
@@ -20,6 +22,9 @@ export class RequestAccess {
   private readonly audit: RequestAudit;
   private readonly aborted = new AbortController();
   private hasReachedHandler = false;
+  private isRecorded = false;
+  /** Replaces the entry that was written when the handler began. */
+  private replaceEntry: AuditLog['record'] | undefined;
 
   constructor(
     private readonly authorizer: Authorizer | undefined,
@@ -72,7 +77,10 @@ export class RequestAccess {
       actor: this.caller.actor,
       hasScope: (scope) => this.hasScope(scope),
       requireScope: (scope) => this.requireScope(scope),
-      audit: this.audit.update,
+      audit: (details) => {
+        // An entry that has been written cannot be dropped, so it must get its outcome.
+        if (details !== false || this.replaceEntry === undefined) this.audit.update(details);
+      },
       signal: this.aborted.signal,
     };
   }
@@ -82,19 +90,35 @@ export class RequestAccess {
     return this.route.scope === undefined ? received : headersFor(this.caller, received);
   }
 
+  /**
+   * Call it before the handler. The entry is written when the handler first waits for I/O, because until then the
+   * handler may name its action, drop the entry, or fail without having changed anything.
+   */
+  recordStart(): void {
+    if (!this.caller.isAudited) return;
+    setImmediate(() => {
+      const entry = this.entry('running');
+      if (entry !== undefined) this.replaceEntry = this.authorizer?.begin(entry);
+    });
+  }
+
   /** Writes the audit entry, if the request has one. Later calls do nothing. */
   async record(result: RequestResult): Promise<void> {
-    const { actor, source, isAudited } = this.caller;
-    if (!isAudited || this.route.scope === undefined) return;
-    const entry = this.audit.entry(actor, source, result);
-    this.audit.update(false);
-    if (entry !== undefined) await this.authorizer?.record(entry);
+    const entry = this.entry(result);
+    this.isRecorded = true;
+    if (entry !== undefined) await this.authorizer?.record(entry, this.replaceEntry);
   }
 
   /** @returns the error to respond with */
   async recordFailure(error: unknown): Promise<unknown> {
     await this.record({ error, wasAborted: this.hasReachedHandler && this.aborted.signal.aborted });
     return error;
+  }
+
+  private entry(result: RequestResult): AuditRecord | undefined {
+    const { actor, source, isAudited } = this.caller;
+    if (!isAudited || this.isRecorded || this.route.scope === undefined) return undefined;
+    return this.audit.entry(actor, source, result);
   }
 
   private hasScope(scope: string): boolean {

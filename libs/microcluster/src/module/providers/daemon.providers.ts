@@ -1,5 +1,6 @@
 /** The providers that make up a daemon. A testing module can override any of them by its class. */
 import type { Provider } from '@nestjs/common';
+import { AUDIT_PROVIDERS } from './audit.providers.js';
 import { BACKUP_PROVIDERS } from './backup.providers.js';
 import { CERTIFICATE_PROVIDERS } from './certificate.providers.js';
 import { DATABASE_PROVIDERS } from './database.providers.js';
@@ -30,6 +31,7 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...EVENT_PROVIDERS,
   ...HEARTBEAT_PROVIDERS,
   ...BACKUP_PROVIDERS,
+  ...AUDIT_PROVIDERS,
   ...EXTENSION_PROVIDERS,
   ...MANAGEMENT_PROVIDERS,
 ];

@@ -18,7 +18,6 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
     useFactory: (modules: ModulesContainer) =>
       new ScopeCatalog(...declaredManagement(modules).map(({ scopes }) => scopes)),
   },
-  { provide: AuditLog, useValue: { record: () => undefined } satisfies AuditLog },
   {
     provide: Authorizer,
     inject: [DAEMON_ARGS, ScopeCatalog, Credentials, AuditLog],

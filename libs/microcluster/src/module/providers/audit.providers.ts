@@ -1,0 +1,62 @@
+/** The providers of the audit log. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import type { Provider } from '@nestjs/common';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { AuditLog } from '../../http/authorization/audit-log.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
+import { AuditTrail } from '../../operations/audit/audit-trail.js';
+import { LocalEntries } from '../../operations/audit/local-entries.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+
+/** After this time, a read responds with this member's own entries. */
+const READ_TIMEOUT_MS = 3_000;
+
+const DISABLED: AuditLog = { begin: () => () => undefined, record: () => undefined };
+
+export const AUDIT_PROVIDERS: Provider[] = [
+  {
+    provide: AuditTrail,
+    inject: [
+      DAEMON_ARGS,
+      ManagementServer,
+      StateDirectory,
+      MemberIdentity,
+      DaemonState,
+      ClusterRecords,
+    ],
+    useFactory: async (
+      { logger }: ParsedDaemonArgs,
+      management: ManagementServer,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      life: DaemonState,
+      records: ClusterRecords,
+    ) => {
+      const local = new LocalEntries(state.path, logger);
+      if (management.isEnabled) await local.load();
+      const trail = new AuditTrail({
+        local,
+        logger,
+        member: () => identity.name,
+        isOpen: () => life.databaseStatus().open,
+        store: (entries) => records.write(({ audit }) => audit.add(entries), { idempotent: true }),
+        list: (query) =>
+          records.read(({ audit }) => audit.list(query), { signal: timeLimit(READ_TIMEOUT_MS) }),
+      });
+      life.onTransition(() => trail.deliver());
+      return trail;
+    },
+  },
+  {
+    provide: AuditLog,
+    inject: [ManagementServer, AuditTrail],
+    // Not the trail itself, or Nest would call its shutdown hook twice.
+    useFactory: (management: ManagementServer, trail: AuditTrail): AuditLog =>
+      management.isEnabled
+        ? { begin: (entry) => trail.begin(entry), record: (entry) => trail.record(entry) }
+        : DISABLED,
+  },
+];
