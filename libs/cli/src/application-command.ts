@@ -11,8 +11,9 @@ export interface CommandLineOptions {
   /** What `--version` prints. Default: the version of `@microcluster/cli` */
   readonly version?: string;
   /**
-   * Additional commands, listed after the built-in ones. A command named `describe` or `import` replaces the built-in
-   * one. The other built-in names are reserved.
+   * Additional commands, listed after the built-in ones. A command replaces the built-in one if its name is `describe`,
+   * `secret`, `formation`, `console`, `api-tokens`, `sessions`, `audit`, `backups`, `import` or `support`. The other
+   * built-in names are reserved.
    */
   readonly commands?: readonly ApplicationCommand[];
 }
@@ -41,12 +42,15 @@ export type OptionValue = string | readonly string[] | boolean | undefined;
 
 /** One invocation of a command. */
 export interface CommandCall extends Settings {
+  /** Absolute path of the state directory. With `--url` there is none, and reading it fails the command. */
+  readonly stateDir: string;
   /** The positional arguments that were given, in order. */
   readonly args: readonly string[];
   /** The options, keyed by their long names in camel case: `--dry-run` is `dryRun`. */
   readonly options: Readonly<Record<string, OptionValue>>;
   /**
-   * Sends a request to the daemon over its control socket, subject to the command's timeout.
+   * Sends a request to the daemon over its control socket, subject to the command's timeout. With `--url`, the request
+   * goes to the management server, which serves `@ManagementRoute()` methods but no controllers.
    *
    * @returns the unvalidated `metadata` of the response. Use {@link parseResponse} to validate it.
    * @throws Error with the daemon's message if it rejects the request, or with the reason why it is unreachable

@@ -1,8 +1,10 @@
-/** Connects to the local daemon over its control socket, or to another member, with the command's timeout. */
+/** Connects to the command's daemon, with the command's timeout. */
 import type {
   FollowEventsOptions,
   Microcluster,
+  MicroclusterClient,
   MicroclusterClientError,
+  MicroclusterControl,
   RequestOptions as ClientRequestOptions,
   StreamedEvent,
 } from '@microcluster/nest/client';
@@ -33,14 +35,38 @@ export interface Connection {
   events(options: FollowOptions): AsyncGenerator<StreamedEvent, void, void>;
 }
 
-/** Returns the client for the state directory. */
-export async function appOf({ stateDir }: Settings): Promise<Microcluster> {
+/** Returns the client for the management server of `--url`, or for the state directory. */
+export async function appOf(settings: Settings): Promise<MicroclusterControl> {
+  return settings.remote ?? localAppOf(settings);
+}
+
+/** Returns the client for the state directory. The command must declare that it needs one. */
+export async function localAppOf({ stateDir }: Settings): Promise<Microcluster> {
   const client = await import('@microcluster/nest/client');
   return new client.Microcluster(stateDir);
 }
 
+/** Calls `work` with a client for the command's daemon, and with the daemon's name for error messages. */
+async function withClient<T>(
+  settings: Settings,
+  work: (client: MicroclusterClient, target: string) => Promise<T>,
+): Promise<T> {
+  const { address, remote } = settings;
+  if (remote !== undefined) return remote.withClient((client) => work(client, remote.url));
+  if (address !== undefined) assertAddress(address);
+  const app = await localAppOf(settings);
+  if (address === undefined)
+    return app.withClient((client) => work(client, `the control socket ${app.socketPath}`));
+  const client = await app.remoteClient(address);
+  try {
+    return await work(client, address);
+  } finally {
+    await client.close();
+  }
+}
+
 /**
- * Runs `work` with a connection to the local daemon, or to the member at `settings.address`, and closes it afterwards.
+ * Runs `work` with a connection to the command's daemon, and closes it afterwards.
  *
  * @throws Error with the daemon's message if it rejects a request, or with the reason why it is unreachable
  */
@@ -49,12 +75,9 @@ export async function withDaemon<T>(
   work: (connection: Connection) => Promise<T>,
 ): Promise<T> {
   const { isClientError } = await import('@microcluster/nest/client');
-  const { address, terminal, timeoutMs, verbose, signal } = settings;
-  if (address !== undefined) assertAddress(address);
-  const app = await appOf(settings);
-  const client = address === undefined ? app.localClient() : await app.remoteClient(address);
-  try {
-    return await work({
+  const { terminal, timeoutMs, verbose, signal } = settings;
+  return withClient(settings, (client, target) =>
+    work({
       async request(method, path, { onAge, ...options } = {}) {
         const isSent = !signal.aborted;
         if (verbose) terminal.err(`${method} ${path}\n`);
@@ -65,7 +88,6 @@ export async function withDaemon<T>(
           return await client.request(method, path, { ...options, timeoutMs, signal, onHeaders });
         } catch (error) {
           if (signal.reason instanceof CommandTimeoutError) {
-            const target = address ?? `the control socket ${app.socketPath}`;
             const what = `${target} did not respond to ${method} ${path}`;
             const isUnknown = isClientError(error) && error.reason === 'OUTCOME_UNKNOWN';
             throw new CommandTimeoutError(isUnknown ? `${UNKNOWN}: ${what}` : what, timeoutMs, {
@@ -84,10 +106,8 @@ export async function withDaemon<T>(
         if (verbose) terminal.err('GET /core/1.0/events\n');
         return client.events(options);
       },
-    });
-  } finally {
-    await client.close();
-  }
+    }),
+  );
 }
 
 /**

@@ -3,10 +3,10 @@ import type { Command } from 'commander';
 import { CommandTimeout } from './command-timeout.js';
 import { isTimeoutGiven } from './command-line.js';
 import type { Settings } from './settings.js';
+import { targetFlagsOf, type Needs, type TargetResolver } from './target.js';
 import type { Terminal } from './terminal.js';
 
 export interface GlobalOptions {
-  readonly stateDir?: string;
   readonly debug?: boolean;
   readonly verbose?: boolean;
   readonly timeout: number;
@@ -18,20 +18,24 @@ export interface GlobalOptions {
  */
 type OnTimeout = 'fail' | 'end' | 'own';
 
+interface PerformOptions {
+  /** Default `fail` */
+  readonly onTimeout?: OnTimeout;
+  /** Default `daemon` */
+  readonly needs?: Needs;
+}
+
 export type Perform = (
   command: Command,
   work: (settings: Settings) => Promise<number | void>,
-  onTimeout?: OnTimeout,
-  stateDir?: 'required' | 'optional',
+  options?: PerformOptions,
 ) => Promise<void>;
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 export class CommandRun {
   code = 0;
 
   constructor(
-    private readonly environment: Environment,
+    private readonly targets: TargetResolver,
     private readonly terminal: Terminal,
     private readonly signal: AbortSignal,
   ) {}
@@ -40,9 +44,13 @@ export class CommandRun {
    * An explicit `--timeout` applies to the whole command. The default applies only to each request, because it would
    * otherwise abort commands that legitimately send many slow requests.
    */
-  readonly perform: Perform = async (command, work, onTimeout = 'fail', stateDir = 'required') => {
+  readonly perform: Perform = async (
+    command,
+    work,
+    { onTimeout = 'fail', needs = 'daemon' } = {},
+  ) => {
     const { signal, terminal } = this;
-    const settings = await this.settings(command, stateDir === 'required');
+    const settings = await this.settings(command, needs);
     const hasTimeout = onTimeout !== 'own' && isTimeoutGiven(command);
     const timeout = new CommandTimeout(hasTimeout ? settings.timeoutMs : 0);
     const both = AbortSignal.any([signal, timeout.signal]);
@@ -54,21 +62,22 @@ export class CommandRun {
       });
       this.code = code ?? 0;
     } catch (error) {
-      if (signal.aborted || !timeout.signal.aborted) throw error;
+      if (signal.aborted) throw error;
+      if (!timeout.signal.aborted) {
+        if (settings.remote === undefined) throw error;
+        const { withRemoteHint } = await import('./remote-hint.js');
+        throw withRemoteHint(error);
+      }
       if (onTimeout === 'fail') throw timeout.failure(error);
     } finally {
       timeout.stop();
     }
   };
 
-  private async settings(command: Command, needsStateDir: boolean): Promise<Settings> {
+  private async settings(command: Command, needs: Needs): Promise<Settings> {
     const options = command.optsWithGlobals<GlobalOptions>();
-    const stateDir = options.stateDir || this.environment['STATE_DIR'];
-    if (!stateDir && needsStateDir)
-      throw new Error('Missing state directory: pass --state-dir or set STATE_DIR');
-    const { stateDirectoryPath } = await import('@microcluster/nest/operator-input');
     return {
-      stateDir: stateDir ? stateDirectoryPath(stateDir) : '',
+      ...(await this.targets.resolve(targetFlagsOf(command), needs)),
       timeoutMs: options.timeout,
       verbose: options.verbose === true || options.debug === true,
       terminal: this.terminal,

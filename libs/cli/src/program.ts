@@ -21,10 +21,11 @@ import {
 import { defineBackups, defineData, defineImport } from './definitions/data.js';
 import type { Definitions } from './definitions/definitions.js';
 import { defineFormation, defineSecret } from './definitions/formation.js';
-import { defineLibraryCommands } from './definitions/libraries.js';
+import { defineLibraryCommands, peek } from './definitions/libraries.js';
 import { defineTokens } from './definitions/tokens.js';
 import { InterruptedError } from './errors.js';
-import { CommandRun, type Environment, type GlobalOptions } from './perform.js';
+import { CommandRun, type GlobalOptions } from './perform.js';
+import { needsStateDirectory, TARGET_OPTIONS, TargetResolver, type Environment } from './target.js';
 import type { Terminal } from './terminal.js';
 import { packageVersion } from './version.js';
 
@@ -38,7 +39,7 @@ const NAME = 'microctl';
  * Runs one command line.
  *
  * @param argv the arguments after the program name
- * @param environment provides `STATE_DIR` if `--state-dir` is missing
+ * @param environment provides defaults for the flags that select the daemon
  * @param signal aborted by Ctrl-C, which aborts the command's requests
  * @param application the application's name, version and commands
  * @returns the exit code: 0 on success (also after `--help`), 1 after a failure or a usage error, 2 if the doctor found
@@ -55,8 +56,9 @@ export async function run(
   const withProgramName = programNameRewriter(name, environment);
   // Standard error carries only messages, never data, so it is safe to rewrite.
   const terminal = { ...screen, err: (text: string) => screen.err(withProgramName(text)) };
-  const command = new CommandRun(environment, terminal, signal);
-  const program = createProgram(application, name, terminal);
+  const targets = new TargetResolver(environment);
+  const command = new CommandRun(targets, terminal, signal);
+  const program = createProgram(application, name, terminal, flagsOfAdded(application, argv));
   const definitions = { name, perform: command.perform, environment, withProgramName };
   defineCommands(program, definitions, terminal, application.commands);
   let isDebugging = false;
@@ -64,7 +66,7 @@ export async function run(
     isDebugging = action.optsWithGlobals<GlobalOptions>().debug === true;
   });
   try {
-    await defineLibraryCommands(program, definitions, { argv, environment, terminal, signal });
+    await defineLibraryCommands(program, definitions, { argv, targets, terminal, signal });
     await program.parseAsync([...argv], { from: 'user' });
     return command.code;
   } catch (error) {
@@ -84,13 +86,20 @@ function createProgram(
   { version, description = 'Manage a cluster member' }: CommandLineOptions,
   name: string,
   terminal: Terminal,
+  takenFlags: readonly string[],
 ): Command {
   const program = new Command(name)
     .description(description)
     .version(version ?? packageVersion(), '--version', 'print the version')
     .helpOption('-h, --help', 'print help')
-    .helpCommand(false)
-    .option('--state-dir <dir>', 'state directory of the daemon [env: STATE_DIR]')
+    .helpCommand(false);
+  for (const [flags, meaning] of Object.entries(TARGET_OPTIONS)) {
+    const isTaken = takenFlags.some(
+      (flag) => flag !== '--state-dir' && flags.startsWith(`${flag} `),
+    );
+    if (!isTaken) program.option(flags, meaning);
+  }
+  program
     .option('-v, --verbose', 'show each request on standard error')
     .option('-d, --debug', 'show requests and the stack trace of an error')
     .configureOutput({
@@ -101,6 +110,16 @@ function createProgram(
     .showHelpAfterError()
     .exitOverride();
   return groupOf(program);
+}
+
+/**
+ * The flags that the application's command declares, if the command line names one. `--url` and the flags that go with
+ * it were added later, so a command that has a flag of the same name keeps it.
+ */
+function flagsOfAdded({ commands = [] }: CommandLineOptions, argv: readonly string[]): string[] {
+  const { name } = peek(argv);
+  const added = commands.find(({ usage }) => usage.split(' ')[0] === name);
+  return Object.keys(added?.options ?? {}).flatMap((flags) => flags.split(/[ ,|]+/));
 }
 
 /** The help lists the commands in this order. */
@@ -155,6 +174,11 @@ function defineAdded(program: Command, { perform }: Definitions, added: Applicat
       const { timeout: _, ...options } = command.opts();
       return added.run({
         ...settings,
+        // A command that uses the directory must not take an empty path for the working directory.
+        get stateDir() {
+          if (settings.remote !== undefined) throw needsStateDirectory();
+          return settings.stateDir;
+        },
         args: command.args,
         options,
         request: (...args) => withDaemon(settings, (daemon) => daemon.request(...args)),

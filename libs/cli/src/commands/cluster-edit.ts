@@ -3,7 +3,7 @@
  * "Recovery").
  */
 import type { DqliteMember, RecoveryOutcome } from '@microcluster/nest/client';
-import { appOf } from '../connection.js';
+import { localAppOf } from '../connection.js';
 import { describeError } from '../errors.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
@@ -54,7 +54,7 @@ async function recover(
       'Cannot prompt for confirmation without a terminal. Pass --yes to change the cluster',
     );
   }
-  const app = await appOf(settings);
+  const app = await localAppOf(settings);
   const members = await app.getDqliteClusterMembers();
   const left = lost.length === 0 ? undefined : withoutVotes(members, lost);
   if (terminal.isInteractive && !isConfirmed) {

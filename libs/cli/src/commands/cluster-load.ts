@@ -1,6 +1,6 @@
 /** `microctl cluster load`: loads the recovery archive of a stopped member. */
 import type { LoadOutcome } from '@microcluster/nest/client';
-import { appOf } from '../connection.js';
+import { localAppOf } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -14,7 +14,7 @@ export async function loadArchive(
   settings: Settings,
   { discardNewerData = false }: LoadFlags,
 ): Promise<void> {
-  const app = await appOf(settings);
+  const app = await localAppOf(settings);
   const outcome = await withProgress(settings, 'Loading the recovery archive', () =>
     app.loadRecoveryArchive({ discardNewerData, signal: settings.signal }),
   );

@@ -1,7 +1,7 @@
 /** `microctl cluster list`: lists the members. */
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
-import { appOf, parseResponse, withDaemon, type Connection } from '../connection.js';
+import { localAppOf, parseResponse, withDaemon, type Connection } from '../connection.js';
 import { describeError } from '../errors.js';
 import { assertFormat, render, type Format } from '../output/render.js';
 import type { Settings } from '../settings.js';
@@ -51,7 +51,7 @@ export async function printMembers(
 /** Prints the members as this machine's files list them, and the log position of this member. Needs no daemon. */
 export async function listLocalMembers(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const app = await appOf(settings);
+  const app = await localAppOf(settings);
   const members = await app.getDqliteClusterMembers();
   // The list is needed to recover from another member, so an unreadable log must not hide it.
   const own = await app.getLogPosition().catch((error: unknown) => {

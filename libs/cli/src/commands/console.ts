@@ -3,8 +3,8 @@ import { userInfo } from 'node:os';
 import { visible } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { parseResponse, withDaemon } from '../connection.js';
-import type { Environment } from '../perform.js';
 import type { Settings } from '../settings.js';
+import type { Environment } from '../target.js';
 import { explainMissingEndpoint, parseScopes, timeCell } from './access.js';
 
 const linkSchema = z.object({

@@ -1,5 +1,5 @@
 /** `microctl doctor`: compares the state of all members, and prints each problem with the command that repairs it. */
-import type { Diagnosis, Finding, Fix } from '@microcluster/nest/client';
+import type { Diagnosis, Finding } from '@microcluster/nest/client';
 import type { RewriteProgramName } from '../program-name.js';
 import { confirm } from '../confirm.js';
 import { appOf } from '../connection.js';
@@ -59,7 +59,7 @@ export async function doctor(
   return diagnosis.findings.some(({ severity }) => severity !== 'info') ? PROBLEMS : 0;
 }
 
-async function diagnose(settings: Settings): Promise<Diagnosis> {
+async function diagnose(settings: Settings): Promise<Diagnosis<unknown>> {
   const app = await appOf(settings);
   return withProgress(settings, 'Examining the cluster', (progress) =>
     app.diagnose({ signal: settings.signal, onProgress: progress.detail }),
@@ -67,7 +67,7 @@ async function diagnose(settings: Settings): Promise<Diagnosis> {
 }
 
 /** A failed repair does not prevent the next one. Aborting the command does. */
-async function repair(settings: Settings, fix: Fix, problem: string): Promise<void> {
+async function repair(settings: Settings, fix: unknown, problem: string): Promise<void> {
   const { terminal, timeoutMs, signal } = settings;
   signal.throwIfAborted();
   try {
@@ -79,7 +79,7 @@ async function repair(settings: Settings, fix: Fix, problem: string): Promise<vo
 }
 
 /** Goes to standard error, because scripts read standard output as the list of findings. */
-function printEngines({ terminal }: Settings, { engines = [] }: Diagnosis): void {
+function printEngines({ terminal }: Settings, { engines = [] }: Diagnosis<unknown>): void {
   for (const name of new Set(engines.map(({ engine }) => engine))) {
     const members = engines.filter(({ engine }) => engine === name).map(({ member }) => member);
     terminal.err(`Engine: ${name} on ${members.join(', ')}\n`);
@@ -89,7 +89,7 @@ function printEngines({ terminal }: Settings, { engines = [] }: Diagnosis): void
 async function print(
   { terminal }: Settings,
   format: Format,
-  { findings, members }: Diagnosis,
+  { findings, members }: Diagnosis<unknown>,
 ): Promise<void> {
   if (findings.length === 0 && (format === 'table' || format === 'compact')) {
     terminal.out(`Nothing is wrong with ${pluralize(members, 'member')}.\n`);
@@ -113,7 +113,7 @@ async function print(
 }
 
 /** The printed form of a finding. `fixable` says whether `--fix` repairs it. */
-function withoutFix({ fix, ...finding }: Finding): unknown {
+function withoutFix({ fix, ...finding }: Finding<unknown>): unknown {
   return { ...finding, fixable: fix !== undefined };
 }
 

@@ -1,5 +1,9 @@
 /** `microctl import`, and the import of a large script by `microctl sql -`. */
-import { isClientError, type ImportOptions, type Microcluster } from '@microcluster/nest/client';
+import {
+  isClientError,
+  type ImportOptions,
+  type MicroclusterControl,
+} from '@microcluster/nest/client';
 import { visible } from '@microcluster/nest/operator-input';
 import { appOf } from '../connection.js';
 import { InterruptedError } from '../errors.js';
@@ -52,7 +56,7 @@ export async function importScript(
 async function runImport<T>(
   settings: Settings,
   unit: string,
-  start: (app: Microcluster, options: ImportOptions) => Promise<T>,
+  start: (app: MicroclusterControl, options: ImportOptions) => Promise<T>,
 ): Promise<T> {
   const { signal } = settings;
   const app = await appOf(settings);

@@ -1,6 +1,6 @@
 /** Lists and runs the commands of the daemon's libraries, and prints their results. */
 import { isClientError } from '@microcluster/nest/client';
-import { stateDirectoryPath, visible } from '@microcluster/nest/operator-input';
+import { visible } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
 import { confirm } from '../confirm.js';
 import { parseResponse, withDaemon } from '../connection.js';
@@ -42,11 +42,8 @@ export interface LibraryCall {
 
 /** A Go daemon or an earlier release has no such commands. */
 export async function listLibraryCommands(settings: Settings): Promise<CommandGroup[]> {
-  const stateDir = stateDirectoryPath(settings.stateDir);
   try {
-    const groups = await withDaemon({ ...settings, stateDir }, (daemon) =>
-      daemon.request('GET', COMMANDS_PATH),
-    );
+    const groups = await withDaemon(settings, (daemon) => daemon.request('GET', COMMANDS_PATH));
     return parseResponse(commandGroupsSchema, 'the list of commands', groups);
   } catch (error) {
     if (isClientError(error) && error.status === 404) return [];

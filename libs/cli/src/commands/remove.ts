@@ -62,15 +62,19 @@ export async function removeMember(
   for (const { step, reason } of skipped) {
     terminal.err(`Warning: the step "${step}" was skipped: ${reason}\n`);
   }
+  const target =
+    settings.remote === undefined
+      ? `--state-dir ${shellWord(settings.stateDir)}`
+      : `--url ${shellWord(settings.remote.url)}`;
   const renew = isOwn
     ? 'on another member, run: microctl certificates renew --cluster'
-    : `run: microctl --state-dir ${shellWord(settings.stateDir)} certificates renew --cluster`;
+    : `run: microctl ${target} certificates renew --cluster`;
   terminal.err(
     `${name} had the key of the cluster certificate and could use it to impersonate a member; to rotate it, ${renew}\n`,
   );
 }
 
-/** Whether `name` is the local member. After its removal, its daemon cannot run cluster commands. */
+/** Whether `name` is the member that the command talks to. After its removal, its daemon cannot run cluster commands. */
 async function isMember(settings: Settings, name: string): Promise<boolean> {
   const app = await appOf(settings);
   return app.status({ signal: settings.signal, timeoutMs: STATUS_MS }).then(

@@ -106,9 +106,15 @@ export function describeBackup({ created, member, application, schema }: BackupH
 
 /** `undefined` if there is no daemon, or if it is of an earlier release. */
 async function daemonSettings(settings: Settings): Promise<DaemonBackupSettings | undefined> {
-  if (settings.stateDir === '') return undefined;
+  if (settings.stateDir === '' && settings.remote === undefined) return undefined;
   const options = { timeoutMs: DAEMON_TIMEOUT_MS, signal: settings.signal };
-  return (await appOf(settings)).backupSettings(options).catch(() => undefined);
+  const daemon = await (await appOf(settings)).backupSettings(options).catch(() => undefined);
+  if (daemon === undefined || settings.remote === undefined) return daemon;
+  // The directory and the credentials file are on the member's machine.
+  return {
+    status: daemon.status,
+    ...(daemon.s3 && { s3: { ...daemon.s3, credentials_file: undefined } }),
+  };
 }
 
 /** The configured destinations, S3 first. */
@@ -119,7 +125,9 @@ function destinationsOf(daemon: DaemonBackupSettings | undefined): readonly [str
   ].filter((location) => location !== undefined);
   if (first !== undefined) return [first, ...rest];
   const reason =
-    daemon === undefined ? 'no daemon could name its own' : 'the daemon has no scheduled backups';
+    daemon === undefined
+      ? 'no daemon could name its own'
+      : 'the daemon has no scheduled backups that this machine can read';
   throw new Error(`Missing location: pass a directory or s3://BUCKET/PREFIX, because ${reason}`);
 }
 

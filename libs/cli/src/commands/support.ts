@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { visible } from '@microcluster/nest/operator-input';
 import { confirm } from '../confirm.js';
-import { appOf } from '../connection.js';
+import { localAppOf } from '../connection.js';
 import { withProgress } from '../progress.js';
 import type { Settings } from '../settings.js';
 
@@ -19,7 +19,7 @@ export async function support(
       throw new Error(`${file} exists. Pass another name, or --yes to overwrite it`);
     await confirm(settings, `${file} exists. Overwrite it?`, false);
   }
-  const app = await appOf(settings);
+  const app = await localAppOf(settings);
   const { missing } = await withProgress(settings, 'Writing the support archive', (progress) =>
     app.writeSupportArchive(file, { signal, onProgress: progress.detail }),
   );

@@ -6,7 +6,7 @@ import type { LoadFlags } from '../commands/cluster-load.js';
 import type { InitOptions } from '../commands/init.js';
 import type { RemoveOptions } from '../commands/remove.js';
 import type { Settings } from '../settings.js';
-import { withAddress, FORMATS, type Definitions } from './definitions.js';
+import { needsFor, withAddress, FORMATS, type Definitions } from './definitions.js';
 
 interface ListOptions {
   readonly local?: boolean;
@@ -32,10 +32,14 @@ export function defineInit(program: Command, { name, perform }: Definitions): vo
         'machine can read a token that is passed as an argument.',
     )
     .action((name: string, address: string, options: InitOptions, command: Command) =>
-      perform(command, async (settings) => {
-        const { init } = await import('../commands/init.js');
-        return init(settings, name, address, options);
-      }),
+      perform(
+        command,
+        async (settings) => {
+          const { init } = await import('../commands/init.js');
+          return init(settings, name, address, options);
+        },
+        { needs: 'state-directory' },
+      ),
     );
 }
 
@@ -56,19 +60,24 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
       if (options.local && address !== undefined) {
         throw new Error('--local reads the state directory of this machine; leave out the address');
       }
+      const needs = options.local ? 'state-directory' : needsFor(address);
       return options.watch
         ? perform(
             command,
             (settings) => watchList(withAddress(address, settings), command, options),
-            'end',
+            { onTimeout: 'end', needs },
           )
-        : perform(command, async (settings) => {
-            const { listMembers, listLocalMembers } = await import('../commands/cluster.js');
-            return (options.local ? listLocalMembers : listMembers)(
-              withAddress(address, settings),
-              options.format,
-            );
-          });
+        : perform(
+            command,
+            async (settings) => {
+              const { listMembers, listLocalMembers } = await import('../commands/cluster.js');
+              return (options.local ? listLocalMembers : listMembers)(
+                withAddress(address, settings),
+                options.format,
+              );
+            },
+            { needs },
+          );
     });
   leaf(cluster, 'edit', 'Recover a cluster that has lost its quorum', '0')
     .option('--lost <names>', 'permanently lost members, such as c2,c3', commaList, [])
@@ -83,10 +92,14 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
         '\ninput if that is not a terminal.',
     )
     .action((options: EditOptions, command: Command) =>
-      perform(command, async (settings) => {
-        const { editCluster } = await import('../commands/cluster-edit.js');
-        return editCluster(settings, options);
-      }),
+      perform(
+        command,
+        async (settings) => {
+          const { editCluster } = await import('../commands/cluster-edit.js');
+          return editCluster(settings, options);
+        },
+        { needs: 'state-directory' },
+      ),
     );
   leaf(cluster, 'load', 'Load the recovery archive of another member', '0')
     .option('--discard-newer-data', 'load it even if this member has data that the archive lacks')
@@ -96,10 +109,14 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
         '\nA daemon also loads the archive at startup, but never discards newer data.',
     )
     .action((flags: LoadFlags, command: Command) =>
-      perform(command, async (settings) => {
-        const { loadArchive } = await import('../commands/cluster-load.js');
-        return loadArchive(settings, flags);
-      }),
+      perform(
+        command,
+        async (settings) => {
+          const { loadArchive } = await import('../commands/cluster-load.js');
+          return loadArchive(settings, flags);
+        },
+        { needs: 'state-directory' },
+      ),
     );
   leaf(cluster, 'remove <name>', 'Remove a member from the cluster', '5m')
     .option('-f, --force', 'remove it even if it is unreachable or a hook fails')

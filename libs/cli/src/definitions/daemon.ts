@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { leaf } from '../command-line.js';
 import type { DoctorOptions } from '../commands/doctor.js';
 import type { EventsOptions } from '../commands/events.js';
-import { withAddress, FORMATS, type Definitions } from './definitions.js';
+import { needsFor, withAddress, FORMATS, type Definitions } from './definitions.js';
 
 const EVENT_FORMATS = 'lines|json';
 const DESCRIPTION_FORMATS = 'yaml|json';
@@ -13,10 +13,14 @@ export function defineDescribe(program: Command, { perform }: Definitions): void
     .option('-f, --format <format>', DESCRIPTION_FORMATS, 'yaml')
     .addHelpText('after', '\nDescribes the member at the address, or the local member by default.')
     .action((address: string | undefined, options: { readonly format: string }, command: Command) =>
-      perform(command, async (settings) => {
-        const { describeMember } = await import('../commands/describe.js');
-        return describeMember(withAddress(address, settings), options.format);
-      }),
+      perform(
+        command,
+        async (settings) => {
+          const { describeMember } = await import('../commands/describe.js');
+          return describeMember(withAddress(address, settings), options.format);
+        },
+        { needs: needsFor(address) },
+      ),
     );
 }
 
@@ -31,7 +35,7 @@ export function defineEvents(program: Command, { perform }: Definitions): void {
           const { showEvents } = await import('../commands/events.js');
           return showEvents(settings, options);
         },
-        'end',
+        { onTimeout: 'end' },
       ),
     );
 }
@@ -71,7 +75,7 @@ export function defineMaintenance(
           const { waitReady } = await import('../commands/waitready.js');
           return waitReady(settings);
         },
-        'own',
+        { onTimeout: 'own' },
       ),
   );
 }
@@ -90,9 +94,13 @@ export function defineSupport(program: Command, { perform }: Definitions): void 
         'Its index.json says what could not be collected.',
     )
     .action((file: string, options: { readonly yes?: boolean }, command: Command) =>
-      perform(command, async (settings) => {
-        const { support } = await import('../commands/support.js');
-        return support(settings, file, options.yes === true);
-      }),
+      perform(
+        command,
+        async (settings) => {
+          const { support } = await import('../commands/support.js');
+          return support(settings, file, options.yes === true);
+        },
+        { needs: 'state-directory' },
+      ),
     );
 }

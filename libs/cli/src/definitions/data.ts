@@ -61,8 +61,7 @@ export function defineBackups(program: Command, { perform }: Definitions): void 
           const { list } = await import('../commands/stored-backups.js');
           return list(settings, location, options);
         },
-        'fail',
-        'optional',
+        { needs: 'nothing' },
       ),
     );
   withSourceOptions(
@@ -74,8 +73,7 @@ export function defineBackups(program: Command, { perform }: Definitions): void 
         const { verify } = await import('../commands/stored-backups.js');
         return verify(settings, source, options);
       },
-      'fail',
-      'optional',
+      { needs: 'nothing' },
     ),
   );
 }

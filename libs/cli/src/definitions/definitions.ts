@@ -1,7 +1,8 @@
 /** Types and helpers that the command definitions share. */
 import type { RewriteProgramName } from '../program-name.js';
-import type { Environment, Perform } from '../perform.js';
+import type { Perform } from '../perform.js';
 import type { Settings } from '../settings.js';
+import type { Environment, Needs } from '../target.js';
 
 /** The dependencies of a command definition. */
 export interface Definitions {
@@ -17,4 +18,9 @@ export const FORMATS = 'table|json|yaml|csv|compact';
 /** Returns settings that target the member at `address`, if one is given. */
 export function withAddress(address: string | undefined, settings: Settings): Settings {
   return address === undefined ? settings : { ...settings, address };
+}
+
+/** A query of the member at an address authenticates with the key in the state directory. */
+export function needsFor(address: string | undefined): Needs {
+  return address === undefined ? 'daemon' : 'state-directory';
 }

@@ -3,37 +3,41 @@ import { Command } from 'commander';
 import { groupOf, leaf } from '../command-line.js';
 import type { CommandGroup } from '../commands/libraries.js';
 import { describeError } from '../errors.js';
-import type { Environment } from '../perform.js';
+import { TARGET_OPTIONS, type TargetFlags, type TargetResolver } from '../target.js';
 import type { Terminal } from '../terminal.js';
 import { FORMATS, type Definitions } from './definitions.js';
 
 /** The help is useful without the libraries' commands, so it waits only briefly for them. */
 const HELP_TIMEOUT_MS = 1_000;
+const REMOTE_HELP_TIMEOUT_MS = 3_000;
 const COMMAND_TIMEOUT_MS = 10_000;
 
 export interface Invocation {
   readonly argv: readonly string[];
-  readonly environment: Environment;
+  readonly targets: TargetResolver;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
 
-/** Adds the daemon's commands if the command line names no known command, and has a state directory. */
+/** Adds the daemon's commands if the command line names no known command, and names a daemon. */
 export async function defineLibraryCommands(
   program: Command,
   definitions: Definitions,
-  { argv, environment, terminal, signal }: Invocation,
+  { argv, targets, terminal, signal }: Invocation,
 ): Promise<void> {
   const isDefined = (name: string): boolean =>
     program.commands.some((command) => command.name() === name || command.aliases().includes(name));
-  const { name, stateDir = environment['STATE_DIR'], wantsVersion } = peek(argv);
-  if (!stateDir || wantsVersion || (name !== undefined && isDefined(name))) return;
+  const { name, flags, wantsVersion } = peek(argv);
+  if (!targets.isGiven(flags) || wantsVersion || (name !== undefined && isDefined(name))) return;
 
   const { listLibraryCommands } = await import('../commands/libraries.js');
-  const timeoutMs = name === undefined ? HELP_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
+  const isRemote = targets.isRemote(flags);
+  const helpTimeoutMs = isRemote ? REMOTE_HELP_TIMEOUT_MS : HELP_TIMEOUT_MS;
+  const timeoutMs = name === undefined ? helpTimeoutMs : COMMAND_TIMEOUT_MS;
   try {
+    const target = await targets.resolve(flags, 'daemon');
     const groups = await listLibraryCommands({
-      stateDir,
+      ...target,
       timeoutMs,
       verbose: false,
       terminal,
@@ -43,6 +47,11 @@ export async function defineLibraryCommands(
       if (!isDefined(group.name)) defineGroup(program, definitions, group);
   } catch (error) {
     signal.throwIfAborted();
+    if (isRemote && name !== undefined) {
+      // A rejected token or certificate is more likely than a misspelled command.
+      const { withRemoteHint } = await import('../remote-hint.js');
+      throw withRemoteHint(error);
+    }
     program.addHelpText(
       'after',
       `\nThe daemon may provide more commands, but they could not be listed: ${describeError(error)}`,
@@ -50,23 +59,21 @@ export async function defineLibraryCommands(
   }
 }
 
-/** Reads the command's name and the state directory, without validating anything. */
-function peek(argv: readonly string[]): {
+/** Reads the command's name and the target flags, without validating anything. */
+export function peek(argv: readonly string[]): {
   readonly name: string | undefined;
-  readonly stateDir: string | undefined;
+  readonly flags: TargetFlags;
   readonly wantsVersion: boolean;
 } {
-  const parser = new Command()
-    .option('--state-dir [dir]')
-    .option('-v, --verbose')
-    .option('-d, --debug')
-    .option('--version');
+  const parser = new Command().option('-v, --verbose').option('-d, --debug').option('--version');
+  // The value is optional here, so that the real parser reports a missing one.
+  for (const flags of Object.keys(TARGET_OPTIONS)) parser.option(flags.replace(/<(.*)>/, '[$1]'));
   const [name] = parser.parseOptions([...argv]).operands;
-  const { stateDir, version } = parser.opts();
+  const options = Object.entries(parser.opts());
   return {
     name,
-    stateDir: typeof stateDir === 'string' && stateDir !== '' ? stateDir : undefined,
-    wantsVersion: version === true,
+    flags: Object.fromEntries(options.filter(([, value]) => typeof value === 'string')),
+    wantsVersion: parser.opts()['version'] === true,
   };
 }
 

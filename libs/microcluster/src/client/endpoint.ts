@@ -9,6 +9,7 @@ import { Address } from '../protocol/address.js';
 import { parseEnvFlag } from '../protocol/operator-input/typed-word.js';
 import { certificateDer, dnsNamesOf } from '../state/certificates/inspect.js';
 import { describeConnectFailure } from './connect-failure.js';
+import { established } from './established.js';
 
 /** The local daemon, through its control socket. */
 export interface SocketTarget {
@@ -32,8 +33,6 @@ export interface MemberTarget {
   readonly checkRecipient?: boolean;
 }
 
-export type ClientTarget = SocketTarget | MemberTarget;
-
 /** The TCP keep-alive delay for an idle connection to a member, in milliseconds. */
 const TCP_KEEPALIVE_MS = 3_000;
 
@@ -45,17 +44,12 @@ export interface Endpoint {
   readonly host: string;
   /** The URL without a path, for error messages. */
   readonly origin: string;
+  /** Precedes the path of every request. It has no trailing slash. */
+  readonly pathPrefix?: string;
+  /** Sent with every request, and therefore only after {@link connect} has verified the server. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** @throws MicroclusterClientError `UNREACHABLE` or `UNTRUSTED`, or the abort reason of `signal` */
   connect(signal: AbortSignal): Promise<net.Socket>;
-}
-
-/**
- * Creates the endpoint for a target.
- *
- * @throws InvalidValueError if the address or a certificate is invalid
- */
-export function endpointOf(target: ClientTarget): Endpoint {
-  return 'socketPath' in target ? socketEndpoint(target) : memberEndpoint(target);
 }
 
 /** TLS 1.3, or 1.2 if `LXD_INSECURE_TLS` allows it (protocol.md, "TLS"). */
@@ -63,7 +57,7 @@ export function minimumTlsVersion(): 'TLSv1.2' | 'TLSv1.3' {
   return parseEnvFlag(process.env['LXD_INSECURE_TLS'] ?? '') === true ? 'TLSv1.2' : 'TLSv1.3';
 }
 
-function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
+export function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
   const label = `the control socket ${socketPath}`;
   return {
     label,
@@ -72,7 +66,7 @@ function socketEndpoint({ socketPath }: SocketTarget): Endpoint {
     async connect(signal) {
       const socket = net.connect({ path: socketPath });
       await established(socket, 'connect', signal, (cause) =>
-        describeConnectFailure(label, cause, { isSocket: true }),
+        describeConnectFailure(label, cause, 'socket'),
       );
       return socket;
     },
@@ -123,7 +117,7 @@ export function memberTls(
   };
 }
 
-function memberEndpoint(target: MemberTarget): Endpoint {
+export function memberEndpoint(target: MemberTarget): Endpoint {
   const { address, identity, trusted } = target;
   const parsed = Address.parse(address);
   const label = parsed.toString();
@@ -180,34 +174,4 @@ export function tlsConnector(
     connectToHost(host, signal, attempt, (socket) => socket.destroy()).catch((error: unknown) => {
       throw isClientError(error) || signal.aborted ? toError(error) : describe(error);
     });
-}
-
-/** Waits until `socket` is connected. Destroys it on failure or abort. */
-async function established(
-  socket: net.Socket,
-  event: 'connect' | 'secureConnect',
-  signal: AbortSignal,
-  describe: (cause: unknown) => MicroclusterClientError,
-): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const settle = (outcome: () => void) => {
-      socket.off(event, onReady).off('error', onError).off('close', onClose);
-      signal.removeEventListener('abort', onAbort);
-      outcome();
-    };
-    const fail = (reason: unknown) =>
-      settle(() => {
-        // An error that is emitted later must not become an uncaught exception.
-        socket.on('error', () => undefined);
-        socket.destroy();
-        reject(toError(reason));
-      });
-    const onReady = () => settle(resolve);
-    const onError = (cause: Error) => fail(describe(cause));
-    const onClose = () => fail(describe(new Error('the connection was closed')));
-    const onAbort = () => fail(signal.reason);
-    socket.once(event, onReady).once('error', onError).once('close', onClose);
-    if (signal.aborted) onAbort();
-    else signal.addEventListener('abort', onAbort, { once: true });
-  });
 }

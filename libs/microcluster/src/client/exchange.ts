@@ -93,7 +93,7 @@ export async function performRaw(endpoint: Endpoint, exchange: Exchange): Promis
 
 /** The URL of an exchange, for error messages. */
 export function urlOf(endpoint: Endpoint, exchange: Exchange): string {
-  return endpoint.origin + pathOf(exchange);
+  return endpoint.origin + pathOf(endpoint, exchange);
 }
 
 interface OpenExchange {
@@ -126,7 +126,7 @@ async function open(
     connection.request({
       ...bodyOf(exchange, endpoint),
       method: exchange.method,
-      path: pathOf(exchange),
+      path: pathOf(endpoint, exchange),
       signal,
     });
   const describe = (error: unknown): unknown => {
@@ -191,10 +191,10 @@ export function startDeadline(timeoutMs: number): Deadline {
 }
 
 /** Path and query of an exchange. */
-export function pathOf({ path, query, target }: Exchange): string {
+export function pathOf({ pathPrefix = '' }: Endpoint, { path, query, target }: Exchange): string {
   const parameters = new URLSearchParams(query);
   if (target !== undefined) parameters.set('target', target);
-  return parameters.size === 0 ? path : `${path}?${parameters}`;
+  return pathPrefix + (parameters.size === 0 ? path : `${path}?${parameters}`);
 }
 
 /** The value of `User-Agent`, which identifies a notification. */
@@ -207,7 +207,11 @@ function bodyOf(
   endpoint: Endpoint,
 ): Pick<Dispatcher.RequestOptions, 'headers' | 'body'> {
   const { body, headers } = exchange;
-  const sent: Record<string, string> = { host: endpoint.host, accept: 'application/json' };
+  const sent: Record<string, string> = {
+    ...endpoint.headers,
+    host: endpoint.host,
+    accept: 'application/json',
+  };
   sent['user-agent'] = userAgentOf(exchange);
   if (body === undefined) return { headers: { ...sent, ...headers } };
   if (body instanceof Readable) return { headers: { ...sent, ...headers }, body };

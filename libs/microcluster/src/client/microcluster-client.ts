@@ -6,7 +6,8 @@ import { errorMessage } from '../errors/causes.js';
 import { MicroclusterClientError } from '../errors/client-error.js';
 import type { StreamedEvent } from '../protocol/cluster-events.js';
 import type { TrustedMember } from '../state/trust/trusted-member.js';
-import { endpointOf, type ClientTarget, type Endpoint } from './endpoint.js';
+import { endpointOf, type ClientTarget } from './client-target.js';
+import type { Endpoint } from './endpoint.js';
 import { EVENTS_PATH, followEvents, type FollowEventsOptions } from './event-stream.js';
 import {
   DEFAULT_TIMEOUT_MS,
@@ -62,8 +63,9 @@ export function useKeepAlive(client: MicroclusterClient, keepAlive: KeepAliveCon
 }
 
 /**
- * A client for one daemon: the local one through its control socket, or a member through its Core API port. Each call
- * opens and closes a dedicated connection. A failed call rejects with a `MicroclusterClientError` and is never retried.
+ * A client for one daemon: the local one through its control socket, a member through its Core API port, or a
+ * management server with an API token. Each call opens and closes a dedicated connection. A failed call
+ * rejects with a `MicroclusterClientError` and is never retried.
  */
 export class MicroclusterClient {
   readonly #endpoint: Endpoint;
@@ -279,12 +281,12 @@ export class MicroclusterClient {
     await this.#send('POST', '/core/control', (schemas) => schemas.controlSchema, control, options);
   }
 
-  /** `POST /core/control/shutdown`. Control socket only. */
+  /** `POST /core/control/shutdown`. Not on the Core API port. */
   async shutdown(options?: RequestOptions): Promise<void> {
     await this.request('POST', '/core/control/shutdown', options);
   }
 
-  /** `POST /core/control/tokens`: returns a new join token. Control socket only. */
+  /** `POST /core/control/tokens`: returns a new join token. Not on the Core API port. */
   async issueToken(request: types.TokenRequest, options?: RequestOptions): Promise<string> {
     const path = '/core/control/tokens';
     const token = await this.#send(
@@ -298,7 +300,7 @@ export class MicroclusterClient {
     throw this.#badReply(path, 'the token must be a string');
   }
 
-  /** `GET /core/control/tokens`. Control socket only. */
+  /** `GET /core/control/tokens`. Not on the Core API port. */
   async listTokens(options?: RequestOptions): Promise<types.TokenRecord[]> {
     return (
       (await this.#get('/core/control/tokens', (schemas) => schemas.tokenRecordsSchema, options)) ??
@@ -383,7 +385,7 @@ export class MicroclusterClient {
     });
   }
 
-  /** `GET /core/internal/sql`: the database as SQL text. Control socket only. */
+  /** `GET /core/internal/sql`: the database as SQL text. Not on the Core API port. */
   async sqlDump(
     options: RequestOptions & { readonly schemaOnly?: boolean } = {},
   ): Promise<types.SqlDump> {
@@ -393,7 +395,7 @@ export class MicroclusterClient {
   }
 
   /**
-   * `POST /core/internal/sql`: runs statements. Control socket only.
+   * `POST /core/internal/sql`: runs statements. Not on the Core API port.
    *
    * @param options.transaction run all statements in one transaction. Otherwise earlier statements stay committed if a
    * later one fails. Go members ignore it. Default `false`.

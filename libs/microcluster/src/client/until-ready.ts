@@ -19,6 +19,8 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
   /** Called with the error message of each failed poll. */
   readonly onAnswer?: (lastError: string) => void;
+  /** Whether the error of a poll ends the wait, because more polls cannot succeed. */
+  readonly isFatal?: (error: unknown) => boolean;
 }
 
 /**
@@ -41,6 +43,7 @@ export async function untilReady(
       return;
     } catch (error) {
       stopIfAborted(signal);
+      if (options.isFatal?.(error) === true) throw error;
       const isOver = performance.now() + pause >= deadline;
       // The deadline may cut the last poll short. The daemon's previous message is then more useful.
       if (!isOver || lastError === '') lastError = errorMessage(error);

@@ -57,10 +57,10 @@ export async function openWebSocket(
   };
   try {
     const handshake = new HandshakeMonitor(endpoint, urlOf(endpoint, exchange));
-    const opened = new undici.WebSocket(`ws://daemon${pathOf(exchange)}`, {
+    const opened = new undici.WebSocket(`ws://daemon${pathOf(endpoint, exchange)}`, {
       protocols: [...protocols],
       dispatcher: client.compose((dispatch) => handshake.watch(dispatch)),
-      headers: { ...exchange.headers, 'user-agent': userAgentOf(exchange) },
+      headers: { ...endpoint.headers, ...exchange.headers, 'user-agent': userAgentOf(exchange) },
     });
     opened.addEventListener('close', end, { once: true });
     signal.addEventListener('abort', end, { once: true });

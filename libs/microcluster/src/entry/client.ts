@@ -1,22 +1,17 @@
 /** `@microcluster/nest/client`: a typed client for a daemon. Importing it loads neither Nest nor a database. */
-export {
-  Microcluster,
-  type CallOptions,
-  type Diagnosis,
-  type InitialiseOptions,
-} from '../microcluster.js';
+export { Microcluster, type InitialiseOptions } from '../microcluster.js';
+export { MicroclusterControl, type CallOptions, type Diagnosis } from '../microcluster-control.js';
+export { RemoteMicrocluster } from '../remote-microcluster.js';
+export type { ClientTarget } from '../client/client-target.js';
+export type { ManagementTarget } from '../client/management-endpoint.js';
+export { readManagementTarget, type ManagementTargetFiles } from '../client/management-files.js';
 export { untilReady, type WaitOptions } from '../client/until-ready.js';
 export {
   isClientError,
   MicroclusterClientError,
   type ClientErrorCode,
 } from '../errors/client-error.js';
-export {
-  minimumTlsVersion,
-  type ClientTarget,
-  type MemberTarget,
-  type SocketTarget,
-} from '../client/endpoint.js';
+export { minimumTlsVersion, type MemberTarget, type SocketTarget } from '../client/endpoint.js';
 export {
   NOTIFIER_USER_AGENT,
   type HttpMethod,

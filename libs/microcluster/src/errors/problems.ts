@@ -13,6 +13,7 @@ export type SystemOperation =
   | 'command-file'
   | 'listen'
   | 'connect-member'
+  | 'connect-management'
   | 'connect-socket';
 
 export interface Problem {
@@ -295,6 +296,46 @@ export const PROBLEMS = {
     system: ['listen', 'EACCES'],
     description: 'a port below 1024 needs the capability CAP_NET_BIND_SERVICE',
     hint: 'grant it, or choose a higher port',
+  },
+
+  // Connecting to a management server
+  /**
+   * The management server's certificate is self-signed by default, so no CA vouches for it.
+   *
+   * @message Cannot connect to ...: its certificate is self-signed, or its CA is not trusted
+   * @remedy [Pass the certificate's fingerprint, or its CA](microctl.md#verify-the-server).
+   */
+  MANAGEMENT_CERTIFICATE_UNKNOWN: {
+    description: 'its certificate is self-signed, or its CA is not trusted',
+    hint: 'pass the fingerprint that "microctl console" prints on that member with --fingerprint, or the CA with --ca-file',
+  },
+  MANAGEMENT_CERTIFICATE_MISMATCH: {
+    description: 'it presents a certificate with another fingerprint, {fingerprint}',
+    hint: 'check the URL. If the certificate was rotated, run "microctl console" on that member to read the new fingerprint',
+  },
+  MANAGEMENT_CERTIFICATE_WRONG_HOST: {
+    system: ['connect-management', 'ERR_TLS_CERT_ALTNAME_INVALID'],
+    description: 'its certificate is not valid for this host',
+    hint: 'use a host that the certificate names, or pass --fingerprint instead of a CA',
+  },
+  MANAGEMENT_CERTIFICATE_EXPIRED: {
+    system: ['connect-management', 'CERT_HAS_EXPIRED'],
+    description: 'its certificate has expired',
+    hint: "check this machine's clock, and rotate the certificate of the management server",
+  },
+  MANAGEMENT_WITHOUT_TLS: {
+    system: [
+      'connect-management',
+      'ERR_SSL_WRONG_VERSION_NUMBER',
+      'ERR_SSL_PACKET_LENGTH_TOO_LONG',
+    ],
+    description: 'it does not use TLS',
+    hint: 'check the port, and use http:// for a management server on a loopback address without TLS',
+  },
+  MANAGEMENT_CONNECTION_REFUSED: {
+    system: ['connect-management', 'ECONNREFUSED'],
+    description: 'nothing listens there',
+    hint: 'check the URL, and that the daemon is running with a management address',
   },
 
   // Connecting to a member

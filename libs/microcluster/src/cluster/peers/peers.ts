@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { LoggerService, OnApplicationShutdown } from '@nestjs/common';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import { endpointOf, type MemberTarget } from '../../client/endpoint.js';
+import { memberEndpoint, type MemberTarget } from '../../client/endpoint.js';
 import { MicroclusterClient, useKeepAlive } from '../../client/microcluster-client.js';
 import { localAddress, type MemberAddresses } from '../../settings/member-addresses.js';
 import { routeTo } from '../../settings/network-routes.js';
@@ -43,7 +43,7 @@ export class Peers implements OnApplicationShutdown {
   /** Opens a raw connection to the Core API of the member at `address`. The caller must close it. */
   async connect(address: string, signal: AbortSignal): Promise<Socket> {
     const timeout = timeLimit(this.args.timeouts.request);
-    return endpointOf(this.target(address)).connect(AbortSignal.any([signal, timeout]));
+    return memberEndpoint(this.target(address)).connect(AbortSignal.any([signal, timeout]));
   }
 
   /** Closes the keep-alive connections. Later calls each use a separate connection. */

@@ -1,7 +1,7 @@
 /** A member rejects connections that are meant for another address (protocol.md, "Recipient"). */
 import { dialTunnel } from '@microcluster/dqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { endpointOf } from '../../client/endpoint.js';
+import { memberEndpoint } from '../../client/endpoint.js';
 import { TestDaemon } from '../routing/daemon.fixture.js';
 
 const signal = new AbortController().signal;
@@ -28,7 +28,7 @@ afterAll(() => daemon.close());
 it('rejects an HTTP connection for another member, if the client asks for the check', async () => {
   const connect = async (address: string, checkRecipient: boolean) => {
     const target = { address, via, checkRecipient, trusted: daemon.serverPair.certificate };
-    (await endpointOf(target).connect(signal)).destroy();
+    (await memberEndpoint(target).connect(signal)).destroy();
   };
   await connect('N1:8443', true);
   await connect('n2:8443', false);

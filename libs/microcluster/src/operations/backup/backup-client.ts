@@ -42,11 +42,12 @@ const CHUNK_BYTES = 1024 * 1024;
 /**
  * Writes a backup to `file`.
  *
+ * @param stateDir the files to read if the daemon is not running; `undefined` for a daemon on another machine
  * @returns the backup's header
  * @throws MicroclusterClientError if the daemon returns an error; MicroclusterError if the file cannot be written
  */
 export async function backUpTo(
-  stateDir: string,
+  stateDir: string | undefined,
   client: MicroclusterClient,
   file: string,
   options: BackUpOptions,
@@ -125,7 +126,7 @@ async function sendBackup(
 
 /** A raw request's timeout covers only the response headers. `signal` also covers the body and the offline backup. */
 async function writeBackup(
-  stateDir: string,
+  stateDir: string | undefined,
   client: MicroclusterClient,
   file: string,
   signal: AbortSignal,
@@ -134,7 +135,7 @@ async function writeBackup(
   try {
     response = await client.raw('GET', PATH, { timeoutMs: 0, signal });
   } catch (error) {
-    if (!isClientError(error, 'UNREACHABLE')) throw error;
+    if (stateDir === undefined || !isClientError(error, 'UNREACHABLE')) throw error;
     const { takeOfflineBackup } = await import('./offline-backup.js');
     return takeOfflineBackup(stateDir, file, '', signal);
   }

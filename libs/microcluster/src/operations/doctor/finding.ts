@@ -42,7 +42,7 @@ export type Fix =
   | { readonly kind: 'restrict-key'; readonly path: string };
 
 /** One problem that the doctor found. */
-export interface Finding {
+export interface Finding<TFix = Fix> {
   readonly severity: Severity;
   readonly check: Check;
   /** The name of the affected member; empty if the finding concerns the whole cluster. */
@@ -52,7 +52,7 @@ export interface Finding {
   /** What to do, including the command if there is one. */
   readonly repair: string;
   /** Present if `doctor --fix` can repair the problem. */
-  readonly fix?: Fix;
+  readonly fix?: TFix;
 }
 
 const ORDER: readonly Severity[] = ['critical', 'warning', 'info'];

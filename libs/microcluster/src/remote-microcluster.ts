@@ -1,0 +1,80 @@
+/** A client for the management server of one member. `microctl --url` is built on it. */
+import { endpointOf } from './client/client-target.js';
+import type { RequestOptions } from './client/exchange.js';
+import type { ManagementTarget } from './client/management-endpoint.js';
+import { MicroclusterClient } from './client/microcluster-client.js';
+import type { WaitOptions } from './client/until-ready.js';
+import { isClientError } from './errors/client-error.js';
+import { MicroclusterControl, type CallOptions, type Diagnosis } from './microcluster-control.js';
+import type { CollectOptions } from './operations/doctor/collect.js';
+import type { MemberRemovalPlan } from './operations/doctor/removal-plan.js';
+import type { DoctorReport, ProblemFix } from './protocol/overview.js';
+
+/**
+ * Controls a member from another machine, with an API token. An instance holds no resources: each call opens and closes
+ * its own connection, and verifies the server's certificate before it sends the token.
+ *
+ * A failed call rejects with a `MicroclusterClientError`. Its status is 401 if the token is invalid, and 403 if the token
+ * lacks a scope.
+ *
+ * @example
+ * const cluster = new RemoteMicrocluster({ url: 'https://10.0.0.1:8444', apiToken, fingerprint });
+ * await cluster.backUp('nightly.mcb');
+ */
+export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
+  /** The URL of the management server, without a trailing slash. */
+  readonly url: string;
+  readonly #target: ManagementTarget;
+
+  /** @throws InvalidValueError if the URL, the token or a fingerprint is invalid */
+  constructor(target: ManagementTarget) {
+    super();
+    this.url = endpointOf(target).label;
+    this.#target = target;
+  }
+
+  /** Waits until the daemon has finished starting. It fails at once if the certificate or the token is rejected. */
+  override ready(options: WaitOptions = {}): Promise<void> {
+    return super.ready({ isFatal: isRejection, ...options });
+  }
+
+  /** Makes the member compare the state of all members, and returns the problems that it found. */
+  async diagnose(options: CollectOptions = {}): Promise<Diagnosis<ProblemFix>> {
+    const report = await this.#get<DoctorReport>('/core/1.0/doctor', options);
+    return {
+      findings: report.problems.map(({ severity, check, member, problem, repair, fix }) => ({
+        severity,
+        check,
+        member,
+        problem,
+        repair,
+        ...(fix !== null && { fix }),
+      })),
+      members: report.engines.length,
+      engines: report.engines,
+    };
+  }
+
+  /** Makes the member apply the fix of a finding. The token needs the fix's `scope`. */
+  async repair({ id }: ProblemFix, options?: CallOptions): Promise<void> {
+    const path = `/core/1.0/doctor/repairs/${encodeURIComponent(id)}`;
+    await this.withClient((client) => client.request('POST', path, options));
+  }
+
+  planRemoval(name: string, options: CollectOptions = {}): Promise<MemberRemovalPlan> {
+    return this.#get(`/core/1.0/cluster/${encodeURIComponent(name)}/removal-plan`, options);
+  }
+
+  protected createClient(): MicroclusterClient {
+    return new MicroclusterClient(this.#target);
+  }
+
+  async #get<T>(path: string, { signal }: RequestOptions): Promise<T> {
+    const options = signal === undefined ? {} : { signal };
+    return (await this.withClient((client) => client.request('GET', path, options))) as T;
+  }
+}
+
+function isRejection(error: unknown): boolean {
+  return isClientError(error) && (error.code === 'UNTRUSTED' || [401, 403].includes(error.status));
+}
