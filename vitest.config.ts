@@ -42,6 +42,7 @@ export default defineConfig({
           alias: FAKEABLE_CLOCK,
           include: [
             'libs/*/{src,test}/**/*.spec.ts',
+            'libs/console/ui/**/*.spec.ts',
             'src/**/*.spec.ts',
             'scripts/**/*.spec.ts',
             'test/faults/**/*.spec.ts',

@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildConsoleUi } from './console-ui.mjs';
 import { withLock } from './setup/lock.mjs';
 import { run, tail } from './setup/run.mjs';
 import { root } from './setup.mjs';
@@ -57,7 +58,7 @@ async function compileAndBundle(log, tests) {
     cwd: root,
   });
   if (code !== 0) throw new Error(`The build failed:\n${tail(output, 40)}`);
-  const sources = await fingerprint();
+  const sources = (await fingerprint()) + (await buildConsoleUi());
   const wanted = Object.keys(BUNDLES).filter((name) => tests || name !== 'test');
   await Promise.all(wanted.map((name) => bundle(name, sources)));
 }

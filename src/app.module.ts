@@ -1,5 +1,5 @@
 /** The example application: a cluster member that stores items. */
-import { Module, type INestApplication, type Type } from '@nestjs/common';
+import { Module, type DynamicModule, type INestApplication, type Type } from '@nestjs/common';
 import { WsAdapter } from '@nestjs/platform-ws';
 import { MicroclusterModule, type DaemonArgs } from '@microcluster/nest';
 import { ExtendedController } from './extended/extended.controller.js';
@@ -22,7 +22,10 @@ export function configure(app: INestApplication): void {
  *
  * @param optionalModules the modules that flags have enabled
  */
-export function appModule(options: AppOptions, optionalModules: readonly Type[] = []): Type {
+export function appModule(
+  options: AppOptions,
+  optionalModules: readonly (Type | DynamicModule)[] = [],
+): Type {
   @Module({
     imports: [
       MicroclusterModule.forRoot({

@@ -11,6 +11,8 @@ const flags = parseDaemonFlags({
   options: {
     '--services':
       'add the documents example: uploads, jobs, locks and a live list; set it on all members',
+    '--console-address <address>':
+      'serve the web console at ip:port or :port with TLS, or at http://127.0.0.1:port',
   },
 });
 
@@ -18,7 +20,12 @@ const flags = parseDaemonFlags({
 // link modules that two imports load at the same time.
 const { runDaemon } = await import('@microcluster/nest');
 const { appModule, configure } = await import('../app.module.js');
-const optionalModules = flags.values['services']
-  ? [(await import('../documents/documents.module.js')).DocumentsModule]
-  : [];
+const optionalModules = [];
+if (flags.values['services']) {
+  optionalModules.push((await import('../documents/documents.module.js')).DocumentsModule);
+}
+const address = flags.values['consoleAddress'];
+if (typeof address === 'string') {
+  optionalModules.push((await import('@microcluster/console')).ConsoleModule.forRoot({ address }));
+}
 await runDaemon(appModule({ version }, optionalModules), { flags, configure });

@@ -1,12 +1,24 @@
 /** The console's Nest module. */
+import { MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
+import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
+import { ConsoleFiles } from './files/console-files.js';
 
 @Module({})
 export class ConsoleModule {
-  static forRoot(): DynamicModule {
+  /**
+   * Serves the console on the management server. Without an address, here or in the daemon's `management` settings,
+   * the console is off.
+   *
+   * @example
+   * ConsoleModule.forRoot({ address: ':8444', title: 'Acme Storage', logo: 'assets/logo.svg' })
+   */
+  static forRoot(options: ConsoleOptions = {}): DynamicModule {
+    const { branding, management } = parseConsoleOptions(options);
     return {
       module: ConsoleModule,
-      providers: [],
+      imports: [MicroclusterModule.forManagement(management)],
+      providers: [{ provide: BRANDING, useValue: branding }, ConsoleFiles],
     };
   }
 }

@@ -1,2 +1,3 @@
 /** `@microcluster/console`: a web console for a cluster. */
 export { ConsoleModule } from './console.module.js';
+export type { ConsoleOptions } from './console-options.js';

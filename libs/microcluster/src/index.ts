@@ -26,6 +26,7 @@ export {
   type MicroclusterErrorCode,
   type MicroclusterErrorParameters,
 } from './errors/catalog.js';
+export { ConfigurationError } from './errors/expected-failure.js';
 export { ERROR_REASONS, type ErrorReason } from './errors/reasons.js';
 export {
   isMicroclusterError,

@@ -1,0 +1,60 @@
+/** The options of `ConsoleModule.forRoot()`. */
+import { ConfigurationError, type ManagementOptions } from '@microcluster/nest';
+import { z } from 'zod';
+
+/** The daemon's own `management` settings, such as `--management-address`, take precedence over these. */
+export interface ConsoleOptions extends ManagementOptions {
+  /** The product's name. Default: `Microcluster`. */
+  readonly title?: string | undefined;
+  /** An SVG, PNG, JPEG or WebP image of at most 512 KiB: its path, its `file:` URL or its bytes. */
+  readonly logo?: string | URL | Uint8Array | undefined;
+  /** The name of the product's command line, for the commands that the console shows. Default: `microctl`. */
+  readonly command?: string | undefined;
+}
+
+/** How the console presents the product. */
+export type Branding = z.output<typeof brandingSchema>;
+
+export const BRANDING = Symbol('BRANDING');
+
+const brandingSchema = z.object({
+  title: z
+    .string({ error: 'must be text' })
+    .trim()
+    .regex(/^.{1,80}$/u, { error: 'must be one line of 1 to 80 characters' })
+    .default('Microcluster'),
+  logo: z
+    .union([z.string().min(1), z.instanceof(URL), z.instanceof(Uint8Array)], {
+      error: 'must be a path, a file URL or a Buffer',
+    })
+    .optional(),
+  command: z
+    .string({ error: 'must be text' })
+    .regex(/^[\w./@-]+(?: [\w./@-]+)*$/, { error: 'must be a command such as notesctl' })
+    .default('microctl'),
+});
+
+const optionsSchema = z.strictObject({
+  ...brandingSchema.shape,
+  // The framework validates these.
+  address: z.custom<ManagementOptions['address']>().optional(),
+  url: z.custom<ManagementOptions['url']>().optional(),
+  hostNames: z.custom<ManagementOptions['hostNames']>().optional(),
+  scopes: z.custom<ManagementOptions['scopes']>().optional(),
+});
+
+/** @throws ConfigurationError that lists every invalid option */
+export function parseConsoleOptions(options: ConsoleOptions): {
+  readonly branding: Branding;
+  readonly management: ManagementOptions;
+} {
+  const result = optionsSchema.safeParse(options);
+  if (!result.success) {
+    const problems = result.error.issues.map(({ path, message }) => [...path, message].join(' '));
+    throw new ConfigurationError(
+      `Invalid options of ConsoleModule.forRoot(): ${problems.join('; ')}`,
+    );
+  }
+  const { title, logo, command, ...management } = result.data;
+  return { branding: { title, logo, command }, management };
+}

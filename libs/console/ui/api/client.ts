@@ -1,0 +1,116 @@
+/** Sends requests to the member that served the page. It never retries one. */
+import { withCommandName } from '../branding.js';
+import { stored } from './storage.js';
+
+const READ_TIMEOUT_MS = 10_000;
+const CHANGE_TIMEOUT_MS = 60_000;
+
+export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
+export interface RequestOptions {
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  readonly signal?: AbortSignal;
+  /** Covers the response's body too. Default: 10 s for GET, and 60 s otherwise. */
+  readonly timeoutMs?: number;
+}
+
+export class ApiError extends Error {
+  /**
+   * @param status the HTTP status, or 0 if the member did not respond
+   * @param reason the framework's reason, such as `OUTCOME_UNKNOWN`
+   */
+  constructor(
+    message: string,
+    readonly status: number,
+    readonly reason: string | undefined = undefined,
+  ) {
+    super(message);
+  }
+
+  /** Whether a change may have taken effect although its request failed. */
+  get isOutcomeUnknown(): boolean {
+    return this.status === 0 || this.reason === 'OUTCOME_UNKNOWN';
+  }
+}
+
+/** The session's bearer token. There is none if the application authenticates its own users. */
+export const token = stored('token');
+
+/** Builds a path from a template, and percent-encodes the values: path`core/1.0/cluster/${name}`. */
+export function path(parts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
+  return String.raw(parts, ...values.map((value) => encodeURIComponent(value)));
+}
+
+export function authorizationHeaders(): Record<string, string> {
+  const value = token.current.peek();
+  return value === undefined ? {} : { Authorization: `Bearer ${value}` };
+}
+
+/**
+ * Returns the metadata of the response.
+ *
+ * @param target relative to the page, so that the console works behind a path prefix: `core/1.0/overview`
+ * @throws ApiError
+ */
+export async function request<T>(
+  method: Method,
+  target: string,
+  { body, signal, timeoutMs }: RequestOptions = {},
+): Promise<T> {
+  const timeout = AbortSignal.timeout(
+    timeoutMs ?? (method === 'GET' ? READ_TIMEOUT_MS : CHANGE_TIMEOUT_MS),
+  );
+  try {
+    const response = await send(target, {
+      method,
+      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+      ...(body !== undefined && {
+        body: JSON.stringify(body),
+        headers: { 'Content-Type': 'application/json' },
+      }),
+    });
+    const { metadata } = (await response.json()) as { metadata: T };
+    return metadata;
+  } catch (error) {
+    if (error instanceof ApiError) throw error;
+    signal?.throwIfAborted();
+    throw new ApiError(
+      timeout.aborted ? 'The member did not respond in time' : 'The member is unreachable',
+      0,
+    );
+  }
+}
+
+/**
+ * Returns a successful response with its body unread, for streams and files. The caller sets the timeout.
+ *
+ * @throws ApiError for an error response, and the errors of `fetch`
+ */
+export async function send(
+  target: string,
+  init: RequestInit & { readonly signal: AbortSignal; readonly headers?: Record<string, string> },
+): Promise<Response> {
+  const headers = { ...authorizationHeaders(), ...init.headers };
+  const response = await fetch(target, { ...init, headers, cache: 'no-store' });
+  if (response.ok) return response;
+  const reason = response.headers.get('X-Microcluster-Reason');
+  throw errorOfResponse(response.status, await response.text(), reason);
+}
+
+/** A response without the envelope comes from a proxy, so the member counts as not having responded. */
+export function errorOfResponse(status: number, body: string, reason: string | null): ApiError {
+  try {
+    const { error } = JSON.parse(body) as { error?: unknown };
+    if (typeof error === 'string') return new ApiError(error, status, reason ?? undefined);
+  } catch {
+    // Handled below.
+  }
+  return new ApiError(`A proxy responded with HTTP status ${status}`, 0);
+}
+
+/** The text to show for an error. */
+export function messageOf(error: unknown): string {
+  const message = withCommandName(error instanceof Error ? error.message : String(error));
+  return /[.!?]$/.test(message) ? message : `${message}.`;
+}

@@ -1,0 +1,87 @@
+/** The current session. Polling it detects both its end and the loss of the serving member. */
+import { batch, computed, effect, signal } from '@preact/signals';
+import { ApiError, messageOf, request, token } from './client.js';
+import { refreshResources, Resource } from './resource.js';
+
+const CURRENT = 'core/1.0/sessions/current';
+const CHECK_INTERVAL_MS = 3_000;
+const CHECK_TIMEOUT_MS = 6_000;
+
+export interface Session {
+  readonly id: string | null;
+  readonly name: string;
+  readonly kind: string;
+  readonly scopes: readonly string[];
+  readonly member: string;
+  readonly expires_at: string | null;
+}
+
+/** Why the last session ended, for the login page. */
+export const logoutNotice = signal<string | undefined>(undefined);
+
+/** Its data is `null` if the user is not logged in. */
+export const sessionCheck = new Resource(checkSession, { everyMs: CHECK_INTERVAL_MS });
+
+export const session = computed(() => sessionCheck.data ?? undefined);
+
+/** Whether the serving member has stopped responding. */
+export const isDisconnected = computed(() => sessionCheck.error !== undefined);
+
+export function can(scope: string): boolean {
+  return session.value?.scopes.includes(scope) === true;
+}
+
+/** @returns a function that stops watching */
+export function watchSession(): () => void {
+  const stops = [
+    sessionCheck.start(),
+    // Another tab may log in or out.
+    token.current.subscribe(() => sessionCheck.refresh()),
+    effect(() => {
+      if (!isDisconnected.value) refreshResources();
+    }),
+  ];
+  return () => stops.forEach((stop) => stop());
+}
+
+/** Exchanges a single-use code for a session. */
+export async function logIn(code: string): Promise<void> {
+  const created = await request<{ token: string; session: Session }>('POST', 'core/1.0/sessions', {
+    body: { code },
+  });
+  batch(() => {
+    logoutNotice.value = undefined;
+    token.set(created.token);
+    sessionCheck.set(created.session);
+  });
+}
+
+/** The browser discards the token even if the member cannot revoke it. */
+export async function logOut(): Promise<void> {
+  try {
+    const { replicated } = await request<{ replicated: boolean }>('DELETE', CURRENT, {
+      timeoutMs: 10_000,
+    });
+    logoutNotice.value = replicated
+      ? 'You have logged out.'
+      : 'You have logged out. The cluster has no quorum, so members that are cut off learn of it late.';
+  } catch (error) {
+    logoutNotice.value = `This browser has discarded your session, but it may remain valid until it expires. ${messageOf(error)}`;
+  }
+  token.set(undefined);
+  sessionCheck.set(null);
+}
+
+async function checkSession(signal: AbortSignal): Promise<Session | null> {
+  const sent = token.current.peek();
+  try {
+    return await request<Session>('GET', CURRENT, { signal, timeoutMs: CHECK_TIMEOUT_MS });
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 401) throw error;
+    if (sent !== undefined && sent === token.current.peek()) {
+      logoutNotice.value = messageOf(error);
+      token.set(undefined);
+    }
+    return null;
+  }
+}

@@ -1,0 +1,13 @@
+/** The vendor's names, which the server writes into the page. */
+
+export const PRODUCT_NAME = metaContent('application-name');
+const COMMAND_NAME = metaContent('command-name');
+
+/** The framework always writes `microctl`. Replaces it with the name of the product's command line. */
+export function withCommandName(text: string): string {
+  return text.replace(/(?<![\w'"/-])microctl(?= |$)/g, () => COMMAND_NAME);
+}
+
+function metaContent(name: string): string {
+  return document.querySelector<HTMLMetaElement>(`meta[name="${name}"]`)?.content ?? '';
+}

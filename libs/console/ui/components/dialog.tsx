@@ -1,0 +1,85 @@
+/** One modal dialog at a time. It lives outside the pages, so it stays open if its row disappears. */
+import { signal } from '@preact/signals';
+import { X } from 'lucide-preact';
+import type { ComponentChildren, JSX, VNode } from 'preact';
+import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { Button } from './button.js';
+import { ErrorBoundary } from './panel.js';
+
+const current = signal<{ readonly key: number; readonly dialog: VNode } | undefined>(undefined);
+let lastKey = 0;
+
+/** Shows a component that renders a `<Dialog>`, in place of the one that is open. */
+export function openDialog(dialog: VNode): void {
+  current.value = { key: ++lastKey, dialog };
+}
+
+export function closeDialog(): void {
+  current.value = undefined;
+}
+
+export function DialogHost(): JSX.Element {
+  // A dialog may show a secret, so it must not reappear in the next session.
+  useEffect(() => closeDialog, []);
+  return <ErrorBoundary key={current.value?.key}>{current.value?.dialog}</ErrorBoundary>;
+}
+
+export interface DialogProps {
+  readonly title: string;
+  readonly wide?: boolean;
+  /** Keeps the dialog open, because a change is in progress. */
+  readonly busy?: boolean;
+  /** The buttons. Default: one that closes the dialog. */
+  readonly footer?: ComponentChildren;
+  /** Called with the values of the named fields, if they are valid. */
+  readonly onSubmit?: (values: FormData) => void;
+  readonly children: ComponentChildren;
+}
+
+export function Dialog(props: DialogProps): JSX.Element {
+  const { busy = false } = props;
+  const element = useRef<HTMLDialogElement>(null);
+  const id = useId();
+  useLayoutEffect(() => {
+    const dialog = element.current;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>('input, select, textarea')?.focus();
+    // Closing returns the focus to the button that opened the dialog.
+    return () => dialog?.close();
+  }, []);
+  return (
+    <dialog
+      ref={element}
+      class={props.wide === true ? 'wide' : undefined}
+      aria-labelledby={id}
+      closedby={busy ? 'none' : 'closerequest'}
+      onCancel={(event) => {
+        event.preventDefault();
+        if (!busy) closeDialog();
+      }}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!busy) props.onSubmit?.(new FormData(event.currentTarget));
+        }}
+      >
+        <div class="dialog-header">
+          <h2 id={id}>{props.title}</h2>
+          <Button
+            variant="quiet"
+            small
+            icon={X}
+            label="Dismiss"
+            disabled={busy}
+            onClick={closeDialog}
+          />
+        </div>
+        <div class="dialog-body">{props.children}</div>
+        <div class="dialog-footer">
+          {props.footer ?? <Button onClick={closeDialog}>Close</Button>}
+        </div>
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,81 @@
+/** The loading, empty and error states of a panel. */
+import { CloudOff, Inbox, type LucideIcon } from 'lucide-preact';
+import type { ComponentChildren, JSX } from 'preact';
+import { messageOf } from '../api/client.js';
+import type { Resource } from '../api/resource.js';
+import { isDisconnected } from '../api/session.js';
+import { formatTime } from '../format.js';
+import { Button } from './button.js';
+import { Notice } from './notice.js';
+
+export function Loading(): JSX.Element {
+  return (
+    <div class="skeleton" role="status" aria-busy="true">
+      <span class="visually-hidden">Loading</span>
+      <i />
+      <i />
+      <i />
+    </div>
+  );
+}
+
+export function Empty(props: {
+  readonly title: string;
+  readonly icon?: LucideIcon;
+  readonly children?: ComponentChildren;
+}): JSX.Element {
+  const { icon: Icon = Inbox } = props;
+  return (
+    <div class="empty">
+      <span class="empty-icon">
+        <Icon size={20} aria-hidden />
+      </span>
+      <strong>{props.title}</strong>
+      {props.children !== undefined && <div>{props.children}</div>}
+    </div>
+  );
+}
+
+export function Failure(props: {
+  readonly error: unknown;
+  readonly onRetry: () => void;
+}): JSX.Element {
+  return (
+    <div role="alert">
+      <Empty icon={CloudOff} title="Not available">
+        <p>{messageOf(props.error)}</p>
+        <Button small onClick={props.onRetry}>
+          Try again
+        </Button>
+      </Empty>
+    </div>
+  );
+}
+
+/** Renders a resource's data, or its loading or error state. Outdated data remains, grayed and dated. */
+export function Loaded<T>(props: {
+  readonly resource: Resource<T>;
+  readonly children: (data: T) => ComponentChildren;
+}): JSX.Element {
+  const { resource } = props;
+  const { data, error } = resource;
+  if (data === undefined) {
+    return error === undefined ? (
+      <Loading />
+    ) : (
+      <Failure error={error} onRetry={() => resource.refresh()} />
+    );
+  }
+  // If the member is unreachable, one banner says so for the whole page.
+  const isStale = error !== undefined && !isDisconnected.value;
+  return (
+    <>
+      {isStale && (
+        <Notice tone="warning">
+          Last updated {formatTime(resource.loadedAt)}. {messageOf(error)}
+        </Notice>
+      )}
+      <div class={isStale ? 'loaded stale' : 'loaded'}>{props.children(data)}</div>
+    </>
+  );
+}

@@ -1,0 +1,60 @@
+/** Formats values for display. */
+
+const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+const DURATION_UNITS = [
+  ['year', 365.25 * 86_400],
+  ['day', 86_400],
+  ['hour', 3_600],
+  ['minute', 60],
+] as const;
+const SAFE_WORD = /^[\w./:@%+=,-]+$/;
+
+/** `1 member`, `1,200 members`. */
+export function count(amount: number, noun: string, plural = `${noun}s`): string {
+  return `${formatNumber(amount)} ${amount === 1 ? noun : plural}`;
+}
+
+export function formatNumber(value: number): string {
+  return value.toLocaleString('en-US', { maximumFractionDigits: 20 });
+}
+
+/** Rounds a measurement to about three digits. */
+export function formatMeasurement(value: number): string {
+  const digits = value >= 100 ? 0 : value >= 1 ? 1 : 2;
+  return value.toLocaleString('en-US', { maximumFractionDigits: digits });
+}
+
+export function formatBytes(bytes: number): string {
+  const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${formatMeasurement(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
+}
+
+/** A duration in its largest unit: `5 minutes`. */
+export function formatDuration(ms: number): string {
+  const seconds = Math.abs(ms) / 1_000;
+  const [unit, size] = DURATION_UNITS.find(([, size]) => seconds >= size) ?? ['second', 1];
+  return count(size === 1 ? Math.floor(seconds) : Math.round(seconds / size), unit);
+}
+
+/** `5 minutes ago` for a negative offset, and `in 5 minutes` for a positive one. */
+export function formatRelative(offsetMs: number): string {
+  if (Math.abs(offsetMs) < 2_000) return 'just now';
+  return offsetMs < 0 ? `${formatDuration(offsetMs)} ago` : `in ${formatDuration(offsetMs)}`;
+}
+
+/** The date and time in the browser's locale and time zone. */
+export function formatTime(time: string | number): string {
+  return new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** A `microctl` command that can be pasted into a shell. Each argument becomes one word. */
+export function microctl(...words: readonly string[]): string {
+  const quoted = words.map((word) =>
+    SAFE_WORD.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`,
+  );
+  return ['microctl', ...quoted].join(' ');
+}

@@ -1,0 +1,131 @@
+/** The credentials of scripts. */
+import { KeyRound } from 'lucide-preact';
+import type { JSX } from 'preact';
+import { path, request } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { session } from '../../api/session.js';
+import { ActionButton, ActionDialog } from '../../components/action.js';
+import { Copyable } from '../../components/command.js';
+import { Dialog } from '../../components/dialog.js';
+import { Notice } from '../../components/notice.js';
+import { Panel } from '../../components/panel.js';
+import { Empty, Loaded } from '../../components/states.js';
+import { Table, type Column } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { microctl } from '../../format.js';
+import { Scopes, useGrant } from './scopes.js';
+
+interface ApiToken {
+  readonly id: string;
+  readonly name: string;
+  readonly scopes: readonly string[];
+  readonly created_at: string;
+  readonly created_by: string;
+  readonly expires_at: string | null;
+  readonly last_used_at: string | null;
+}
+
+const COLUMNS: readonly Column<ApiToken>[] = [
+  {
+    title: 'Name',
+    render: (token) => (
+      <>
+        <strong>{token.name}</strong>{' '}
+        <small>
+          Created by {token.created_by} <Time value={token.created_at} />
+        </small>
+      </>
+    ),
+  },
+  { title: 'Scopes', render: ({ scopes }) => <Scopes scopes={scopes} /> },
+  { title: 'Last used', render: (token) => timeOrNever(token.last_used_at) },
+  { title: 'Expires', render: (token) => timeOrNever(token.expires_at) },
+  {
+    title: 'Actions',
+    kind: 'actions',
+    render: ({ name }) => (
+      <ActionButton small label={`Revoke the token ${name}`} dialog={<RevokeDialog name={name} />}>
+        Revoke
+      </ActionButton>
+    ),
+  },
+];
+
+export function ApiTokens(): JSX.Element {
+  const tokens = useResource<ApiToken[]>('core/1.0/api-tokens', { everyMs: 15_000 });
+  const create = (
+    <ActionButton small icon={KeyRound} dialog={<CreateDialog />}>
+      Create API token
+    </ActionButton>
+  );
+  return (
+    <Panel title="API tokens" description="Scripts authenticate with a token." actions={create}>
+      <Loaded resource={tokens}>
+        {(rows) => (
+          <Table
+            label="API tokens"
+            columns={COLUMNS}
+            rows={rows}
+            rowKey={({ id }) => id}
+            empty={
+              <Empty icon={KeyRound} title="No API tokens">
+                Create one to take backups or read the status from another machine.
+              </Empty>
+            }
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function CreateDialog(): JSX.Element {
+  const { name, scopes, fields } = useGrant('The purpose of the token, such as nightly-backup.');
+  const expiry = session.value?.expires_at ?? undefined;
+  return (
+    <ActionDialog
+      title="Create an API token"
+      confirm="Create token"
+      command={microctl('api-tokens', 'create', name || 'NAME', '--scopes', scopes.join(','))}
+      run={async () => {
+        const body = { name, scopes };
+        const { token } = await request<{ token: string }>('POST', 'core/1.0/api-tokens', { body });
+        return (
+          <Dialog title={`API token ${name}`}>
+            <Notice tone="warning">Copy the token now. It is shown only once.</Notice>
+            <Copyable label="API token" text={token} />
+          </Dialog>
+        );
+      }}
+    >
+      {fields}
+      {expiry !== undefined && (
+        <Notice>
+          The token expires with your session, <Time value={expiry} />. For a longer lifetime, run
+          the command on a member.
+        </Notice>
+      )}
+    </ActionDialog>
+  );
+}
+
+function RevokeDialog({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <ActionDialog
+      title={`Revoke the token ${name}`}
+      confirm="Revoke token"
+      danger
+      command={microctl('api-tokens', 'revoke', name)}
+      run={async () => {
+        await request('DELETE', path`core/1.0/api-tokens/${name}`);
+        return `Revoked the token ${name}.`;
+      }}
+    >
+      <p>Scripts that use it stop working. A member that is cut off learns of revocations late.</p>
+    </ActionDialog>
+  );
+}
+
+function timeOrNever(time: string | null): JSX.Element {
+  return time === null ? <span class="muted">Never</span> : <Time value={time} />;
+}

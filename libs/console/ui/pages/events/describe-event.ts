@@ -1,0 +1,38 @@
+/** Turns a cluster event into a sentence. Pure. */
+import type { ClusterEvent } from '@microcluster/nest/client';
+import type { Tone } from '../../components/badge.js';
+
+/** An event as JSON has it, with times as text. */
+export type EventJson = Serialized<ClusterEvent>;
+type Serialized<T> = { readonly [Key in keyof T]: T[Key] extends Date ? string : T[Key] };
+
+export function describeEvent(event: EventJson): readonly [Tone, string] {
+  const { member, type } = event;
+  switch (event.type) {
+    case 'member-joined':
+      return ['good', `${member} joined the cluster at ${event.address}`];
+    case 'member-left':
+      return ['warning', `${member} was removed from the cluster`];
+    case 'member-offline':
+      return ['critical', `${member} went offline`];
+    case 'member-online':
+      return ['good', `${member} is online again`];
+    case 'address-changed':
+      return ['info', `${member} moved from ${event.from} to ${event.to}`];
+    case 'role-changed':
+      return ['info', `${member} changed its role from ${event.from} to ${event.to}`];
+    case 'leader-changed':
+      return event.to === null
+        ? ['critical', 'The cluster has no leader']
+        : ['info', `${event.to} became the leader`];
+    case 'schema-upgraded':
+      return ['info', `${member} was upgraded to schema ${event.to.external}`];
+    case 'certificate-updated':
+      return ['info', `${member} presents a new ${event.certificate} certificate`];
+    case 'feature':
+      return ['neutral', event.message];
+    default:
+      // A member with a newer release may report other types.
+      return ['neutral', `${member}: ${type}`];
+  }
+}

@@ -1,0 +1,92 @@
+/** The join tokens that have not been used yet. */
+import { Ticket } from 'lucide-preact';
+import type { JSX } from 'preact';
+import { path, request } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { ActionButton, ActionDialog } from '../../components/action.js';
+import { Panel } from '../../components/panel.js';
+import { Empty, Loaded } from '../../components/states.js';
+import { Table, type Column } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { microctl } from '../../format.js';
+import { JoinDialog } from './add-member.js';
+
+interface JoinToken {
+  readonly name: string;
+  readonly token: string;
+  /** A time in the year 1 if the token never expires. */
+  readonly expires_at: string;
+}
+
+const COLUMNS: readonly Column<JoinToken>[] = [
+  { title: 'Name', render: ({ name }) => <strong>{name}</strong> },
+  {
+    title: 'Expires',
+    render: ({ expires_at: time }) => (Date.parse(time) < 0 ? 'Never' : <Time value={time} />),
+  },
+  {
+    title: 'Actions',
+    kind: 'actions',
+    render: ({ name, token }) => (
+      <>
+        <ActionButton
+          small
+          label={`Show the token for ${name}`}
+          dialog={<JoinDialog name={name} token={token} />}
+        >
+          Show
+        </ActionButton>
+        <ActionButton
+          small
+          label={`Revoke the token for ${name}`}
+          dialog={<RevokeDialog name={name} />}
+        >
+          Revoke
+        </ActionButton>
+      </>
+    ),
+  },
+];
+
+export function JoinTokens(): JSX.Element {
+  const tokens = useResource<JoinToken[] | null>('core/control/tokens', {
+    everyMs: 15_000,
+    onEvents: true,
+  });
+  return (
+    <Panel title="Join tokens">
+      <Loaded resource={tokens}>
+        {(rows) => (
+          <Table
+            label="Join tokens"
+            columns={COLUMNS}
+            rows={rows ?? []}
+            rowKey={({ name }) => name}
+            empty={
+              <Empty icon={Ticket} title="No join tokens">
+                A token appears here from its creation until it is used or expires.
+              </Empty>
+            }
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function RevokeDialog({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <ActionDialog
+      title={`Revoke the token for ${name}`}
+      confirm="Revoke token"
+      danger
+      command={microctl('tokens', 'revoke', name)}
+      run={async () => {
+        await request('DELETE', path`core/control/tokens/${name}`);
+        return `Revoked the token for ${name}.`;
+      }}
+    >
+      <p>No machine will be able to join with this token.</p>
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,33 @@
+import { Plus } from 'lucide-preact';
+import type { JSX } from 'preact';
+import { useOverview } from '../../api/overview.js';
+import { can } from '../../api/session.js';
+import { ActionButton } from '../../components/action.js';
+import { Page, Panel } from '../../components/panel.js';
+import { Loaded } from '../../components/states.js';
+import { AddMemberDialog } from './add-member.js';
+import { Availability } from './availability.js';
+import { JoinTokens } from './join-tokens.js';
+import { MemberTable } from './member-table.js';
+import { UpgradeProgress } from './upgrade-progress.js';
+import './members.css';
+
+export function MembersPage(): JSX.Element {
+  const overview = useOverview();
+  const upgrade = overview.data?.upgrade ?? undefined;
+  const add = (
+    <ActionButton variant="primary" icon={Plus} scope="members" dialog={<AddMemberDialog />}>
+      Add member
+    </ActionButton>
+  );
+  return (
+    <Page title="Members" actions={add}>
+      {upgrade !== undefined && <UpgradeProgress upgrade={upgrade} />}
+      <Panel title="Current members">
+        <Loaded resource={overview}>{(data) => <MemberTable overview={data} />}</Loaded>
+      </Panel>
+      <Availability />
+      {can('members') && <JoinTokens />}
+    </Page>
+  );
+}

@@ -1,0 +1,84 @@
+/** Removes a member after a dry run. */
+import { useSignal } from '@preact/signals';
+import type { MemberRemovalPlan } from '@microcluster/nest/client';
+import type { JSX, VNode } from 'preact';
+import { path, request } from '../../api/client.js';
+import { useOverview } from '../../api/overview.js';
+import { useResource } from '../../api/resource.js';
+import { ActionDialog } from '../../components/action.js';
+import { Dialog } from '../../components/dialog.js';
+import { Field } from '../../components/field.js';
+import { Notice } from '../../components/notice.js';
+import { Loaded } from '../../components/states.js';
+import { microctl } from '../../format.js';
+
+/** The member's own timeout of a removal, which includes hooks. */
+const REMOVAL_TIMEOUT_MS = 5 * 60_000;
+
+export function RemoveMemberDialog({ name }: { readonly name: string }): JSX.Element {
+  const plan = useResource<MemberRemovalPlan>(path`core/1.0/cluster/${name}/removal-plan`);
+  const isServing = useOverview().data?.member === name;
+  const typed = useSignal('');
+  const force = plan.data?.needs_force === true;
+  return (
+    <ActionDialog
+      title={`Remove ${name}`}
+      confirm="Remove member"
+      danger
+      disabled={plan.data === undefined || typed.value.trim() !== name}
+      command={microctl('cluster', 'remove', name, ...(force ? ['--force'] : []))}
+      run={() => remove(name, force)}
+    >
+      <Loaded resource={plan}>
+        {({ steps, warnings }) => (
+          <div class="stack">
+            <p>A dry run predicts these steps. Nothing has changed yet.</p>
+            <ol>
+              {steps.map((step) => (
+                <li key={step}>{step}</li>
+              ))}
+            </ol>
+            {warnings.map((warning) => (
+              <Notice key={warning} tone="warning">
+                {warning}
+              </Notice>
+            ))}
+          </div>
+        )}
+      </Loaded>
+      {isServing && (
+        <Notice tone="warning">
+          {name} serves this page. After the removal, log in on another member.
+        </Notice>
+      )}
+      <Field label={`Type ${name} to confirm`}>
+        <input
+          autocomplete="off"
+          autocapitalize="off"
+          onInput={(event) => (typed.value = event.currentTarget.value)}
+        />
+      </Field>
+    </ActionDialog>
+  );
+}
+
+async function remove(name: string, force: boolean): Promise<string | VNode> {
+  const { skipped = [] } = await request<{ skipped?: { step: string; reason: string }[] }>(
+    'DELETE',
+    path`core/1.0/cluster/${name}?force=${force ? 1 : 0}`,
+    { timeoutMs: REMOVAL_TIMEOUT_MS },
+  );
+  if (skipped.length === 0) return `Removed ${name}.`;
+  return (
+    <Dialog title={`Removed ${name}`}>
+      <p>The removal skipped these steps:</p>
+      <ul>
+        {skipped.map(({ step, reason }) => (
+          <li key={step}>
+            {step} <span class="muted">({reason})</span>
+          </li>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}

@@ -1,0 +1,21 @@
+import type { JSX } from 'preact';
+import { useOverview } from '../../api/overview.js';
+import { Page } from '../../components/panel.js';
+import { Loaded } from '../../components/states.js';
+import { Charts } from './charts.js';
+import { Headline } from './headline.js';
+import { Problems } from './problems.js';
+import './overview.css';
+
+export function OverviewPage(): JSX.Element {
+  const overview = useOverview();
+  return (
+    <Page title="Overview">
+      <section class="panel" aria-label="Cluster status">
+        <Loaded resource={overview}>{(data) => <Headline overview={data} />}</Loaded>
+      </section>
+      <Problems />
+      <Charts />
+    </Page>
+  );
+}

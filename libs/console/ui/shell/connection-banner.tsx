@@ -1,0 +1,62 @@
+/** Says that the serving member does not respond, and links to the other members. */
+import type { JSX } from 'preact';
+import { request } from '../api/client.js';
+import { clockOffsetMs, now } from '../api/clock.js';
+import { useOverview } from '../api/overview.js';
+import { useLoader } from '../api/resource.js';
+import { isDisconnected, sessionCheck, type Session } from '../api/session.js';
+import { Notice } from '../components/notice.js';
+import { formatTime } from '../format.js';
+
+/** Well below the lifetime of a hand-over link. */
+const RENEW_MS = 30_000;
+const MAX_LINKS = 4;
+
+interface HandOver {
+  readonly member: string;
+  readonly url: string;
+  readonly expires_at: string;
+}
+
+/** The browser cannot switch members by itself, because the user may have to accept another certificate. */
+export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element | null {
+  const overview = useOverview().data;
+  // The links must be loaded while the member still responds.
+  const handOvers = useLoader(
+    session.kind === 'session' ? 'hand-overs' : undefined,
+    (signal) => request<HandOver[]>('POST', 'core/1.0/sessions/current/hand-overs', { signal }),
+    { everyMs: RENEW_MS },
+  );
+  if (!isDisconnected.value) return null;
+
+  // A link without a code leads to the member's login page.
+  const links = new Map<string, string>();
+  const members = overview?.members ?? [];
+  for (const { name, management_url: url } of members) {
+    if (url !== null && name !== overview?.member) links.set(name, url);
+  }
+  for (const { member, url, expires_at: expiry } of handOvers.data ?? []) {
+    if (Date.parse(expiry) > now.value + clockOffsetMs.value) links.set(member, url);
+  }
+  const rank = (member: string): number =>
+    members.some(({ name, status }) => name === member && status === 'offline') ? 1 : 0;
+  const shown = [...links]
+    .filter(([, url]) => /^https?:\/\//.test(url))
+    .toSorted(([a], [b]) => rank(a) - rank(b))
+    .slice(0, MAX_LINKS);
+  return (
+    <Notice tone="critical">
+      <p>
+        <strong>{overview?.member ?? session.member} does not respond.</strong> This page shows the
+        state of {formatTime(sessionCheck.loadedAt)}, and reconnects automatically.
+      </p>
+      <div class="actions">
+        {shown.map(([member, url]) => (
+          <a key={member} class="button small" href={url}>
+            Continue on {member}
+          </a>
+        ))}
+      </div>
+    </Notice>
+  );
+}
