@@ -1,10 +1,12 @@
 /** Lists the endpoint classes of the Core API. */
 import type { Type } from '@nestjs/common';
+import { ApiTokensEndpoints } from './api-tokens.endpoints.js';
 import { AuditEndpoints } from './audit.endpoints.js';
 import { BackupEndpoints } from './backup.endpoints.js';
 import { CertificatesEndpoints } from './certificates.endpoints.js';
 import { ClusterEndpoints } from './cluster.endpoints.js';
 import { ControlEndpoints } from './control.endpoints.js';
+import { CredentialPeersEndpoints } from './credential-peers.endpoints.js';
 import { DaemonEndpoints } from './daemon.endpoints.js';
 import { DatabaseEndpoints } from './database.endpoints.js';
 import { EventsEndpoints } from './events.endpoints.js';
@@ -17,6 +19,7 @@ import { ImportEndpoints } from './import.endpoints.js';
 import { MoveEndpoints } from './move.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
+import { SessionsEndpoints } from './sessions.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
 import { SupportEndpoints } from './support.endpoints.js';
 import { TokensEndpoints } from './tokens.endpoints.js';
@@ -29,6 +32,9 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ClusterEndpoints,
   MoveEndpoints,
   TokensEndpoints,
+  SessionsEndpoints,
+  ApiTokensEndpoints,
+  CredentialPeersEndpoints,
   FormationEndpoints,
   TruststoreEndpoints,
   HeartbeatEndpoints,

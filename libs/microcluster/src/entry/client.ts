@@ -53,6 +53,18 @@ export type {
   TokenResponse,
   WireKeyPair,
 } from '../protocol/schemas.js';
+export type {
+  ApiToken,
+  ApiTokenRequest,
+  CreatedApiToken,
+  DownloadTicket,
+  HandOver,
+  Login,
+  LoginLink,
+  LoginLinkRequest,
+  Session,
+  SessionRevocation,
+} from '../protocol/credentials.js';
 export type { CollectOptions } from '../operations/doctor/collect.js';
 export type { MemberEngine } from '../operations/doctor/check-database-processes.js';
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';

@@ -68,6 +68,7 @@ export const STATE_LAYOUT = {
   formation: file('formation.json', PRIVATE, { scope: 'daemon' }),
   auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
   backupMark: file('backups.mark', PRIVATE),
+  credentials: file('management-credentials.json', PRIVATE),
 
   // Certificates and keys
   serverCertificate: file('server.crt', KEY_PAIR_MODES.crt),

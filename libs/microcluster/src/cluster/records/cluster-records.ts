@@ -3,6 +3,7 @@ import type { DqliteDataSource, RetryCallOptions, SqlCallOptions } from '@microc
 import { executorOf, sessionsOf } from '../../database/sql/typeorm-session.js';
 import { AuditTable } from '../../database/tables/audit-table.js';
 import { BackupIdTable } from '../../database/tables/backup-id-table.js';
+import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
@@ -22,10 +23,11 @@ export interface Tables {
   readonly exposedKeys: ExposedKeysTable;
   readonly formation: FormationTables;
   readonly backupId: BackupIdTable;
+  readonly credentials: CredentialsTables;
 }
 
-/** Whether a transaction may be retried if its outcome is unknown. */
-type RetryOptions = Pick<RetryCallOptions, 'idempotent'>;
+/** Whether a transaction may be retried if its outcome is unknown, and when to give up. */
+type RetryOptions = Pick<RetryCallOptions, 'idempotent' | 'signal'>;
 
 /** Access to the framework's tables while the database is open or waits for an upgrade (protocol.md, "Database states"). */
 export class ClusterRecords {
@@ -110,5 +112,6 @@ function tablesOf(executor: SqlExecutor, members = new MembersTable(executor)): 
     exposedKeys: new ExposedKeysTable(executor),
     formation: new FormationTables(executor),
     backupId: new BackupIdTable(executor),
+    credentials: new CredentialsTables(executor),
   };
 }

@@ -75,6 +75,8 @@ export const TABLE_REGISTRY = new TableRegistry([
   frameworkTable('core_any_name_tokens', 'definition'),
   frameworkTable('core_member_removals', 'definition'),
   frameworkTable('core_exposed_keys', 'definition'),
+  frameworkTable('core_api_tokens', 'definition'),
+  frameworkTable('core_revoked_sessions', 'definition'),
   frameworkTable('core_formation', 'definition'),
   frameworkTable('core_formation_members', 'definition'),
   frameworkTable('core_audit_log', 'definition'),

@@ -39,7 +39,7 @@ export class Authorizer {
   async authenticate(
     request: IncomingMessage,
     target: RequestTarget,
-    scope: string | undefined,
+    scope: string,
     closed: AbortSignal,
   ): Promise<Identified> {
     const source = sourceOf(request);
@@ -50,6 +50,7 @@ export class Authorizer {
       query: new URLSearchParams(target.query),
       headers: request.headers,
       source,
+      scope,
       closed,
     });
     if (found === undefined) {

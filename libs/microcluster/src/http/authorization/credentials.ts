@@ -11,6 +11,8 @@ export interface CredentialRequest {
   readonly headers: IncomingHttpHeaders;
   /** The client's IP address. */
   readonly source: string;
+  /** The scope of the route. */
+  readonly scope: string;
   /** Aborts when the response has ended or the client has disconnected. Release what `ended` needs at that point. */
   readonly closed: AbortSignal;
 }

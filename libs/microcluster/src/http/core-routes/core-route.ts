@@ -46,6 +46,8 @@ export interface CoreRequest extends RequestAuthorization {
   /** The body as a stream, if the endpoint sets `streamsBody`. `body` and `rawBody` are then empty. */
   readonly bodyStream: Readable | undefined;
   readonly context: RequestContext;
+  /** The client's IP address, or `control socket`. */
+  readonly source: string;
   /** The connection that the request arrived on. */
   readonly socket: Duplex;
   /** Aborts if the client disconnects before it receives the response, or if its credential expires or is revoked. */

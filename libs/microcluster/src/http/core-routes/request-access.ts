@@ -70,7 +70,7 @@ export class RequestAccess {
   }
 
   /** @throws if the credential has ended while the body was read */
-  forHandler(): RequestAuthorization & { readonly signal: AbortSignal } {
+  forHandler(): RequestAuthorization & { readonly signal: AbortSignal; readonly source: string } {
     if (this.caller.ended?.aborted) throw credentialEnded();
     this.hasReachedHandler = true;
     return {
@@ -82,6 +82,7 @@ export class RequestAccess {
         if (details !== false || this.replaceEntry === undefined) this.audit.update(details);
       },
       signal: this.aborted.signal,
+      source: this.caller.source,
     };
   }
 

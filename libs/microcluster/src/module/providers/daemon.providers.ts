@@ -3,6 +3,7 @@ import type { Provider } from '@nestjs/common';
 import { AUDIT_PROVIDERS } from './audit.providers.js';
 import { BACKUP_PROVIDERS } from './backup.providers.js';
 import { CERTIFICATE_PROVIDERS } from './certificate.providers.js';
+import { CREDENTIAL_PROVIDERS } from './credential.providers.js';
 import { DATABASE_PROVIDERS } from './database.providers.js';
 import { EVENT_PROVIDERS } from './event.providers.js';
 import { EXTENSION_PROVIDERS } from './extension.providers.js';
@@ -34,4 +35,5 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...AUDIT_PROVIDERS,
   ...EXTENSION_PROVIDERS,
   ...MANAGEMENT_PROVIDERS,
+  ...CREDENTIAL_PROVIDERS,
 ];

@@ -11,7 +11,6 @@ import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-
 import { declaredManagement } from '../management.module.js';
 
 export const MANAGEMENT_PROVIDERS: Provider[] = [
-  { provide: Credentials, useValue: { authenticate: () => undefined } satisfies Credentials },
   {
     provide: ScopeCatalog,
     inject: [ModulesContainer],

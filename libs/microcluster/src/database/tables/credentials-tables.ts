@@ -1,0 +1,118 @@
+/** The tables `core_api_tokens` and `core_revoked_sessions`. Times are Unix milliseconds. */
+import { z } from 'zod';
+import type { SqlExecutor } from '../../settings/schema-update.js';
+
+const time = z.coerce.number();
+
+export const apiTokenRecordSchema = z.object({
+  id: z.string(),
+  name: z.string(),
+  /** The SHA-256 of the whole token, in lowercase hex. */
+  hash: z.string(),
+  scopes: z.array(z.string()),
+  created_at: time,
+  created_by: z.string(),
+  expires_at: time.nullable(),
+  last_used_at: time.nullable(),
+});
+export type ApiTokenRecord = z.output<typeof apiTokenRecordSchema>;
+
+export const revocationSchema = z.object({
+  /** The session's ID. */
+  id: z.string(),
+  /** When the session would have expired. */
+  expires_at: time,
+});
+export type Revocation = z.output<typeof revocationSchema>;
+
+/** Scope names contain no spaces. */
+const apiTokenRowSchema = apiTokenRecordSchema.extend({
+  scopes: z.string().transform((text) => text.split(' ')),
+});
+
+/**
+ * Go members do not use these tables, and they are not part of any schema version. Each is created with its first row,
+ * so it may be missing at any time.
+ */
+export class CredentialsTables {
+  constructor(private readonly executor: SqlExecutor) {}
+
+  /** Returns the API tokens, ordered by name. */
+  async apiTokens(): Promise<ApiTokenRecord[]> {
+    if (!(await this.exists('core_api_tokens'))) return [];
+    const rows = await this.executor.query('SELECT * FROM core_api_tokens ORDER BY name');
+    return parseRows(apiTokenRowSchema, rows);
+  }
+
+  async addApiToken(token: Omit<ApiTokenRecord, 'last_used_at'>): Promise<void> {
+    await this.executor.execute(
+      `CREATE TABLE IF NOT EXISTS core_api_tokens (
+  id           TEXT    PRIMARY KEY NOT NULL,
+  name         TEXT    NOT NULL,
+  hash         TEXT    NOT NULL,
+  scopes       TEXT    NOT NULL,
+  created_at   INTEGER NOT NULL,
+  created_by   TEXT    NOT NULL,
+  expires_at   INTEGER,
+  last_used_at INTEGER,
+  UNIQUE (name)
+)`,
+    );
+    const { id, name, hash, scopes, created_at, created_by, expires_at } = token;
+    await this.executor.execute(
+      `INSERT INTO core_api_tokens (id, name, hash, scopes, created_at, created_by, expires_at)
+       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+      [id, name, hash, scopes.join(' '), created_at, created_by, expires_at],
+    );
+  }
+
+  /** @returns whether the token existed */
+  async removeApiToken(name: string): Promise<boolean> {
+    if (!(await this.exists('core_api_tokens'))) return false;
+    const sql = 'DELETE FROM core_api_tokens WHERE name = ?';
+    return (await this.executor.execute(sql, [name])).affected > 0;
+  }
+
+  /** Records a use at `now`, unless another member has recorded one after `unlessAfter`. */
+  async recordUse(id: string, now: number, unlessAfter: number): Promise<void> {
+    await this.executor.execute(
+      'UPDATE core_api_tokens SET last_used_at = ? WHERE id = ? AND COALESCE(last_used_at, 0) <= ?',
+      [now, id, unlessAfter],
+    );
+  }
+
+  async revocations(): Promise<Revocation[]> {
+    if (!(await this.exists('core_revoked_sessions'))) return [];
+    const rows = await this.executor.query('SELECT id, expires_at FROM core_revoked_sessions');
+    return parseRows(revocationSchema, rows);
+  }
+
+  /** Adds `revocations`, and deletes those of sessions that expired before `pruneBefore`. Idempotent. */
+  async updateRevocations(revocations: readonly Revocation[], pruneBefore: number): Promise<void> {
+    await this.executor.execute(
+      `CREATE TABLE IF NOT EXISTS core_revoked_sessions (
+  id         TEXT    PRIMARY KEY NOT NULL,
+  expires_at INTEGER NOT NULL
+)`,
+    );
+    await this.executor.execute('DELETE FROM core_revoked_sessions WHERE expires_at < ?', [
+      pruneBefore,
+    ]);
+    for (const { id, expires_at } of revocations) {
+      await this.executor.execute(
+        'INSERT OR REPLACE INTO core_revoked_sessions (id, expires_at) VALUES (?, ?)',
+        [id, expires_at],
+      );
+    }
+  }
+
+  private async exists(table: string): Promise<boolean> {
+    const sql = `SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?`;
+    return (await this.executor.query(sql, [table])).length > 0;
+  }
+}
+
+/** Skips a row that an operator has damaged with SQL, so that it cannot disable all other credentials. */
+function parseRows<T>(schema: z.ZodType<T>, rows: readonly unknown[]): T[] {
+  return rows.flatMap((row) => schema.safeParse(row).data ?? []);
+}

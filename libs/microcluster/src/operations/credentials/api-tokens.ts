@@ -1,0 +1,190 @@
+/** Creates, lists, revokes and verifies API tokens. The database holds only their hashes. */
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import type { ApiTokenRecord } from '../../database/tables/credentials-tables.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { Actor } from '../../http/authorization/actor.js';
+import type { ApiToken, ApiTokenRequest, CreatedApiToken } from '../../protocol/credentials.js';
+import { quoted } from '../../protocol/operator-input/typed-word.js';
+import { AUTHENTICATED, type ScopeCatalog } from '../../protocol/scopes.js';
+import { formatTime } from '../../protocol/time.js';
+import type { MemberIdentity } from '../../state/member-identity.js';
+import type { CredentialStore } from './credential-store.js';
+import type { CredentialSync } from './credential-sync.js';
+import { decideScopes, decideTokenExpiry } from './decide-grant.js';
+import { hashOf, isApiToken, newApiToken, newId } from './formats.js';
+import { expiryText } from './session-claims.js';
+
+/** Every member reads all tokens, and keeps them in memory. */
+const MAX_TOKENS = 1000;
+const LAST_USED_INTERVAL_MS = 3_600_000;
+/** The only scope that a token keeps while this member cannot check whether it was revoked. */
+const STATUS = 'status';
+
+export interface ApiTokensDeps {
+  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly store: Pick<CredentialStore, 'apiTokens'>;
+  readonly sync: Pick<CredentialSync, 'refresh' | 'isCurrent' | 'announceTokens'>;
+  readonly scopes: ScopeCatalog;
+  readonly identity: Pick<MemberIdentity, 'name'>;
+}
+
+export class ApiTokens {
+  /** When this member last tried to record a use of each token, so that a failing write is not repeated. */
+  private readonly recorded = new Map<string, number>();
+
+  constructor(private readonly deps: ApiTokensDeps) {}
+
+  /**
+   * Also deletes the tokens that have expired, so that their names can be used again.
+   *
+   * @throws MicroclusterError `CONFLICT` if the name is taken, and `FORBIDDEN` if the token would exceed `issuer`
+   */
+  async create(issuer: Actor, request: ApiTokenRequest): Promise<CreatedApiToken> {
+    const now = currentDate().getTime();
+    const scopes = decideScopes(this.deps.scopes, issuer, request.scopes);
+    const seconds = request.expires_in_seconds ?? undefined;
+    const { expiresAt, warning } = decideTokenExpiry(issuer, seconds, now);
+    const id = newId();
+    const token = newApiToken(id);
+    const record: ApiTokenRecord = {
+      id,
+      name: request.name,
+      hash: hashOf(token),
+      scopes,
+      created_at: now,
+      created_by: issuer.name,
+      expires_at: expiresAt,
+      last_used_at: null,
+    };
+    await this.deps.records.write(
+      async ({ credentials }) => {
+        const all = await credentials.apiTokens();
+        // An earlier attempt has committed.
+        if (all.some((other) => other.id === id)) return;
+        const expired = all.filter((other) => hasExpired(other, now));
+        requireRoom(
+          all.filter((other) => !hasExpired(other, now)),
+          record.name,
+        );
+        for (const { name } of expired) await credentials.removeApiToken(name);
+        await credentials.addApiToken(record);
+      },
+      { idempotent: true },
+    );
+    await this.deps.sync.announceTokens();
+    return { ...describe(record), token, warning };
+  }
+
+  async list(signal: AbortSignal): Promise<ApiToken[]> {
+    const { records } = this.deps;
+    return (await records.read(({ credentials }) => credentials.apiTokens(), { signal })).map(
+      describe,
+    );
+  }
+
+  /** @throws MicroclusterError `RECORD_NOT_FOUND` */
+  async revoke(name: string): Promise<void> {
+    const { records, sync } = this.deps;
+    if (!(await records.write(({ credentials }) => credentials.removeApiToken(name)))) {
+      throw new MicroclusterError('RECORD_NOT_FOUND', { what: `API token ${quoted(name)}` });
+    }
+    await sync.announceTokens();
+  }
+
+  /**
+   * Verifies a token against the database. Reading the status does not wait for the database if the token is cached.
+   *
+   * @throws MicroclusterError `UNAUTHENTICATED` if the token is not valid; `UNAVAILABLE` if the route needs a check
+   * that is not possible now
+   */
+  async authenticate(token: string, route: { method: string; scope: string }): Promise<Actor> {
+    const { store, sync, scopes } = this.deps;
+    if (!isApiToken(token)) throw invalid('The API token is incomplete or was changed');
+    const isCached = () => store.apiTokens.has(hashOf(token));
+    const readsStatus = route.method === 'GET' && route.scope === STATUS;
+    if (readsStatus && isCached() ? sync.isCurrent : await sync.refresh()) {
+      const record = this.verify(token);
+      this.recordUse(record);
+      return actorOf(record);
+    }
+    if (!isCached()) throw unavailable('this member cannot verify the API token');
+    const record = this.verify(token);
+    const mayRead = route.method === 'GET' && [STATUS, AUTHENTICATED].includes(route.scope);
+    if (!mayRead) throw unavailable('API tokens can only read the status');
+    return { ...actorOf(record), scopes: scopes.allows(record.scopes, STATUS) ? [STATUS] : [] };
+  }
+
+  /** Checks a token against the cache. @throws MicroclusterError `UNAUTHENTICATED` */
+  verify(token: string): ApiTokenRecord {
+    const record = this.deps.store.apiTokens.get(hashOf(token));
+    if (record === undefined)
+      throw invalid('The API token is unknown, was revoked, or has expired');
+    const clock = { self: this.deps.identity.name, now: currentDate().getTime() };
+    if (hasExpired(record, clock.now)) {
+      throw invalid(expiryText(`The API token "${record.name}"`, record.expires_at ?? 0, clock));
+    }
+    return record;
+  }
+
+  private recordUse({ id, last_used_at }: ApiTokenRecord): void {
+    const now = currentDate().getTime();
+    const due = now - LAST_USED_INTERVAL_MS;
+    if (Math.max(last_used_at ?? 0, this.recorded.get(id) ?? 0) > due) return;
+    for (const [other, time] of this.recorded) if (time <= due) this.recorded.delete(other);
+    this.recorded.set(id, now);
+    inRootContext(() =>
+      this.deps.records.write(({ credentials }) => credentials.recordUse(id, now, due), {
+        idempotent: true,
+      }),
+    )
+      // The time is only informative, and the request must not fail because of it.
+      .catch(() => undefined);
+  }
+}
+
+function hasExpired({ expires_at }: ApiTokenRecord, now: number): boolean {
+  return expires_at !== null && now >= expires_at;
+}
+
+function requireRoom(valid: readonly ApiTokenRecord[], name: string): void {
+  if (valid.some((token) => token.name === name)) {
+    const reason = `An API token named "${name}" already exists; revoke it, or choose another name`;
+    throw new MicroclusterError('CONFLICT', { reason });
+  }
+  if (valid.length >= MAX_TOKENS) {
+    const reason = `The cluster already has ${MAX_TOKENS} API tokens; revoke some of them`;
+    throw new MicroclusterError('CONFLICT', { reason });
+  }
+}
+
+function actorOf({ id, name, scopes, expires_at }: ApiTokenRecord): Actor {
+  const expiry = expires_at !== null && { expiresAt: new Date(expires_at) };
+  return { kind: 'api-token', id, name, scopes, ...expiry };
+}
+
+function describe(record: ApiTokenRecord): ApiToken {
+  const { id, name, scopes, created_at, created_by, expires_at, last_used_at } = record;
+  return {
+    id,
+    name,
+    scopes,
+    created_at: formatTime(new Date(created_at)),
+    created_by,
+    expires_at: expires_at === null ? null : formatTime(new Date(expires_at)),
+    last_used_at: last_used_at === null ? null : formatTime(new Date(last_used_at)),
+  };
+}
+
+function invalid(fault: string): MicroclusterError {
+  return new MicroclusterError('UNAUTHENTICATED', {
+    reason: `${fault}; create a new one with \`microctl api-tokens create\``,
+  });
+}
+
+function unavailable(consequence: string): MicroclusterError {
+  return new MicroclusterError('UNAVAILABLE', {
+    reason: `The database is unavailable, so ${consequence}; retry later, or log in with \`microctl console\``,
+  });
+}

@@ -1,0 +1,164 @@
+/** What a member knows about credentials without the database. It is held in memory and copied to one state file. */
+import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { LoggerService } from '@nestjs/common';
+import { z } from 'zod';
+import type { DaemonState } from '../../cluster/member/daemon-state.js';
+import {
+  apiTokenRecordSchema,
+  revocationSchema,
+  type ApiTokenRecord,
+  type Revocation,
+} from '../../database/tables/credentials-tables.js';
+import { STATE_LAYOUT } from '../../state/layout.js';
+import { SerialQueue } from '../../state/serial-queue.js';
+import { jsonFormat, StateFile } from '../../state/state-file.js';
+import { sessionClaimsSchema } from './session-claims.js';
+
+/** How long a record outlives its session, in milliseconds. A member whose clock is behind still needs it. */
+export const RETENTION_MS = 3_600_000;
+
+const issuedSessionSchema = z.object({
+  claims: sessionClaimsSchema,
+  /** The hand-over codes of this session that this member has redeemed, until they expire. */
+  redeemed: z.array(z.object({ nonce: z.string(), expires_at: z.number() })),
+});
+export type IssuedSession = z.output<typeof issuedSessionSchema>;
+
+const FILE = new StateFile({
+  entry: STATE_LAYOUT.credentials,
+  format: jsonFormat(
+    z.object({
+      sessions: z.array(issuedSessionSchema),
+      revocations: z.array(revocationSchema),
+      api_tokens: z.array(apiTokenRecordSchema),
+    }),
+  ),
+  // The database has the revocations and the API tokens too.
+  onCorrupt: { action: 'ignore' },
+});
+
+export interface CredentialStoreDeps {
+  readonly directory: string;
+  readonly life: Pick<DaemonState, 'name' | 'onTransition'>;
+  /** Whether this member has a management server. Without one, it writes no file. */
+  readonly isEnabled: boolean;
+  readonly logger: Pick<LoggerService, 'warn'>;
+}
+
+/** A change takes effect at once, and its promise resolves when it is on disk. A failed write is only logged. */
+export class CredentialStore {
+  private readonly sessionsById = new Map<string, IssuedSession>();
+  private readonly revocationsById = new Map<string, Revocation>();
+  private tokensByHash = new Map<string, ApiTokenRecord>();
+  private readonly listeners = new Set<() => void>();
+  private readonly writes = new SerialQueue();
+  /** The contents of the last successful write, and of the last failed one. */
+  private written = this.serialized();
+  private failed: string | undefined;
+
+  private constructor(private readonly deps: CredentialStoreDeps) {}
+
+  static async open(deps: CredentialStoreDeps): Promise<CredentialStore> {
+    const store = new CredentialStore(deps);
+    const saved = await FILE.read(deps.directory);
+    for (const session of saved?.sessions ?? []) store.sessionsById.set(session.claims.id, session);
+    for (const entry of saved?.revocations ?? []) store.revocationsById.set(entry.id, entry);
+    store.tokensByHash = byHash(saved?.api_tokens ?? []);
+    store.written = store.serialized();
+    deps.life.onTransition(({ name }) => {
+      if (name === 'resetting') store.forget();
+    });
+    return store;
+  }
+
+  /** The sessions that this member has signed, including those that have ended recently. */
+  get sessions(): ReadonlyMap<string, IssuedSession> {
+    return this.sessionsById;
+  }
+
+  /** The revoked sessions by ID, whether or not the database has them yet. */
+  get revocations(): ReadonlyMap<string, Revocation> {
+    return this.revocationsById;
+  }
+
+  /** The API tokens by hash, as last read from the database. */
+  get apiTokens(): ReadonlyMap<string, ApiTokenRecord> {
+    return this.tokensByHash;
+  }
+
+  /** Calls `listener` after each change, before it is written. */
+  onChange(listener: () => void): void {
+    this.listeners.add(listener);
+  }
+
+  putSession(session: IssuedSession): Promise<void> {
+    this.sessionsById.set(session.claims.id, session);
+    return this.changed();
+  }
+
+  /** Adds revocations, and replaces the API tokens if they are given. */
+  update(revocations: readonly Revocation[], apiTokens?: readonly ApiTokenRecord[]): Promise<void> {
+    for (const revocation of revocations) {
+      this.revocationsById.set(revocation.id, revocation);
+      this.sessionsById.delete(revocation.id);
+    }
+    if (apiTokens !== undefined) this.tokensByHash = byHash(apiTokens);
+    return this.changed();
+  }
+
+  /** Resolves when no write is in progress. */
+  async flushed(): Promise<void> {
+    await this.writes.run(() => Promise.resolve());
+  }
+
+  /** The wipe deletes the file. */
+  private forget(): void {
+    this.sessionsById.clear();
+    this.revocationsById.clear();
+    this.tokensByHash.clear();
+    this.written = this.serialized();
+  }
+
+  private changed(): Promise<void> {
+    const before = currentDate().getTime() - RETENTION_MS;
+    for (const [id, { claims }] of this.sessionsById) {
+      if (claims.expires_at < before) this.sessionsById.delete(id);
+    }
+    for (const [id, { expires_at }] of this.revocationsById) {
+      if (expires_at < before) this.revocationsById.delete(id);
+    }
+    if (this.deps.life.name === 'resetting') this.forget();
+    for (const listener of this.listeners) listener();
+    return this.writes.run(() => this.write());
+  }
+
+  private async write(): Promise<void> {
+    const current = this.serialized();
+    if (current === this.written || !this.deps.isEnabled) return;
+    try {
+      await FILE.write(this.deps.directory, this.contents());
+      this.written = current;
+      this.failed = undefined;
+    } catch (error) {
+      // A full disk must not prevent the login of the operator who comes to repair it. The next change retries.
+      if (current !== this.failed) this.deps.logger.warn({ event: 'credentials-not-saved', error });
+      this.failed = current;
+    }
+  }
+
+  private contents() {
+    return {
+      sessions: [...this.sessionsById.values()],
+      revocations: [...this.revocationsById.values()],
+      api_tokens: [...this.tokensByHash.values()],
+    };
+  }
+
+  private serialized(): string {
+    return JSON.stringify(this.contents());
+  }
+}
+
+function byHash(tokens: readonly ApiTokenRecord[]): Map<string, ApiTokenRecord> {
+  return new Map(tokens.map((token) => [token.hash, token]));
+}

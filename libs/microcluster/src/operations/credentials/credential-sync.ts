@@ -1,0 +1,158 @@
+/** Keeps the store and the database in step: API tokens flow from the database, and revocations in both directions. */
+import { inRootContext } from '@microcluster/dqlite/internal/root-context';
+import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import type { BeforeApplicationShutdown } from '@nestjs/common';
+import type { DaemonState } from '../../cluster/member/daemon-state.js';
+import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import type { Revocation } from '../../database/tables/credentials-tables.js';
+import { SerialQueue } from '../../state/serial-queue.js';
+import type { CredentialPeers } from './credential-peers.js';
+import { RETENTION_MS, type CredentialStore } from './credential-store.js';
+
+/** The longest time for which a connected member misses a change if its notification is lost, in milliseconds. */
+const INTERVAL_MS = 5_000;
+/** The timeout of a read or a write, in milliseconds. It covers an election. */
+export const DATABASE_TIMEOUT_MS = 5_000;
+
+export interface CredentialSyncDeps {
+  readonly store: CredentialStore;
+  readonly records: Pick<ClusterRecords, 'read' | 'write'>;
+  readonly peers: Pick<CredentialPeers, 'notify'>;
+  readonly life: Pick<DaemonState, 'onTransition'>;
+  /** Whether this member has a management server. Without one, nothing runs in the background. */
+  readonly isEnabled: boolean;
+}
+
+export class CredentialSync implements BeforeApplicationShutdown {
+  private readonly closing = new AbortController();
+  private readonly reads = new SerialQueue();
+  private queuedRead: Promise<boolean> | undefined;
+  private round: Promise<void> | undefined;
+  private timer: NodeJS.Timeout | undefined;
+  /** The revocations that the last successful read found in the database. */
+  private replicated: ReadonlyMap<string, Revocation> = new Map();
+  private wasRead = false;
+
+  constructor(private readonly deps: CredentialSyncDeps) {
+    deps.life.onTransition(({ name }) => {
+      if (name === 'resetting') this.replicated = new Map();
+      if (name === 'ready') this.wake();
+    });
+  }
+
+  /** Whether the last read of the database succeeded. */
+  get isCurrent(): boolean {
+    return this.wasRead;
+  }
+
+  /** Nest's later hooks do not run while a restarted member waits for a quorum, and revocations must spread then too. */
+  onModuleInit(): void {
+    if (this.deps.isEnabled) this.timer = setInterval(() => this.wake(), INTERVAL_MS).unref();
+  }
+
+  async beforeApplicationShutdown(): Promise<void> {
+    clearInterval(this.timer);
+    this.closing.abort(new Error('The daemon is stopping'));
+    await this.round;
+    await this.deps.store.flushed();
+  }
+
+  /**
+   * Copies the tables to the store with a read that begins after this call. Concurrent calls share one read, so that a
+   * flood of invalid tokens costs the leader one query at a time.
+   *
+   * @returns whether the database was available
+   */
+  refresh(): Promise<boolean> {
+    this.queuedRead ??= this.reads.run(async () => {
+      // `run` never calls this synchronously, so the assignment above has happened.
+      this.queuedRead = undefined;
+      this.wasRead = await this.read();
+      return this.wasRead;
+    });
+    return this.queuedRead;
+  }
+
+  /**
+   * Revokes a session on this member, on the members that respond, and in the database if it has a quorum.
+   *
+   * @returns whether the database has the revocation
+   */
+  async revoke(revocation: Revocation): Promise<boolean> {
+    await this.deps.store.update([revocation]);
+    const [isReplicated] = await Promise.all([
+      this.write([revocation]),
+      this.deps.peers.notify([revocation], this.closing.signal),
+    ]);
+    return isReplicated;
+  }
+
+  /** Makes this member and the members that respond read the API tokens again. */
+  async announceTokens(): Promise<void> {
+    await Promise.all([this.refresh(), this.deps.peers.notify([], this.closing.signal)]);
+  }
+
+  /** Handles a peer's notification. A revocation that does not reach the database is stored by a later round. */
+  async receive(revocations: readonly Revocation[]): Promise<void> {
+    if (!this.deps.isEnabled) return;
+    await (revocations.length > 0 ? this.deps.store.update(revocations) : this.refresh());
+  }
+
+  private wake(): void {
+    if (!this.deps.isEnabled || this.closing.signal.aborted) return;
+    this.round ??= inRootContext(() => this.reconcile()).finally(() => {
+      this.round = undefined;
+    });
+  }
+
+  /** Writes only if the database lacks a revocation or has an obsolete one. Never rejects. */
+  private async reconcile(): Promise<void> {
+    const isAvailable = await this.refresh();
+    const now = currentDate().getTime();
+    const missing = [...this.deps.store.revocations.values()].filter(
+      ({ id, expires_at }) => expires_at > now && !this.replicated.has(id),
+    );
+    const hasObsolete = [...this.replicated.values()].some(
+      ({ expires_at }) => expires_at < now - RETENTION_MS,
+    );
+    if (missing.length === 0 && !hasObsolete) return;
+    const isWritten = isAvailable && (await this.write(missing));
+    if (!isWritten && missing.length > 0)
+      await this.deps.peers.notify(missing, this.closing.signal);
+  }
+
+  private async read(): Promise<boolean> {
+    const tables = await this.deps.records
+      .read(
+        async ({ credentials }) => ({
+          revocations: await credentials.revocations(),
+          apiTokens: await credentials.apiTokens(),
+        }),
+        { signal: this.deadline() },
+      )
+      // The health checks and the doctor report why the database is unavailable.
+      .catch(() => undefined);
+    if (tables === undefined) return false;
+    this.replicated = new Map(tables.revocations.map((revocation) => [revocation.id, revocation]));
+    await this.deps.store.update(tables.revocations, tables.apiTokens);
+    return true;
+  }
+
+  private write(revocations: readonly Revocation[]): Promise<boolean> {
+    const pruneBefore = currentDate().getTime() - RETENTION_MS;
+    return this.deps.records
+      .write(({ credentials }) => credentials.updateRevocations(revocations, pruneBefore), {
+        idempotent: true,
+        signal: this.deadline(),
+      })
+      .then(
+        () => true,
+        () => false,
+      );
+  }
+
+  private deadline(): AbortSignal {
+    return AbortSignal.any([this.closing.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
+  }
+}

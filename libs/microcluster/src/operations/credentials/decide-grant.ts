@@ -1,0 +1,56 @@
+/** No credential issues one with more scopes or a later expiry than its own. Times are Unix milliseconds. */
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type { Actor } from '../../http/authorization/actor.js';
+import type { ScopeCatalog } from '../../protocol/scopes.js';
+import { timeText } from './session-claims.js';
+
+/**
+ * Returns the scopes and presets of a new credential.
+ *
+ * @throws InvalidValueError if one is unknown; MicroclusterError `FORBIDDEN` if the issuer lacks one
+ */
+export function decideScopes(
+  catalog: ScopeCatalog,
+  issuer: Actor,
+  requested: readonly string[],
+): string[] {
+  const grants = catalog.parse(requested);
+  const excess = grants.filter((grant) => !catalog.covers(issuer.scopes, [grant]));
+  if (excess.length === 0) return grants;
+  throw new MicroclusterError('FORBIDDEN', {
+    reason: `You cannot grant ${excess.join(', ')}, because you have only ${issuer.scopes.join(', ')}; request fewer scopes, or run microctl on a member`,
+  });
+}
+
+export interface TokenExpiry {
+  /** `null` if the token never expires. */
+  readonly expiresAt: number | null;
+  /** Set if the caller asked for no expiry, and got one. */
+  readonly warning: string | null;
+}
+
+/**
+ * @param seconds the requested lifetime, where 0 means unlimited. Default: as long as the issuer's credential allows.
+ * @throws MicroclusterError `FORBIDDEN` if the requested lifetime ends after the issuer's credential
+ */
+export function decideTokenExpiry(
+  issuer: Actor,
+  seconds: number | undefined,
+  now: number,
+): TokenExpiry {
+  const requested = seconds ? now + seconds * 1000 : null;
+  const limit = issuer.expiresAt?.getTime();
+  if (limit === undefined || (requested !== null && requested <= limit)) {
+    return { expiresAt: requested, warning: null };
+  }
+  const credential = issuer.kind === 'api-token' ? 'API token' : 'session';
+  const advice =
+    'For a token that lasts longer, run `microctl api-tokens create` on a member, without --url.';
+  const rule = `A token cannot outlast the ${credential} that creates it`;
+  if (seconds === undefined) {
+    return { expiresAt: limit, warning: `${rule}, so it expires at ${timeText(limit)}. ${advice}` };
+  }
+  throw new MicroclusterError('FORBIDDEN', {
+    reason: `${rule}, and yours expires at ${timeText(limit)}. Choose a shorter lifetime or none. ${advice}`,
+  });
+}

@@ -1,0 +1,98 @@
+/** Authenticates requests by session, API token or ticket, and ends the open requests of a credential that has ended. */
+import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import type {
+  Authentication,
+  CredentialRequest,
+  Credentials,
+} from '../../http/authorization/credentials.js';
+import type { ApiTokens } from './api-tokens.js';
+import type { CredentialStore } from './credential-store.js';
+import { bearerToken, PREFIXES } from './formats.js';
+import { actorOf, type Sessions } from './sessions.js';
+import { TICKET_PARAMETER, type Tickets } from './tickets.js';
+
+/** How often the credentials of open requests are checked, in milliseconds. A revocation is checked at once. */
+const CHECK_INTERVAL_MS = 1_000;
+
+export interface MemberCredentialsDeps {
+  readonly sessions: Pick<Sessions, 'verify'>;
+  readonly apiTokens: Pick<ApiTokens, 'authenticate' | 'verify'>;
+  readonly tickets: Pick<Tickets, 'redeem'>;
+  readonly store: Pick<CredentialStore, 'onChange'>;
+}
+
+export class MemberCredentials implements Credentials {
+  /** Each open request, with the check that throws once its credential has ended. The connection limit bounds them. */
+  private readonly open = new Map<AbortController, () => unknown>();
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(private readonly deps: MemberCredentialsDeps) {
+    deps.store.onChange(() => this.checkOpen());
+  }
+
+  async authenticate(request: CredentialRequest): Promise<Authentication | undefined> {
+    rejectTokenInUrl(request.query);
+    const token = bearerToken(request.headers.authorization);
+    if (token !== undefined) return this.byToken(token, request);
+    const ticket = request.query.get(TICKET_PARAMETER);
+    if (!ticket?.startsWith(PREFIXES.ticket)) return undefined;
+    const holder = await this.deps.tickets.redeem(ticket, request);
+    if ('token' in holder) return this.byToken(holder.token, request);
+    return { actor: { kind: 'application', ...holder }, ended: new AbortController().signal };
+  }
+
+  private async byToken(token: string, request: CredentialRequest): Promise<Authentication> {
+    const { sessions, apiTokens } = this.deps;
+    if (token.startsWith(PREFIXES.apiToken)) {
+      const actor = await apiTokens.authenticate(token, request);
+      return { actor, ended: this.watch(() => apiTokens.verify(token), request.closed) };
+    }
+    if (token.startsWith(PREFIXES.session)) {
+      const actor = actorOf(sessions.verify(token));
+      return { actor, ended: this.watch(() => sessions.verify(token), request.closed) };
+    }
+    throw new MicroclusterError('UNAUTHENTICATED', {
+      reason:
+        'A login code or a ticket is not a bearer token; open the login link in a browser, or create a token with `microctl api-tokens create`',
+    });
+  }
+
+  private watch(check: () => unknown, closed: AbortSignal): AbortSignal {
+    const ended = new AbortController();
+    if (closed.aborted) return ended.signal;
+    this.open.set(ended, check);
+    this.timer ??= setInterval(() => this.checkOpen(), CHECK_INTERVAL_MS).unref();
+    closed.addEventListener('abort', () => this.release(ended), { once: true });
+    return ended.signal;
+  }
+
+  private release(ended: AbortController): void {
+    this.open.delete(ended);
+    if (this.open.size > 0) return;
+    clearInterval(this.timer);
+    this.timer = undefined;
+  }
+
+  private checkOpen(): void {
+    for (const [ended, check] of this.open) {
+      try {
+        check();
+      } catch (error) {
+        this.release(ended);
+        ended.abort(error);
+      }
+    }
+  }
+}
+
+/** Rejecting the request tells the author of a script, before many proxies and logs have seen the token. */
+function rejectTokenInUrl(query: URLSearchParams): void {
+  const isToken = (value: string) =>
+    value.startsWith(PREFIXES.apiToken) || value.startsWith(PREFIXES.session);
+  if (![...query.values()].some(isToken)) return;
+  throw new MicroclusterError('UNAUTHENTICATED', {
+    reason:
+      'A token is never accepted in a URL; send it as "Authorization: Bearer TOKEN", and revoke this one if the URL may have been logged',
+  });
+}
