@@ -116,6 +116,14 @@ export const WARNING_EVENTS = {
     description: 'Free space is below the minimum. Writes are rejected to protect the database.',
     hint: 'Free some space.',
   },
+  'diagnosis-failed': {
+    description: 'A background diagnosis failed. The start times of problems may be late.',
+    hint: 'Run `microctl doctor`, and report the error if it persists.',
+  },
+  'status-not-saved': {
+    description: 'The start times of problems could not be saved. A restart resets them.',
+    hint: 'Check the disk of the state directory.',
+  },
   'exposed-key-not-remembered': {
     description: 'A key is compromised, and the daemon could not record that for the doctor.',
     hint: 'Rotate the key now: [Rotate certificates](how-to/rotate-certificates.md).',

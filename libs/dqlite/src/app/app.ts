@@ -8,7 +8,7 @@ import type { Dial, NodeInfo, NodeRole } from '../values.js';
 import { NodeDirectory, type StartPlan } from './files/index.js';
 import { handOver } from './handover.js';
 import { holdClients } from './hold-clients.js';
-import { considersItselfLeader, dialWithLocal } from './local-node.js';
+import { considersItselfLeader, leaderKnownTo, dialWithLocal } from './local-node.js';
 import type { ClusterView } from './leader-session.js';
 import { callLeader, type MemberContext } from './member-context.js';
 import { MemberStore } from './member-store.js';
@@ -178,6 +178,16 @@ export class DqliteApp {
   async isLeader(signal?: AbortSignal): Promise<boolean> {
     this.#checkOpen();
     return considersItselfLeader(this.#dial, this.address, this.id, signal);
+  }
+
+  /**
+   * The address of the leader that this node follows, without a request to another node. It may be outdated.
+   *
+   * @throws DqliteError if this node does not respond
+   */
+  async knownLeader(signal?: AbortSignal): Promise<string | undefined> {
+    this.#checkOpen();
+    return (await leaderKnownTo(this.#dial, this.address, signal))?.address;
   }
 
   /**

@@ -16,15 +16,24 @@ export async function considersItselfLeader(
   id: bigint,
   signal?: AbortSignal,
 ): Promise<boolean> {
+  return leaderKnownTo(dial, address, signal).then(
+    (leader) => leader?.id === id,
+    () => false,
+  );
+}
+
+/** The leader that the node at `address` follows, if any. Rejects if the node does not respond. */
+export async function leaderKnownTo(
+  dial: Dial,
+  address: string,
+  signal?: AbortSignal,
+): Promise<{ readonly id: bigint; readonly address: string } | undefined> {
   const wait = { signal, deadlineMs: 2000 };
-  let connection: DqliteConnection | undefined;
+  const connection = await DqliteConnection.connect({ dial, address, ...wait });
   try {
-    connection = await DqliteConnection.connect({ dial, address, ...wait });
-    return (await connection.leader(wait))?.id === id;
-  } catch {
-    return false;
+    return await connection.leader(wait);
   } finally {
-    connection?.close();
+    connection.close();
   }
 }
 

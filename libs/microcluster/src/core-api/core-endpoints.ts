@@ -21,6 +21,7 @@ import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
 import { SessionsEndpoints } from './sessions.endpoints.js';
 import { SqlEndpoints } from './sql.endpoints.js';
+import { StatusEndpoints } from './status.endpoints.js';
 import { SupportEndpoints } from './support.endpoints.js';
 import { TokensEndpoints } from './tokens.endpoints.js';
 import { TruststoreEndpoints } from './truststore.endpoints.js';
@@ -44,6 +45,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   SqlEndpoints,
   DaemonEndpoints,
   ReportEndpoints,
+  StatusEndpoints,
   SupportEndpoints,
   HealthEndpoints,
   CertificatesEndpoints,

@@ -1,71 +1,54 @@
-/** `GET /core/internal/report`, for `microctl doctor`. Go Microcluster has no such endpoint. */
-import { Inject, Injectable } from '@nestjs/common';
-import { FormationStatus } from '../cluster/formation/formation-status.js';
-import { Daemon } from '../cluster/member/daemon.js';
-import { MemberRuntime } from '../cluster/member/member-runtime.js';
-import { ClusterRecords } from '../cluster/records/cluster-records.js';
-import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+/** What a member reports about itself, for the doctor and the overview. Go Microcluster has no such endpoints. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { Injectable } from '@nestjs/common';
 import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
-import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
-import { ReportBuilder } from '../operations/doctor/report-builder.js';
+import { integerParameter } from '../http/core-routes/query-parameters.js';
+import { PRESENCE_PATH, presenceSchema, type Presence } from '../operations/doctor/presence.js';
+import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
-import { ExtensionChecks } from '../operations/extensions/extension-checks.js';
-import { AddressMonitor } from '../operations/health/address-monitor.js';
+import { MemberSurvey } from '../operations/status/member-survey.js';
 import { encodeValue } from '../protocol/parse-body.js';
-import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
-import { MemberIdentity } from '../state/member-identity.js';
-import { StateDirectory } from '../state/state-directory.js';
-import { TrustStore } from '../state/trust/trust-store.js';
 
-/** Also responds while the database is closed, which is when an operator runs the doctor. */
+const HOUR_MS = 3_600_000;
+
+/** They also respond while the database is closed, which is when an operator runs the doctor. */
 @Injectable()
 export class ReportEndpoints {
-  private readonly writer: ReportBuilder;
-
   constructor(
-    @Inject(DAEMON_ARGS) args: ParsedDaemonArgs,
-    state: StateDirectory,
-    identity: MemberIdentity,
-    trust: TrustStore,
-    daemon: Daemon,
-    runtime: MemberRuntime,
-    schema: SchemaGate,
-    records: ClusterRecords,
-    checks: ExtensionChecks,
-    private readonly formation: FormationStatus,
-    addresses: AddressMonitor,
-    private readonly backups: ScheduledBackups,
-  ) {
-    this.writer = new ReportBuilder(
-      args,
-      state,
-      identity,
-      trust,
-      daemon,
-      runtime,
-      schema,
-      records,
-      checks,
-      addresses,
-    );
-  }
+    private readonly reports: ReportBuilder,
+    private readonly survey: MemberSurvey,
+  ) {}
 
+  /** The findings of libraries may contain application data, so the scope `status` is not enough. */
   @CoreRoute('GET', REPORT_PATH, {
-    scope: 'status',
+    scope: 'daemon',
     allowedBeforeInit: true,
     doc: {
       summary: 'Report the state of this member for microctl doctor',
+      query: {
+        timeout_ms: `How long to wait for the database. Default ${DATABASE_TIMEOUT_MS}.`,
+        reach: 'Comma-separated names of members. The report lists those that this member reaches.',
+      },
       reply: memberReportSchema,
     },
   })
-  async report({ signal }: CoreRequest): Promise<unknown> {
-    const report = await this.writer.build(signal);
-    const formation = [...this.formation.findings];
-    const backups = this.backups.status;
-    return encodeValue(memberReportSchema, {
-      ...report,
-      ...(formation.length > 0 && { formation }),
-      ...(backups.length > 0 && { backups }),
-    });
+  async report({ query, signal }: CoreRequest): Promise<unknown> {
+    const timeoutMs = integerParameter(query, 'timeout_ms', HOUR_MS);
+    const limit =
+      timeoutMs === undefined ? signal : AbortSignal.any([signal, timeLimit(timeoutMs)]);
+    const names = query.get('reach')?.split(',');
+    const [report, reached] = await Promise.all([
+      this.reports.build(limit),
+      names && this.survey.reach(names, { signal, timeoutMs: timeoutMs ?? DATABASE_TIMEOUT_MS }),
+    ]);
+    return encodeValue(memberReportSchema, { ...report, ...(reached && { reached }) });
+  }
+
+  @CoreRoute('GET', PRESENCE_PATH, {
+    allowedBeforeInit: true,
+    doc: { summary: 'Report the state of the local database node', reply: presenceSchema },
+  })
+  presence(): Promise<Presence> {
+    return this.survey.presence();
   }
 }

@@ -263,6 +263,12 @@ export const MICROCLUSTER_ERRORS = {
     409,
     'Refusing to load {file}: the log of "{name}" ends at {memberPosition}, the archive ends at {archivePosition}, and they have diverged since an earlier recovery, so each has entries that the other lacks. Nothing was changed. Stop all daemons, and save the data of "{name}" with "microctl --state-dir {stateDir} backup". To keep the data of the archive, run "microctl --state-dir {stateDir} cluster load --discard-newer-data". To recover from "{name}" instead, delete this archive, run "microctl --state-dir {stateDir} cluster edit", and copy the new archive to the other members.',
   ),
+  // The doctor
+  REPAIR_NOT_OFFERED: entry(
+    404,
+    'The doctor does not offer this repair',
+    'the problem is resolved or has changed; diagnose the cluster again',
+  ),
   // Generic codes
   BAD_REQUEST: entry(400, '{reason}'),
   FORBIDDEN: entry(403, '{reason}'),

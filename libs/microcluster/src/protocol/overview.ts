@@ -102,6 +102,8 @@ export interface OverviewUpgrade {
 export interface DoctorReport {
   /** The name of the serving member. */
   readonly member: string;
+  /** How many members were checked. */
+  readonly members: number;
   readonly problems: readonly Problem[];
   /** The engines of the members that have reported one. */
   readonly engines: readonly { readonly member: string; readonly engine: string }[];

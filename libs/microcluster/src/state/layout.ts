@@ -69,6 +69,8 @@ export const STATE_LAYOUT = {
   auditLog: file('audit.json', PRIVATE, { scope: 'daemon' }),
   backupMark: file('backups.mark', PRIVATE),
   credentials: file('management-credentials.json', PRIVATE),
+  status: file('status.json', PRIVATE),
+  localFiles: folder('features'),
 
   // Certificates and keys
   serverCertificate: file('server.crt', KEY_PAIR_MODES.crt),

@@ -22,6 +22,11 @@ export class DaemonState {
     return this.current.name;
   }
 
+  /** Whether the member's files may be written. A file that is written during or after a wipe would remain. */
+  get hasMemberState(): boolean {
+    return this.name !== 'not-initialised' && this.name !== 'resetting';
+  }
+
   databaseStatus(): DatabaseStatus {
     return databaseStatus(this.current);
   }

@@ -62,18 +62,7 @@ export class MemberList {
     if (status.open) this.records.lastSeenMembers()?.rows.forEach(probe);
     const { rows, ageMs } = await this.rows();
     const members = await Promise.all(
-      rows.map(async (row) => ({
-        name: row.name,
-        address: row.address,
-        certificate: row.certificate,
-        role: row.role,
-        schema_internal_version: row.schemaInternal,
-        schema_external_version: row.schemaExternal,
-        last_heartbeat: row.heartbeat,
-        status: await statusOfRow(row),
-        extensions: [...(row.extensions ?? [])],
-        secret: '',
-      })),
+      rows.map(async (row) => clusterMemberOf(row, await statusOfRow(row))),
     );
     return { members, ageMs };
   }
@@ -117,4 +106,20 @@ export class MemberList {
       !extensionsEqual(this.schema.extensions, row.extensions ?? []);
     return behind ? 'NEEDS UPGRADE' : 'UPGRADING';
   }
+}
+
+/** A row of the member table in its wire format. */
+export function clusterMemberOf(row: MemberRow, status: ClusterMember['status']): ClusterMember {
+  return {
+    name: row.name,
+    address: row.address,
+    certificate: row.certificate,
+    role: row.role,
+    schema_internal_version: row.schemaInternal,
+    schema_external_version: row.schemaExternal,
+    last_heartbeat: row.heartbeat,
+    status,
+    extensions: [...(row.extensions ?? [])],
+    secret: '',
+  };
 }

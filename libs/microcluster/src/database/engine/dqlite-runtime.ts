@@ -104,6 +104,7 @@ export async function openDqlite(
     async leader(signal) {
       return (await app.leader(signal))?.address;
     },
+    knownLeader: (signal) => app.knownLeader(signal),
     async view(signal) {
       const view = await app.view(signal);
       return { leader: view?.leader.address, members: view?.members ?? [] };

@@ -72,6 +72,8 @@ export interface OpenEngine {
   ready(signal: AbortSignal): Promise<void>;
   /** The address of the current leader, or `undefined` if there is none. */
   leader(signal: AbortSignal): Promise<string | undefined>;
+  /** The leader according to the local node alone, which may be outdated. Rejects if that node does not respond. */
+  knownLeader(signal: AbortSignal): Promise<string | undefined>;
   /** The leader and the nodes at one point in time. The list of nodes is empty while there is no leader. */
   view(signal: AbortSignal): Promise<EngineView>;
   /** The nodes with their roles. */

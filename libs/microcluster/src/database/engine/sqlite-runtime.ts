@@ -63,6 +63,7 @@ export function openSqlite(
     sql: guardedEngine(sql, guard),
     ready: () => Promise.resolve(),
     leader: () => Promise.resolve(self.address),
+    knownLeader: () => Promise.resolve(self.address),
     view: () => Promise.resolve({ leader: self.address, members: [self] }),
     members: () => Promise.resolve([self]),
     unavailableMembers: () => Promise.resolve([]),

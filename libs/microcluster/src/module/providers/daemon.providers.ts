@@ -15,6 +15,7 @@ import { MEMBERSHIP_PROVIDERS } from './membership.providers.js';
 import { MONITORING_PROVIDERS } from './monitoring.providers.js';
 import { NETWORK_PROVIDERS } from './network.providers.js';
 import { STATE_PROVIDERS } from './state.providers.js';
+import { STATUS_PROVIDERS } from './status.providers.js';
 
 /**
  * Nest runs the lifecycle hooks of these providers by their depth in the dependency graph, and in this order within one
@@ -36,4 +37,5 @@ export const DAEMON_PROVIDERS: Provider[] = [
   ...EXTENSION_PROVIDERS,
   ...MANAGEMENT_PROVIDERS,
   ...CREDENTIAL_PROVIDERS,
+  ...STATUS_PROVIDERS,
 ];

@@ -5,8 +5,10 @@ import type { Facts, MemberFacts } from './facts.js';
 import type { Finding } from './finding.js';
 import { isBlockedByUpgrade } from './upgrade-state.js';
 import {
+  formatList,
   hasLostOwnAddress,
   isOnlineButUnresolved,
+  isReachedByOthers,
   microctl,
   quorumStatus,
 } from './fact-queries.js';
@@ -64,6 +66,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
       if (isSelf && facts.daemonError !== undefined) return [];
       // `checkAddresses` reports these cases, in which the cause is on this machine.
       if (hasLostOwnAddress(facts) || isOnlineButUnresolved(facts, member)) return [];
+      if (isReachedByOthers(member)) return [partitioned(facts, member, response.reason)];
       return [
         {
           severity: 'warning',
@@ -111,6 +114,7 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
       ];
     }
     case 'no-report':
+      if (response.isLate === true) return [late(name)];
       return [
         {
           severity: 'info',
@@ -123,6 +127,28 @@ function machine(facts: Facts, member: MemberFacts): Finding[] {
         },
       ];
   }
+}
+
+function partitioned({ self }: Facts, member: MemberFacts, reason: string): Finding {
+  const { name, address, reachedBy = [] } = member;
+  const local = self?.name ?? 'This member';
+  return {
+    severity: 'warning',
+    check: 'address',
+    member: name,
+    problem: `${local} cannot reach ${name} at ${address}: ${reason}`,
+    repair: `Check the network and the firewalls between ${local} and ${name}. ${name} is running, because ${formatList(reachedBy)} can reach it`,
+  };
+}
+
+function late(name: string): Finding {
+  return {
+    severity: 'info',
+    check: 'daemon',
+    member: name,
+    problem: `${name} responds, but its report timed out; its trust store, clock and disk were not checked`,
+    repair: `If this persists, check the load on ${name}, or raise timeouts.probe`,
+  };
 }
 
 /**

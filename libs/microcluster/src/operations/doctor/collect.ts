@@ -7,6 +7,7 @@ import { NodeDirectory } from '@microcluster/dqlite/internal';
 import { resolver } from '@microcluster/dqlite/internal/dialing';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import type { RequestOptions } from '../../client/exchange.js';
 import { readMemberCredentials, type MemberCredentials } from '../../client/member-files.js';
 import { MicroclusterClient } from '../../client/microcluster-client.js';
 import { FailedMigrations } from '../../cluster/upgrade/failed-migrations.js';
@@ -47,7 +48,7 @@ export interface CollectOptions {
   readonly onProgress?: (step: string) => void;
 }
 
-interface Endpoint {
+export interface Endpoint {
   readonly name: string;
   readonly address: string;
 }
@@ -59,15 +60,10 @@ export async function collectFacts(
 ): Promise<Facts> {
   const call = { timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS, ...signalOf(options) };
   options.onProgress?.('Querying the local daemon');
-  const [config, lastNodes, trusted, readableKeys, recorded, insecurePaths] = await Promise.all([
+  const [config, trusted, files] = await Promise.all([
     readDaemonConfigFile(path.join(daemon.stateDir, 'daemon.yaml')).catch(() => undefined),
-    new NodeDirectory(path.join(daemon.stateDir, 'database')).readServers().catch(() => undefined),
     trustedEndpoints(path.join(daemon.stateDir, 'truststore')),
-    findReadableKeys(daemon.stateDir),
-    exposedKeys(daemon.stateDir).catch(() => []),
-    stat(daemon.socketPath)
-      .catch(() => undefined)
-      .then((socket) => findInsecurePaths(daemon.stateDir, socket?.gid)),
+    readFileFacts(daemon),
   ]);
   const local = daemon.localClient();
   const [localResponse, localTable] = await Promise.all([
@@ -110,16 +106,40 @@ export async function collectFacts(
   // Aborted requests would look like unreachable members.
   options.signal?.throwIfAborted();
   return {
-    stateDir: daemon.stateDir,
+    ...files,
     now: currentDate(),
     self,
     daemonError,
     formation: localResponse.kind === 'report' ? localResponse.report.formation : undefined,
-    failedUpdates: await new FailedMigrations(daemon.stateDir).release().catch(() => undefined),
     table,
-    lastNodes: [...(lastNodes ?? [])],
     members,
     unreachableFrom,
+  };
+}
+
+type FileFacts = Pick<
+  Facts,
+  'stateDir' | 'failedUpdates' | 'lastNodes' | 'exposedKeys' | 'recordedKeys' | 'insecurePaths'
+>;
+
+/** The facts that the state directory provides without a daemon. */
+export async function readFileFacts({
+  stateDir,
+  socketPath,
+}: Pick<LocalDaemon, 'stateDir' | 'socketPath'>): Promise<FileFacts> {
+  const [lastNodes, readableKeys, recorded, failedUpdates, insecurePaths] = await Promise.all([
+    new NodeDirectory(path.join(stateDir, 'database')).readServers().catch(() => undefined),
+    findReadableKeys(stateDir),
+    exposedKeys(stateDir).catch(() => []),
+    new FailedMigrations(stateDir).release().catch(() => undefined),
+    stat(socketPath)
+      .catch(() => undefined)
+      .then((socket) => findInsecurePaths(stateDir, socket?.gid)),
+  ]);
+  return {
+    stateDir,
+    failedUpdates,
+    lastNodes: [...(lastNodes ?? [])],
     exposedKeys: readableKeys,
     recordedKeys: recorded.map(({ name, file }) => ({ name, how: 'file', detail: file })),
     insecurePaths,
@@ -130,23 +150,31 @@ type Call = { readonly timeoutMs: number; readonly signal?: AbortSignal };
 
 /** Requests a member's report. If the member has no such endpoint, requests its version instead. */
 async function requestReport(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
-  const began = performance.now();
   try {
-    const body = await client.request('GET', REPORT_PATH, call);
-    const tookMs = performance.now() - began;
-    const middle = currentDate().getTime() - tookMs / 2;
-    const report = parseValue(memberReportSchema, body, 'report');
-    return {
-      kind: 'report',
-      report,
-      skewMs: report.time.getTime() - middle,
-      uncertaintyMs: tookMs / 2,
-    };
+    return await fetchReport(client, call);
   } catch (error) {
     const status = isClientError(error, 'REPLIED') ? error.status : undefined;
     if (status === 404) return requestVersion(client, call);
     return { kind: status === 403 ? 'forbidden' : 'unreachable', reason: errorMessage(error) };
   }
+}
+
+/** Requests a member's report, and compares its clock with the local one. */
+export async function fetchReport(
+  client: MicroclusterClient,
+  options: RequestOptions,
+): Promise<MemberResponse> {
+  const began = performance.now();
+  const body = await client.request('GET', REPORT_PATH, options);
+  const tookMs = performance.now() - began;
+  const middle = currentDate().getTime() - tookMs / 2;
+  const report = parseValue(memberReportSchema, body, 'report');
+  return {
+    kind: 'report',
+    report,
+    skewMs: report.time.getTime() - middle,
+    uncertaintyMs: tookMs / 2,
+  };
 }
 
 async function requestVersion(client: MicroclusterClient, call: Call): Promise<MemberResponse> {
@@ -270,7 +298,7 @@ async function findReadableKeys(stateDir: string): Promise<string[]> {
 }
 
 /** Removes duplicate addresses. The first occurrence provides the name. */
-function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
+export function distinct(endpoints: readonly Endpoint[]): Endpoint[] {
   const found: Endpoint[] = [];
   for (const { name, address } of endpoints) {
     if (address === '') continue;

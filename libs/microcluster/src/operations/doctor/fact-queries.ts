@@ -56,12 +56,17 @@ export function hasLostOwnAddress(facts: Facts): boolean {
   );
 }
 
-/** Whether the member at a node's address responds. */
+/** Whether the member responds to another member, although not to the local one. */
+export function isReachedByOthers({ reachedBy = [] }: MemberFacts): boolean {
+  return reachedBy.length > 0;
+}
+
+/** Whether the member at a node's address is known to run. */
 export function isUp(facts: Facts, { address }: { readonly address: string }): boolean {
   return facts.members.some(
     (member) =>
       sameAddress(member.address, address) &&
-      (isResponding(member) || isOnlineButUnresolved(facts, member)),
+      (isResponding(member) || isReachedByOthers(member) || isOnlineButUnresolved(facts, member)),
   );
 }
 

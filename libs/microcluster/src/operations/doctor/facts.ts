@@ -2,6 +2,7 @@
 import type { SchemaVersions } from '../../database/tables/schema-versions.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import type { InsecurePath } from '../../state/insecure-paths.js';
+import type { Presence } from './presence.js';
 import type { MemberReport } from './report.js';
 
 /** Collected once, then evaluated by pure functions. */
@@ -40,6 +41,10 @@ export interface MemberFacts {
   readonly name: string;
   readonly address: string;
   readonly response: MemberResponse;
+  /** The state of a member that responds. Only a daemon collects it. */
+  readonly presence?: Presence;
+  /** The members that reach this one, if the local member does not. Only a daemon collects it. */
+  readonly reachedBy?: readonly string[];
 }
 
 /** The result of requesting a member's report. */
@@ -51,8 +56,8 @@ export type MemberResponse =
       readonly skewMs: number;
       readonly uncertaintyMs: number;
     }
-  /** The member responds but has no report endpoint, like a Go member. */
-  | { readonly kind: 'no-report'; readonly version: string }
+  /** The member responds but has no report endpoint, like a Go member. With `isLate`, its report timed out. */
+  | { readonly kind: 'no-report'; readonly version: string; readonly isLate?: true }
   /** The member responds, but does not trust the local member. */
   | { readonly kind: 'forbidden'; readonly reason: string }
   /** With `isUnresolved`, the doctor could not resolve the member's host name, and sent no request. */

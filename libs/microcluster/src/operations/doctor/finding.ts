@@ -51,6 +51,8 @@ export interface Finding<TFix = Fix> {
   readonly problem: string;
   /** What to do, including the command if there is one. */
   readonly repair: string;
+  /** From a library's check: the problem without application data. */
+  readonly summary?: string | undefined;
   /** Present if `doctor --fix` can repair the problem. */
   readonly fix?: TFix;
 }

@@ -1,14 +1,18 @@
-/** Builds this member's report for the doctor. Nothing is cached, and fields that cannot be read are left empty. */
+/** Builds this member's report for the doctor. Fields that cannot be read are left empty. */
 import { X509Certificate } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import type { FormationStatus } from '../../cluster/formation/formation-status.js';
 import type { Daemon } from '../../cluster/member/daemon.js';
 import type { MemberRuntime } from '../../cluster/member/member-runtime.js';
-import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import type { ClusterRecords, Tables } from '../../cluster/records/cluster-records.js';
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import type { EngineView } from '../../database/engine/engine-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
+import type { ManagementServer } from '../../http/servers/management-server.js';
+import type { BackupStatus } from '../../protocol/backup-status.js';
 import { zeroTime } from '../../protocol/time.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { exposedKeys, recordReadableKeys } from '../../state/certificates/exposed-keys.js';
@@ -17,11 +21,25 @@ import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { MemberReport, ReportedFinding } from './report.js';
+import { SharedCall } from './shared-call.js';
 
 /** The timeout of each database query for the report. */
-const DATABASE_TIMEOUT_MS = 3_000;
+export const DATABASE_TIMEOUT_MS = 3_000;
+
+/** The parts of a report that depend on the leader. */
+interface ClusterPart extends Pick<MemberReport, 'leader' | 'nodes'> {
+  readonly exposures: readonly Exposure[];
+  readonly findings: ReportedFinding[];
+}
+
+type Exposure = Awaited<ReturnType<Tables['exposedKeys']['list']>>[number];
 
 export class ReportBuilder {
+  /** Every member with a management server asks for a report after the same event, so they share the queries. */
+  private readonly view = new SharedCall(() => this.readView());
+  private readonly exposures = new SharedCall(() => this.readExposures());
+  private readonly findings = new SharedCall(() => this.checks.findings());
+
   constructor(
     private readonly args: ParsedDaemonArgs,
     private readonly state: StateDirectory,
@@ -36,25 +54,37 @@ export class ReportBuilder {
       readonly boundAddress: string | undefined;
       check(): Promise<string | undefined>;
     },
+    private readonly formation: Pick<FormationStatus, 'findings'>,
+    private readonly backups: { readonly status: BackupStatus[] },
+    private readonly management: Pick<ManagementServer, 'url'>,
   ) {}
 
-  /** @param signal aborts the database queries */
+  /** Where the Core API listens, if that is not the member's address. */
+  get listenAddress(): string | undefined {
+    const { boundAddress } = this.addresses;
+    return boundAddress === this.identity.address ? undefined : boundAddress;
+  }
+
+  /** @param signal ends the wait for the database, and the report is built from what is known by then */
   async build(signal: AbortSignal): Promise<MemberReport> {
-    const [disk, database, exposed, findings, lostAddress] = await Promise.all([
+    const [disk, { exposures, findings, ...database }, lostAddress] = await Promise.all([
       this.disk(),
-      this.database(signal),
-      this.exposedKeys(signal),
-      this.daemon.databaseStatus().open ? this.checks.findings() : [],
+      this.clusterPart(signal),
       this.addresses.check(),
     ]);
+    const exposed = await this.exposedKeys(exposures);
+    const formation = [...this.formation.findings];
+    const backups = this.backups.status;
     const status = this.daemon.databaseStatus();
     const features = [...this.schema.featureVersions.keys()];
     const { blockedBy = [] } = status;
-    const { boundAddress = this.identity.address } = this.addresses;
+    const { listenAddress } = this;
+    const { url } = this.management;
     return {
       name: this.identity.name,
       address: this.identity.address,
-      ...(boundAddress !== this.identity.address && { listen_address: boundAddress }),
+      ...(listenAddress !== undefined && { listen_address: listenAddress }),
+      ...(url !== undefined && { management_url: url }),
       ...(lostAddress !== undefined && { lost_address: lostAddress }),
       version: this.args.version,
       time: currentDate(),
@@ -76,24 +106,37 @@ export class ReportBuilder {
       ...(blockedBy.length > 0 && { waiting_for: [...blockedBy] }),
       // Without a leader, every check that uses the database would only repeat that problem.
       ...(findings.length > 0 && database.leader !== '' && { findings }),
+      ...(formation.length > 0 && { formation }),
+      ...(backups.length > 0 && { backups }),
     };
   }
 
-  private async database(signal: AbortSignal): Promise<Pick<MemberReport, 'leader' | 'nodes'>> {
-    if (!this.runtime.isOpen) return { leader: '', nodes: [] };
-    const engine = this.runtime.opened;
-    const deadline = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
-    const [leader, nodes] = await Promise.allSettled([
-      engine.leader(deadline),
-      engine.members(deadline),
+  /** A slow query must not make a problem disappear, so its previous result is used. An old leader never is. */
+  private async clusterPart(signal: AbortSignal): Promise<ClusterPart> {
+    const { open } = this.daemon.databaseStatus();
+    const [view, exposures, findings] = await Promise.all([
+      this.view.result(signal),
+      open ? this.exposures.resultOrPrevious(signal) : [],
+      open ? this.findings.resultOrPrevious(signal) : [],
     ]);
     return {
-      leader: leader.status === 'fulfilled' ? (leader.value ?? '') : '',
-      nodes:
-        nodes.status === 'fulfilled'
-          ? nodes.value.map(({ id, address, role }) => ({ id, address, role }))
-          : [],
+      leader: view?.leader ?? '',
+      nodes: (view?.members ?? []).map(({ id, address, role }) => ({ id, address, role })),
+      exposures: exposures ?? [],
+      findings: findings ?? [],
     };
+  }
+
+  private async readView(): Promise<EngineView> {
+    return this.runtime.opened.view(this.queryLimit());
+  }
+
+  private readExposures(): Promise<readonly Exposure[]> {
+    return this.records.read((tables) => tables.exposedKeys.list(), { signal: this.queryLimit() });
+  }
+
+  private queryLimit(): AbortSignal {
+    return AbortSignal.any([this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
   }
 
   private databaseProcess(): Pick<MemberReport, 'database_process'> {
@@ -111,17 +154,11 @@ export class ReportBuilder {
   }
 
   /** The exposures of this member's keys, from its local record and from the cluster's table. */
-  private async exposedKeys(signal: AbortSignal): Promise<MemberReport['exposed_keys']> {
+  private async exposedKeys(known: readonly Exposure[]): Promise<MemberReport['exposed_keys']> {
     const { state, args, identity } = this;
     // Record readable keys now, or fixing a file's mode would hide the exposure from the doctor.
     await recordReadableKeys(state.path, args.logger);
     const inFiles = await exposedKeys(state.path).catch(() => []);
-    const deadline = AbortSignal.any([signal, this.daemon.signal, timeLimit(DATABASE_TIMEOUT_MS)]);
-    const known = this.daemon.databaseStatus().open
-      ? await this.records
-          .read((tables) => tables.exposedKeys.list(), { signal: deadline })
-          .catch(() => [])
-      : [];
     const local = new Map([[publicKeyIdOf(identity.server.certificate), 'server']]);
     if (identity.hasCluster) local.set(publicKeyIdOf(identity.cluster.certificate), 'cluster');
     // If the server key is also the cluster key, every member has it.

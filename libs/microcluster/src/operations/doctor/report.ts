@@ -59,6 +59,8 @@ export const reportedFindingSchema = z.object({
   severity: z.enum(['critical', 'warning', 'info']),
   problem: z.string(),
   repair: z.string(),
+  /** The problem without application data. See `CheckFinding`. */
+  summary: z.string().optional(),
   scope: z.enum(['member', 'cluster']).default('member'),
 });
 export type ReportedFinding = z.output<typeof reportedFindingSchema>;
@@ -71,6 +73,8 @@ export const memberReportSchema = goObject({
   listen_address: z.string().optional(),
   /** Why the machine no longer has its address, if it has lost it. */
   lost_address: z.string().optional(),
+  /** The URL of the management server, if the member has one. */
+  management_url: z.string().optional(),
   version: textSchema,
   /** The member's clock when it built the report. */
   time: timeSchema,
@@ -102,8 +106,12 @@ export const memberReportSchema = goObject({
   waiting_for: z.array(textSchema).optional(),
   findings: z.array(reportedFindingSchema).optional(),
   /** What formation waits for, and the problems that it has found. Absent if there are none. */
-  formation: z.array(reportedFindingSchema.omit({ check: true, scope: true })).optional(),
+  formation: z
+    .array(reportedFindingSchema.omit({ check: true, scope: true, summary: true }))
+    .optional(),
   /** The destinations of scheduled backups. Absent if the member has none. */
   backups: z.array(backupStatusSchema).optional(),
+  /** Which of the members in the request's `reach` parameter this member reaches. Absent without that parameter. */
+  reached: z.array(textSchema).optional(),
 });
 export type MemberReport = z.output<typeof memberReportSchema>;

@@ -3,7 +3,7 @@ import { sameAddress } from '../../protocol/address.js';
 import type { ClusterMember } from '../../protocol/schemas.js';
 import { isZeroTime } from '../../protocol/time.js';
 import type { Facts, MemberFacts } from './facts.js';
-import { isResponding, reportersOf } from './fact-queries.js';
+import { isReachedByOthers, isResponding, reportersOf } from './fact-queries.js';
 
 /** The parts of a release that members compare. */
 export interface Release {
@@ -85,12 +85,12 @@ function upgradeMember(facts: Facts, member: MemberFacts): UpgradeMember | undef
     return { name, address, release, activity: 'failed' };
   }
   if (row === undefined) return undefined;
-  const isDown = !isResponding(member) && response.kind !== 'skipped';
+  const isDown = !isResponding(member) && !isReachedByOthers(member) && response.kind !== 'skipped';
   return { name, address, release: releaseOf(row), activity: isDown ? 'down' : 'unknown' };
 }
 
 /** The status texts are part of the protocol ("Database states"), and all releases send them. */
-function activityIn(status: string): Activity {
+export function activityIn(status: string): Activity {
   if (status.includes('cannot be applied')) return 'failed';
   if (status.includes('waiting for an upgrade')) return 'waiting';
   return status.includes('starting') ? 'starting' : 'down';

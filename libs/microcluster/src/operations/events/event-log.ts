@@ -5,7 +5,7 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { ClusterEvent, StreamedEvent } from '../../protocol/cluster-events.js';
 
 /** The number of events retained for clients that reconnect. */
-const CAPACITY = 1_000;
+export const EVENT_CAPACITY = 1_000;
 
 type WithoutId<Event> = Event extends ClusterEvent ? Omit<Event, 'id'> : never;
 
@@ -36,7 +36,7 @@ export class EventLog {
   private readonly followers = new Set<() => void>();
   private readonly listeners = new Set<(event: ClusterEvent) => void>();
 
-  constructor(private readonly capacity: number = CAPACITY) {}
+  constructor(private readonly capacity: number = EVENT_CAPACITY) {}
 
   /** Assigns an ID to the event and notifies all subscribers. */
   append(draft: EventDraft): ClusterEvent {

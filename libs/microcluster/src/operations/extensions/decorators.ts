@@ -89,6 +89,12 @@ export interface CheckFinding {
   readonly problem: string;
   /** What the operator should do, including the command if there is one. */
   readonly repair: string;
+  /**
+   * The problem without application data, such as an error's text, and without numbers that change. It identifies the
+   * problem while it lasts. Callers without the scope `data:read` get it and `repair` instead of `problem`. Without a
+   * summary, they learn only that the check has found a problem.
+   */
+  readonly summary?: string;
   /** Use `cluster` if every member would find the same problem. The doctor then shows it once. Default: `member`. */
   readonly scope?: 'member' | 'cluster';
 }

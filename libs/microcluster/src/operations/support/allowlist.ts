@@ -14,6 +14,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'address',
   'listen_address',
   'lost_address',
+  'management_url',
   'version',
   'time',
   'database_open',
@@ -34,6 +35,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'waiting_for',
   'formation',
   'backups',
+  'reached',
 ];
 
 /** The doctor's findings quote its facts, so the facts are filtered before the diagnosis. */

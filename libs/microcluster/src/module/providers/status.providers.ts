@@ -1,0 +1,47 @@
+/** Providers of the member's report, the overview and the doctor's routes. */
+import type { Provider } from '@nestjs/common';
+import { FormationStatus } from '../../cluster/formation/formation-status.js';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
+import { ScheduledBackups } from '../../operations/backup/scheduled-backups.js';
+import { ReportBuilder } from '../../operations/doctor/report-builder.js';
+import { ExtensionChecks } from '../../operations/extensions/extension-checks.js';
+import { AddressMonitor } from '../../operations/health/address-monitor.js';
+import { BackgroundDiagnosis } from '../../operations/status/background-diagnosis.js';
+import { ClusterStatus } from '../../operations/status/cluster-status.js';
+import { MemberSurvey } from '../../operations/status/member-survey.js';
+import { StatusMemory } from '../../operations/status/status-memory.js';
+import { DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+import { TrustStore } from '../../state/trust/trust-store.js';
+
+export const STATUS_PROVIDERS: Provider[] = [
+  {
+    provide: ReportBuilder,
+    inject: [
+      DAEMON_ARGS,
+      StateDirectory,
+      MemberIdentity,
+      TrustStore,
+      Daemon,
+      MemberRuntime,
+      SchemaGate,
+      ClusterRecords,
+      ExtensionChecks,
+      AddressMonitor,
+      FormationStatus,
+      ScheduledBackups,
+      ManagementServer,
+    ],
+    useFactory: (...dependencies: ConstructorParameters<typeof ReportBuilder>) =>
+      new ReportBuilder(...dependencies),
+  },
+  MemberSurvey,
+  StatusMemory,
+  ClusterStatus,
+  BackgroundDiagnosis,
+];

@@ -1,0 +1,70 @@
+/** Diagnoses the cluster while no client asks, so that a problem's start time does not depend on an open console. */
+import { clearTimeout, setTimeout } from '@microcluster/dqlite/internal/timers';
+import {
+  Inject,
+  Injectable,
+  type BeforeApplicationShutdown,
+  type OnModuleInit,
+} from '@nestjs/common';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
+import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { EventLog } from '../events/event-log.js';
+import { ClusterStatus } from './cluster-status.js';
+import { StatusMemory } from './status-memory.js';
+
+const INTERVAL_MS = 10_000;
+/** The delay after a cluster event. Events come in groups, such as those of a failover. */
+const EVENT_DELAY_MS = 1_000;
+
+/** Does nothing without a management server. */
+@Injectable()
+export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutdown {
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private isDueSoon = false;
+  private isStopped = false;
+
+  constructor(
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
+    private readonly status: ClusterStatus,
+    private readonly memory: StatusMemory,
+    private readonly management: ManagementServer,
+    private readonly daemon: Daemon,
+    private readonly events: EventLog,
+  ) {}
+
+  /** Runs before the daemon starts, because a start without a quorum does not finish. */
+  onModuleInit(): void {
+    if (!this.management.isEnabled) return;
+    this.events.onEvent(({ type }) => type !== 'feature' && this.runSoon());
+    this.daemon.onTransition(({ name }) => name === 'ready' && this.runSoon());
+    this.schedule(INTERVAL_MS);
+  }
+
+  async beforeApplicationShutdown(): Promise<void> {
+    this.isStopped = true;
+    clearTimeout(this.timer);
+    await this.memory.saved();
+  }
+
+  private runSoon(): void {
+    if (this.isDueSoon) return;
+    this.isDueSoon = true;
+    this.schedule(EVENT_DELAY_MS);
+  }
+
+  private schedule(delayMs: number): void {
+    clearTimeout(this.timer);
+    if (this.isStopped || this.daemon.isShuttingDown()) return;
+    this.timer = setTimeout(() => this.run(), delayMs).unref();
+  }
+
+  private run(): void {
+    this.isDueSoon = false;
+    this.schedule(INTERVAL_MS);
+    if (this.daemon.isShuttingDown()) return;
+    this.status.current('background').catch((error: unknown) => {
+      this.args.logger.warn({ event: 'diagnosis-failed', error });
+    });
+  }
+}

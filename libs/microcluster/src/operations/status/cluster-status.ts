@@ -1,0 +1,127 @@
+/** Keeps the latest diagnosis of the cluster, and decides when it has to be renewed. */
+import { currentDate, performance } from '@microcluster/dqlite/internal/timers';
+import { Injectable } from '@nestjs/common';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { nodesOf } from '../doctor/fact-queries.js';
+import type { Facts } from '../doctor/facts.js';
+import { EventLog } from '../events/event-log.js';
+import { MemberSurvey, tableOf, type RollCall } from './member-survey.js';
+import { identifiedFindings, type IdentifiedFinding } from './problems.js';
+import { StatusMemory, type Remembered } from './status-memory.js';
+
+/** Requests that follow a roll call within this time get the same result. */
+const REUSE_MS = 1_000;
+
+/** How long a diagnosis stays valid while the roll call shows no change. Its cost grows with the number of members. */
+const MAX_AGE = {
+  request: { minMs: 5_000, msPerMember: 300 },
+  background: { minMs: 30_000, msPerMember: 5_000 },
+};
+
+/** The facts at one time, and what the doctor concludes from them. */
+export interface Snapshot extends Remembered {
+  readonly facts: Facts;
+  readonly findings: readonly IdentifiedFinding[];
+}
+
+interface Latest {
+  readonly snapshot: Snapshot;
+  readonly signature: string;
+  /** When the reports were requested, and when the last roll call ended. Monotonic, in milliseconds. */
+  readonly collectedAt: number;
+  readonly confirmedAt: number;
+}
+
+@Injectable()
+export class ClusterStatus {
+  private latest: Latest | undefined;
+  private running: Promise<Snapshot> | undefined;
+  /** Counts the changes that a roll call may not show. */
+  private changes = 0;
+
+  constructor(
+    private readonly survey: MemberSurvey,
+    private readonly memory: StatusMemory,
+    daemon: Daemon,
+    events: EventLog,
+  ) {
+    daemon.onTransition(() => this.invalidate());
+    // Libraries may publish events at any rate, and these do not change the members' state.
+    events.onEvent(({ type }) => type !== 'feature' && this.invalidate());
+  }
+
+  /** The current state. Concurrent and closely following calls share one result. */
+  async current(purpose: keyof typeof MAX_AGE = 'request'): Promise<Snapshot> {
+    const { latest } = this;
+    if (latest !== undefined && performance.now() - latest.confirmedAt < REUSE_MS) {
+      return latest.snapshot;
+    }
+    return (this.running ??= this.renew(purpose).finally(() => {
+      this.running = undefined;
+    }));
+  }
+
+  /** A diagnosis whose facts were all collected after this call. */
+  async fresh(): Promise<Snapshot> {
+    await this.running;
+    this.invalidate();
+    return this.current();
+  }
+
+  /** Makes the next call collect all facts again. */
+  invalidate(): void {
+    this.changes += 1;
+    this.latest = undefined;
+  }
+
+  private async renew(purpose: keyof typeof MAX_AGE): Promise<Snapshot> {
+    const { changes } = this;
+    const roll = await this.survey.rollCall();
+    const signature = signatureOf(roll);
+    const { minMs, msPerMember } = MAX_AGE[purpose];
+    const maxAgeMs = Math.max(minMs, msPerMember * roll.members.length);
+    const { latest } = this;
+    const isValid =
+      latest?.signature === signature &&
+      performance.now() - latest.collectedAt < maxAgeMs &&
+      isSettled(latest.snapshot.facts, roll);
+    const collectedAt = isValid ? latest.collectedAt : performance.now();
+    const snapshot = isValid ? confirmed(latest.snapshot, roll) : await this.diagnose(roll);
+    if (changes === this.changes) {
+      this.latest = { snapshot, signature, collectedAt, confirmedAt: performance.now() };
+    }
+    return snapshot;
+  }
+
+  private async diagnose(roll: RollCall): Promise<Snapshot> {
+    const facts = await this.survey.collect(roll);
+    const findings = identifiedFindings(facts);
+    return { facts, findings, ...(await this.memory.update(facts, findings)) };
+  }
+}
+
+/** Everything in a roll call that can change a diagnosis. Heartbeat times change all the time, and do not. */
+function signatureOf({ rows, members }: RollCall): string {
+  const table = rows?.map(({ name, address, role, schemaInternal, schemaExternal }) => [
+    name,
+    address,
+    role,
+    schemaInternal,
+    schemaExternal,
+  ]);
+  return JSON.stringify([table, members]);
+}
+
+/** A diagnosis that found no leader although a node follows one was made during an election, or was too slow. */
+function isSettled(facts: Facts, { members }: RollCall): boolean {
+  return nodesOf(facts) !== undefined || members.every(({ presence }) => !presence?.leader);
+}
+
+/** The snapshot with the time and the heartbeats of a later roll call. */
+function confirmed(snapshot: Snapshot, { rows }: RollCall): Snapshot {
+  const { facts } = snapshot;
+  return {
+    ...snapshot,
+    facts: { ...facts, now: currentDate(), table: tableOf(rows, facts.members) },
+  };
+}

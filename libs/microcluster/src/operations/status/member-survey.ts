@@ -1,0 +1,193 @@
+/** Collects the doctor's facts inside a daemon: within a fixed time, and over the pooled connections to the members. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { Inject, Injectable } from '@nestjs/common';
+import type { RequestOptions } from '../../client/exchange.js';
+import { Daemon } from '../../cluster/member/daemon.js';
+import { MemberRuntime } from '../../cluster/member/member-runtime.js';
+import { Peers } from '../../cluster/peers/peers.js';
+import { ClusterRecords } from '../../cluster/records/cluster-records.js';
+import { clusterMemberOf } from '../../cluster/records/member-list.js';
+import type { MemberRow } from '../../database/tables/members-table.js';
+import { errorMessage } from '../../errors/causes.js';
+import { isClientError } from '../../errors/client-error.js';
+import { sameAddress } from '../../protocol/address.js';
+import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
+import { distinct, fetchReport, readFileFacts, type Endpoint } from '../doctor/collect.js';
+import type { Facts, MemberFacts, MemberResponse } from '../doctor/facts.js';
+import { fetchPresence, localPresence, type Presence } from '../doctor/presence.js';
+import { ReportBuilder } from '../doctor/report-builder.js';
+
+/** The time limits, as fractions of `timeouts.probe`. Each request allows more time than the work that it asks for. */
+const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8 };
+/** How many members are asked whether they reach a member that the local one does not. */
+const WITNESSES = 3;
+
+/** The result of the first, cheap step. */
+export interface RollCall {
+  /** The local member; `undefined` before initialization. */
+  readonly self: Endpoint | undefined;
+  /** The member table. Without a leader, it has the rows that this process read last, if any. */
+  readonly rows: readonly MemberRow[] | undefined;
+  /** `presence` is absent if the member does not respond. */
+  readonly members: readonly CalledMember[];
+}
+
+export type CalledMember = Endpoint & { readonly presence?: Presence };
+
+@Injectable()
+export class MemberSurvey {
+  constructor(
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
+    private readonly state: StateDirectory,
+    private readonly identity: MemberIdentity,
+    private readonly daemon: Daemon,
+    private readonly runtime: MemberRuntime,
+    private readonly records: ClusterRecords,
+    private readonly peers: Peers,
+    private readonly reports: ReportBuilder,
+  ) {}
+
+  /** This member's presence. */
+  presence(): Promise<Presence> {
+    const { args, daemon, runtime } = this;
+    return localPresence({ version: args.version, daemon, runtime }, this.limitMs('localNode'));
+  }
+
+  /** Returns those of the named members that respond to this one. */
+  async reach(names: readonly string[], options: RequestOptions): Promise<string[]> {
+    const members = this.peers.others().filter(({ name }) => names.includes(name));
+    const answers = await this.peers.callEach(members, (client) => client.serverInfo(options));
+    return answers.filter((answer) => !('error' in answer)).map(({ member }) => member.name);
+  }
+
+  /** Reads the member table, and asks every trusted member for its presence. Never rejects. */
+  async rollCall(): Promise<RollCall> {
+    const { name, address } = this.identity;
+    if (!this.daemon.isMember || address === '') {
+      return { self: undefined, rows: undefined, members: [] };
+    }
+    const signal = this.limit('presence');
+    const [rows, presence, answers] = await Promise.all([
+      this.readRows(signal),
+      this.presence(),
+      this.peers.callEach(this.peers.others(), (client) => fetchPresence(client, { signal })),
+    ]);
+    const others = answers.map(({ member, ...result }) => ({
+      name: member.name,
+      address: member.address,
+      ...('answer' in result && { presence: result.answer }),
+    }));
+    return { self: { name, address }, rows, members: [{ name, address, presence }, ...others] };
+  }
+
+  /** Asks every member for its report. A member that missed the roll call gets a second chance. */
+  async collect({ self, rows, members: called }: RollCall): Promise<Facts> {
+    const files = await readFileFacts({
+      stateDir: this.state.path,
+      socketPath: this.state.controlSocketPath,
+    });
+    const others = distinct([
+      ...(self === undefined ? [] : [self, ...(rows ?? []), ...called]),
+      ...(self === undefined ? [] : files.lastNodes.map(({ address }) => ({ name: '', address }))),
+    ])
+      .slice(1)
+      .map((member): CalledMember => called.find(isAt(member)) ?? member);
+    const witnesses = others.filter(({ presence }) => presence !== undefined).slice(0, WITNESSES);
+    const missing = others.filter(({ name, presence }) => name !== '' && presence === undefined);
+    // A member cannot test its own DNS record or port forwarding, so the witnesses also try the local member.
+    const isForwarded = this.reports.listenAddress !== undefined;
+    const reach = [...missing, ...(isForwarded && self ? [self] : [])].map(({ name }) => name);
+
+    const [report, responses] = await Promise.all([
+      this.reports.build(this.limit('reportQueries')),
+      Promise.all(
+        others.map((member) => this.ask(member, witnesses.includes(member) ? reach : [])),
+      ),
+    ]);
+    const testimonies = responses.flatMap(({ name, response }) =>
+      response.kind === 'report' && response.report.reached !== undefined
+        ? [{ name, reached: response.report.reached }]
+        : [],
+    );
+    const reachersOf = (name: string) =>
+      testimonies.filter(({ reached }) => reached.includes(name)).map((witness) => witness.name);
+    const local: MemberResponse = { kind: 'report', report, skewMs: 0, uncertaintyMs: 0 };
+    const members: MemberFacts[] = [
+      ...called.slice(0, 1).map((member) => ({ ...member, response: local })),
+      ...responses.map((member) =>
+        member.response.kind === 'unreachable'
+          ? { ...member, reachedBy: reachersOf(member.name) }
+          : member,
+      ),
+    ];
+    return {
+      ...files,
+      now: currentDate(),
+      self,
+      daemonError: undefined,
+      formation: report.formation,
+      table: tableOf(rows, members),
+      members,
+      unreachableFrom: testimonies
+        .filter(({ reached }) => isForwarded && !reached.includes(report.name))
+        .map(({ name }) => name),
+    };
+  }
+
+  private async ask(member: CalledMember, reach: readonly string[]): Promise<MemberFacts> {
+    const query = {
+      timeout_ms: String(this.limitMs('reportQueries')),
+      ...(reach.length > 0 && { reach: reach.join(',') }),
+    };
+    const options = { query, timeoutMs: this.limitMs('report'), signal: this.daemon.signal };
+    const response = await this.peers
+      .with(member.address, (client) => fetchReport(client, options))
+      .catch((error: unknown) => withoutReport(member, error));
+    return { ...member, response };
+  }
+
+  private async readRows(signal: AbortSignal): Promise<RollCall['rows']> {
+    const rows = await this.records
+      .read(({ members }) => members.list(), { signal })
+      .catch(() => undefined);
+    const isReadable = this.daemon.databaseStatus().transactions;
+    return rows ?? (isReadable ? this.records.lastSeenMembers()?.rows : undefined);
+  }
+
+  private limitMs(name: keyof typeof LIMITS): number {
+    return Math.ceil(LIMITS[name] * this.args.timeouts.probe);
+  }
+
+  private limit(name: keyof typeof LIMITS): AbortSignal {
+    return timeLimit(this.limitMs(name));
+  }
+}
+
+/** The member table, with each member's status as `microctl cluster list` would show it. */
+export function tableOf(rows: RollCall['rows'], members: readonly MemberFacts[]): Facts['table'] {
+  return rows?.map((row) => {
+    const isOnline = members.find(isAt(row))?.presence?.database_open === true;
+    return clusterMemberOf(row, isOnline ? 'ONLINE' : 'UNREACHABLE');
+  });
+}
+
+function withoutReport({ presence }: CalledMember, error: unknown): MemberResponse {
+  const status = isClientError(error, 'REPLIED') ? error.status : undefined;
+  const version = presence?.version ?? '';
+  if (status === 404) return { kind: 'no-report', version };
+  if (isClientError(error, 'TIMEOUT')) {
+    return presence === undefined
+      ? { kind: 'unreachable', reason: 'The request timed out' }
+      : { kind: 'no-report', version, isLate: true };
+  }
+  // The advice after the semicolon would repeat the finding's repair.
+  const [reason = ''] = errorMessage(error).split('; ', 1);
+  return { kind: status === 403 ? 'forbidden' : 'unreachable', reason };
+}
+
+function isAt({ address }: Endpoint): (other: Endpoint) => boolean {
+  return (other) => sameAddress(other.address, address);
+}

@@ -1,0 +1,181 @@
+/** Derives the overview from the doctor's facts. Pure. */
+import { sameAddress } from '../../protocol/address.js';
+import type { Overview, OverviewMember, OverviewQuorum } from '../../protocol/overview.js';
+import { isZeroTime } from '../../protocol/time.js';
+import {
+  formatList,
+  isReachedByOthers,
+  nameAt,
+  nodesOf,
+  quorumStatus,
+  reportersOf,
+} from '../doctor/fact-queries.js';
+import type { Facts, MemberFacts } from '../doctor/facts.js';
+import type { MemberReport } from '../doctor/report.js';
+import { activityIn, upgradeOf } from '../doctor/upgrade-state.js';
+
+/** What the overview still shows of a member that does not respond, by its name. */
+export type KnownMembers = Readonly<
+  Record<string, Pick<OverviewMember, 'version' | 'engine' | 'management_url'>>
+>;
+
+/** The overview without its problems, which depend on the caller. */
+export type ClusterSummary = Omit<Overview, 'member' | 'problems'>;
+
+const UNKNOWN = { version: null, engine: null, management_url: null };
+
+/** Takes the values from each member's response, keeps those of silent members, and forgets removed members. */
+export function updateKnownMembers(previous: KnownMembers, facts: Facts): KnownMembers {
+  const before = new Map(Object.entries(previous));
+  const entries = membersOf(facts).map(({ name, response }) => {
+    const known = before.get(name) ?? UNKNOWN;
+    if (response.kind === 'no-report') {
+      return [name, { ...known, version: response.version || known.version }] as const;
+    }
+    if (response.kind !== 'report') return [name, known] as const;
+    const { version, engine, database_process: process } = response.report;
+    const current = {
+      version,
+      engine: process?.library ?? (engine || known.engine),
+      management_url: response.report.management_url ?? null,
+    };
+    return [name, current] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+export function summarize(facts: Facts, known: KnownMembers): ClusterSummary {
+  const members = membersOf(facts)
+    .map((member) => describeMember(facts, member, known[member.name] ?? UNKNOWN))
+    .toSorted(byName);
+  const leader = leaderOf(facts);
+  const quorum = quorumOf(facts, members, leader !== undefined);
+  const upgrade = upgradeOf(facts);
+  return {
+    time: facts.now.toISOString(),
+    initialized: facts.self !== undefined,
+    leader: leader !== undefined && quorum.has_quorum ? nameAt(facts, leader) : null,
+    quorum,
+    members,
+    upgrade:
+      upgrade === undefined
+        ? null
+        : {
+            members: [...upgrade.upgraded, ...upgrade.behind].toSorted(byName).map((member) => ({
+              name: member.name,
+              upgraded: upgrade.upgraded.includes(member),
+              activity: member.activity,
+            })),
+          },
+  };
+}
+
+/** The members in the table or, without it, in the trust store. The doctor reports nodes that are in neither. */
+function membersOf({ members, table }: Facts): MemberFacts[] {
+  return members.filter(({ name, address }) =>
+    table?.length ? table.some((row) => sameAddress(row.address, address)) : name !== '',
+  );
+}
+
+/** The address of a leader that some member has just talked to, unless that leader is known to have failed. */
+function leaderOf(facts: Facts): string | undefined {
+  const hasFailed = (address: string) => {
+    const member = memberAt(facts, address);
+    return member === undefined || !(canVote(member) || isReachedByOthers(member));
+  };
+  return reportersOf(facts)
+    .map(({ report }) => report.leader)
+    .find((address) => address !== '' && !hasFailed(address));
+}
+
+function quorumOf(
+  facts: Facts,
+  members: readonly OverviewMember[],
+  hasLeader: boolean,
+): OverviewQuorum {
+  const { voters = [], needed = 0 } = quorumStatus(facts) ?? {};
+  const online = voters.filter(({ address }) => {
+    const member = memberAt(facts, address);
+    return member !== undefined && canVote(member);
+  }).length;
+  const hasQuorum = hasLeader && needed > 0 && online >= needed;
+  return {
+    members: members.length,
+    online: members.filter(({ status }) => status === 'online').length,
+    voters: voters.length,
+    voters_online: online,
+    needed,
+    has_quorum: hasQuorum,
+    tolerated: hasQuorum ? online - needed : 0,
+  };
+}
+
+/** A member that waits for an upgrade votes. A daemon whose database process hangs does not. */
+function canVote({ response, presence }: MemberFacts): boolean {
+  const responds = response.kind === 'report' || response.kind === 'no-report';
+  return responds && presence?.node_responds === true;
+}
+
+function describeMember(
+  facts: Facts,
+  member: MemberFacts,
+  known: KnownMembers[string],
+): OverviewMember {
+  const { name, address, response } = member;
+  const report = response.kind === 'report' ? response.report : undefined;
+  const isHere = (other: { readonly address: string }) => sameAddress(other.address, address);
+  const row = facts.table?.find(isHere);
+  const node = (nodesOf(facts) ?? facts.lastNodes).find(isHere);
+  const heartbeat = row?.last_heartbeat;
+  return {
+    name,
+    address,
+    role: node?.role ?? row?.role ?? '',
+    ...statusOf(member),
+    ...known,
+    schema_version: (report ?? row)?.schema_external_version ?? null,
+    last_heartbeat:
+      heartbeat === undefined || isZeroTime(heartbeat) ? null : heartbeat.toISOString(),
+    disk: report?.disk_total ? { free: report.disk_free, total: report.disk_total } : null,
+    certificate_expires_at: earliestExpiry(report?.certificates ?? []),
+  };
+}
+
+function statusOf(member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'> {
+  const { response, presence, reachedBy = [] } = member;
+  if (response.kind === 'forbidden') {
+    return { status: 'unreachable', detail: 'It is running, but does not trust this member' };
+  }
+  if (response.kind === 'unreachable' || response.kind === 'skipped') {
+    return isReachedByOthers(member)
+      ? {
+          status: 'unreachable',
+          detail: `This member cannot reach it, but ${formatList(reachedBy)} can`,
+        }
+      : { status: 'offline', detail: response.reason };
+  }
+  const database = response.kind === 'report' ? response.report : presence;
+  if (database?.database_open !== true) {
+    const detail = database?.database_status ?? '';
+    const isWaiting = ['waiting', 'failed'].includes(activityIn(detail));
+    return { status: isWaiting ? 'waiting' : 'starting', detail };
+  }
+  return presence?.node_responds === false
+    ? { status: 'starting', detail: 'Its database process does not respond' }
+    : { status: 'online', detail: '' };
+}
+
+function earliestExpiry(certificates: MemberReport['certificates']): string | null {
+  const times = certificates
+    .filter(({ fingerprint }) => fingerprint !== '')
+    .map(({ not_after: expiry }) => expiry.getTime());
+  return times.length === 0 ? null : new Date(Math.min(...times)).toISOString();
+}
+
+function memberAt(facts: Facts, address: string): MemberFacts | undefined {
+  return facts.members.find((member) => sameAddress(member.address, address));
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name.localeCompare(b.name, 'en', { numeric: true });
+}
