@@ -31,7 +31,8 @@ export function summarize({ initialized, quorum, upgrade }: Overview): Summary {
   }
   const isComplete = quorum.online === quorum.members;
   if (quorum.tolerated === 0) {
-    const outlook = quorum.voters < quorum.members ? 'No voter can fail.' : 'None can fail.';
+    const failure = quorum.voters_online < quorum.online ? 'A voter failure' : 'The next failure';
+    const outlook = `${failure} stops the cluster.`;
     return { tone: isComplete && quorum.members < 3 ? 'info' : 'warning', state, outlook };
   }
   return {

@@ -1,0 +1,40 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { formatBytes, formatRelative, microctl } from './format.js';
+
+it('quotes each argument of a command as one word for the shell', () => {
+  const words = [
+    'plain',
+    'two words',
+    "it's",
+    '$(id)',
+    '`id`',
+    'a;b',
+    '*',
+    '',
+    'line\nbreak',
+    '~',
+    '!x',
+  ];
+  const script = `microctl() { printf '%s\\0' "$@"; }; ${microctl(...words)}`;
+  expect(execFileSync('sh', ['-c', script]).toString().split('\0').slice(0, -1)).toEqual(words);
+});
+
+it.each([
+  [0, '0 B'],
+  [1_023, '1,023 B'],
+  [1_536, '1.5 KiB'],
+  [250 * 2 ** 30, '250 GiB'],
+])('formats %d bytes as %s', (bytes, text) => {
+  expect(formatBytes(bytes)).toBe(text);
+});
+
+it.each([
+  [-1_500, 'just now'],
+  [-59_900, '59 seconds ago'],
+  [-60_000, '1 minute ago'],
+  [3 * 3_600_000 - 1_000, 'in 3 hours'],
+  [825 * 86_400_000, 'in 2 years'],
+])('formats an offset of %d ms as %s', (offset, text) => {
+  expect(formatRelative(offset)).toBe(text);
+});
