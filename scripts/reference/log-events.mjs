@@ -19,6 +19,21 @@ export const WARNING_EVENTS = {
     description: 'A Nest lifecycle hook or a `databaseOpen` hook failed.',
     hint: 'Fix the hook that the line names. The next start calls it again.',
   },
+  'audit-failed': {
+    description:
+      'A change could not be written to the audit log. The line names its actor, action and outcome.',
+    hint: 'Fix the cause that the line names, such as a full disk.',
+  },
+  'authentication-failed': {
+    description:
+      'A client of the management server presented an invalid credential or login code. It is logged for the first failure of an address in a minute, and when the address reaches the limit.',
+    hint: 'Give the client a valid credential. If you do not know the address, restrict access to the management port.',
+  },
+  'authenticator-failed': {
+    description:
+      "The application's `@ManagementAuthenticator()` threw, timed out or returned an invalid user. The request was rejected.",
+    hint: 'Fix the cause that the line names. Until then, log in with `microctl console`.',
+  },
   'authority-unreadable': {
     description: 'A CA chain received during a join could not be read and was skipped.',
     hint: 'If clients need the chain, [set it again](how-to/rotate-certificates.md).',
@@ -212,6 +227,15 @@ export const WARNING_EVENTS = {
   'listener-not-restored': {
     description: 'An address change failed, and this listener could not be reopened.',
     hint: 'Free the address, and set it again.',
+  },
+  'management-certificate-not-loaded': {
+    description:
+      'The certificate of the management server could not be read or renewed. The previous one stays in use.',
+    hint: 'Fix the files that the line names. The daemon retries every minute.',
+  },
+  'management-file-failed': {
+    description: 'A `@ManagementFiles()` method threw an error.',
+    hint: 'Fix the cause that the line names.',
   },
   'member-reaped': {
     description: 'The leader removed a member that never completed its join.',

@@ -12,7 +12,12 @@ export {
   ServeUnix,
 } from './http/access/decorators.js';
 export { InitializedGuard, ListenerGuard, TrustGuard } from './http/access/guards.js';
-export { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from './http/access/listener-names.js';
+export {
+  CORE_LISTENER,
+  MANAGEMENT_LISTENER,
+  PRE_INIT_LISTENER,
+  UNIX_LISTENER,
+} from './http/access/listener-names.js';
 export { callerOf, IsNotification, Listener, Peer } from './http/access/parameter-decorators.js';
 export {
   requestContext,
@@ -73,7 +78,6 @@ export {
   type CliCall,
   type CliCommandOptions,
   type CliResult,
-  type ManagementFile,
   type ManagementFileRequest,
   type ManagementRequest,
   type ManagementRouteOptions,
@@ -82,6 +86,7 @@ export {
 export type { Actor } from './http/authorization/actor.js';
 export type { AuditDetails } from './http/authorization/audit-log.js';
 export type { RequestAuthorization } from './http/core-routes/core-route.js';
+export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';

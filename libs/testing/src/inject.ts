@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { INestApplication } from '@nestjs/common';
 import {
   ClusterState,
+  MANAGEMENT_LISTENER,
   MicroclusterAdapter,
   UNIX_LISTENER,
   type RequestPeer,
@@ -21,13 +22,18 @@ export type AssumedPeer = 'trusted' | 'untrusted' | 'stranger' | { readonly name
 
 /** The options of Fastify's `inject()`, plus the listener and caller to simulate. */
 export interface InjectRequest extends InjectOptions {
-  /** `unix` (default), `core`, `pre-init`, or the name of an additional server. */
+  /** `unix` (default), `core`, `pre-init`, `MANAGEMENT_LISTENER`, or the name of an additional server. */
   readonly listener?: string;
   /**
    * The caller to simulate. By default, a network listener sees a client without a certificate, which only `pre-init`
    * trusts. Do not set it for the control socket, where every caller is trusted.
    */
   readonly peer?: AssumedPeer;
+  /**
+   * Sends the request to the management server, as a user with these scopes or presets. The name defaults to `test`. The
+   * application needs no management address for this.
+   */
+  readonly actor?: { readonly name?: string; readonly scopes: readonly string[] };
 }
 
 /**
@@ -42,13 +48,13 @@ const SIMULATED_MEMBER = { address: '192.0.2.1:8443', fingerprint: '0'.repeat(64
  * @example
  * const response = await inject(app, { listener: 'core', peer: 'untrusted', url: '/1.0/items' });
  * expect(response.statusCode).toBe(403);
- * @throws TypeError if the application has no such listener, or if `peer` is set for the control socket
+ * @throws TypeError if the application has no such listener, or if `peer` or `actor` does not apply to it
  */
 export async function inject(
   app: INestApplication,
   request: InjectRequest,
 ): Promise<LightMyRequestResponse> {
-  const { listener = UNIX_LISTENER, peer, ...rest } = request;
+  const { actor, listener = actor ? MANAGEMENT_LISTENER : UNIX_LISTENER, peer, ...rest } = request;
   const adapter: unknown = app.getHttpAdapter();
   if (!(adapter instanceof MicroclusterAdapter)) {
     throw new TypeError(
@@ -66,6 +72,15 @@ export async function inject(
     throw new TypeError(
       'The control socket does not identify its callers. Set "listener" to a network listener, or omit "peer"',
     );
+  }
+  if (listener === MANAGEMENT_LISTENER ? peer !== undefined : actor !== undefined) {
+    throw new TypeError(
+      'Only the management server has actors, and it has no peers. Set either "actor" or "peer"',
+    );
+  }
+  if (actor !== undefined) {
+    const { name = 'test', scopes } = actor;
+    return injectAs(adapter, { listener, actor: { name, kind: 'application', scopes } }, rest);
   }
   return injectAs(adapter, originOf(app, listener, peer), rest);
 }

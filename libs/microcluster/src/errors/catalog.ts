@@ -48,6 +48,26 @@ export const MICROCLUSTER_ERRORS = {
     'This request requires the scope "{scope}"',
     'use a credential that has it',
   ),
+  HOST_NOT_ALLOWED: entry(
+    421,
+    'The management server does not serve the host {host}',
+    'use an IP address, or add the name to the option management.hostNames or to MICROCLUSTER_MANAGEMENT_HOST_NAMES',
+  ),
+  CROSS_ORIGIN_REQUEST: entry(
+    403,
+    "A page of another origin cannot use the application's login on the management server",
+    'send an API token instead',
+  ),
+  AUTHENTICATOR_FAILED: entry(
+    503,
+    'The application could not check the login',
+    'see the log of this member, or log in with `microctl console`',
+  ),
+  TOO_MANY_ATTEMPTS: entry(
+    429,
+    'Too many failed attempts from this address: {reason}',
+    'a valid credential is still accepted',
+  ),
   SHUTTING_DOWN: entry(503, 'Daemon is shutting down'),
   DATABASE_NOT_OPEN: entry(503, '{reason}'),
   // Reading a request
@@ -90,6 +110,11 @@ export const MICROCLUSTER_ERRORS = {
     500,
     'Failed to serve the metrics at "{address}": {reason}',
     'choose another address in the option "metrics"',
+  ),
+  MANAGEMENT_LISTEN_FAILED: entry(
+    500,
+    'Failed to open the management server at "{address}": {reason}',
+    'correct that, or choose another address with the option management.address or --management-address',
   ),
   // Placing controllers on listeners
   CONTROLLER_UNPLACED: entry(

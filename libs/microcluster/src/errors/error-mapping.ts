@@ -22,7 +22,7 @@ export interface ErrorReport {
 }
 
 /** Replaces the message of a programming error, which would mean nothing to a client. */
-const DEFECT_TEXT = 'Internal server error; see the log of this member for details';
+export const DEFECT_TEXT = 'Internal server error; see the log of this member for details';
 
 /** The brand of `@microcluster/dqlite` errors, which is the same in every copy of that package. */
 const DQLITE_BRAND = Symbol.for('@microcluster/dqlite/error');

@@ -14,15 +14,13 @@ import { EVENTS_PATH, EventsEndpoints } from '../core-api/events.endpoints.js';
 import { metricsRoute } from '../core-api/metrics.endpoints.js';
 import { TargetProxy } from '../core-api/target-proxy.js';
 import { acceptTunnel } from '../database/engine/accept-tunnel.js';
-import { MANAGEMENT_LISTENER } from '../http/access/listener-names.js';
-import { Authorizer } from '../http/authorization/authorizer.js';
 import type { Tunnel } from '../http/listeners/tunnel.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';
 import { Metrics } from '../operations/metrics/metrics.js';
-import { ScopeCatalog } from '../protocol/scopes.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { adapterOf } from './application-adapter.js';
 import { ExtensionBinder } from './extension-binder.js';
+import { ManagementBinder } from './management-binder.js';
 import { forwardTargets } from './target-forwarding.js';
 
 /** Runs once while the application is initialized, before Nest registers its routes. */
@@ -41,8 +39,7 @@ export class AdapterBinder {
     private readonly discovery: DiscoveryService,
     private readonly application: ApplicationConfig,
     private readonly extensions: ExtensionBinder,
-    private readonly authorizer: Authorizer,
-    private readonly scopes: ScopeCatalog,
+    private readonly management: ManagementBinder,
   ) {}
 
   /**
@@ -60,10 +57,7 @@ export class AdapterBinder {
     const events = this.modules.get(EventsEndpoints);
     adapter.serveCoreUpgrade(EVENTS_PATH, (upgrade) => events.upgrade(upgrade));
     this.extensions.bind(adapter);
-    adapter.setAuthorizer(this.authorizer);
-    for (const { method, path, scope = '' } of adapter.servedOn(MANAGEMENT_LISTENER).core) {
-      this.scopes.requireDeclared(scope, `The route ${method} ${path}`);
-    }
+    this.management.bind(adapter);
     forwardTargets(adapter, this.proxy);
     adapter.serveTunnel((tunnel) => {
       this.accept(tunnel);

@@ -7,6 +7,7 @@ import type { DaemonArgs } from './daemon-args.js';
 /** Options that have been adjusted for a test. */
 export interface AdjustedDaemonArgs extends DaemonArgs {
   readonly routes?: Routes;
+  readonly moveManagementTo?: string;
 }
 
 /** Returns the options to use instead of `args`. */

@@ -11,6 +11,7 @@ import type { Formation } from '../cluster/formation/formation.js';
 import { HeartbeatService } from '../cluster/heartbeat/heartbeat-service.js';
 import { Daemon } from '../cluster/member/daemon.js';
 import { SchemaAutoUpdate } from '../cluster/upgrade/schema-auto-update.js';
+import { ManagementServer } from '../http/servers/management-server.js';
 
 /**
  * Starts the daemon once all routes are registered. It stops in the same phases as a plain Nest application: requests
@@ -24,6 +25,7 @@ export class DaemonLifetime
     private readonly daemon: Daemon,
     private readonly heartbeats: HeartbeatService,
     private readonly schemaUpdates: SchemaAutoUpdate,
+    private readonly management: ManagementServer,
     private readonly modules: ModuleRef,
   ) {}
 
@@ -33,6 +35,8 @@ export class DaemonLifetime
   }
 
   async onApplicationBootstrap(): Promise<void> {
+    // First, so that an operator can see why a member is not starting.
+    await this.management.open();
     await this.daemon.start();
     this.formation?.start();
   }
@@ -48,6 +52,7 @@ export class DaemonLifetime
     try {
       await this.daemon.stop();
     } finally {
+      await this.management.stopRenewing();
       await this.daemon.release();
     }
   }

@@ -30,6 +30,7 @@ import { adapterOf } from './application-adapter.js';
 import { AdapterBinder } from './adapter-binder.js';
 import { DaemonLifetime } from './daemon-lifetime.js';
 import { ExtensionBinder } from './extension-binder.js';
+import { ManagementBinder } from './management-binder.js';
 import { DAEMON_PROVIDERS } from './providers/daemon.providers.js';
 
 @Global()
@@ -61,6 +62,7 @@ export class MicroclusterCoreModule implements NestModule, OnModuleInit {
         ...CORE_ENDPOINTS,
         AdapterBinder,
         ExtensionBinder,
+        ManagementBinder,
         DaemonLifetime,
         EnvelopeExceptionFilter,
       ],

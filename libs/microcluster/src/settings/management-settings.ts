@@ -6,6 +6,7 @@ import { Address } from '../protocol/address.js';
 import { quoted } from '../protocol/operator-input/typed-word.js';
 import { PRESETS, type ScopeDeclaration } from '../protocol/scopes.js';
 import type { ManagementArgs } from './daemon-settings.js';
+import { allInterfaces } from './member-addresses.js';
 
 /** The options of `MicroclusterModule.forManagement()`. The daemon's own `management` settings take precedence. */
 export interface ManagementOptions {
@@ -33,6 +34,8 @@ export interface ParsedManagement {
   readonly url: string | undefined;
   /** In lowercase. */
   readonly hostNames: readonly string[];
+  /** Only in tests: the `ip:port` that replaces the address and the URL, whichever module supplies them. */
+  readonly movedTo?: string;
 }
 
 /** The validated options of one `forManagement()` call. */
@@ -114,9 +117,13 @@ export function resolveManagement(
     );
   };
   const address = pick('address');
+  const { movedTo } = own;
   return {
-    address: address === 'off' ? undefined : address,
-    url: pick('url'),
+    address:
+      address === 'off' || address === undefined
+        ? undefined
+        : { ...address, bind: movedTo ?? address.bind },
+    url: movedTo === undefined ? pick('url') : undefined,
     hostNames: [...new Set([own, ...defaults].flatMap(({ hostNames }) => hostNames))],
   };
 }
@@ -127,7 +134,7 @@ export function parseManagementAddress(text: string): ManagementAddress | 'off' 
   const [, scheme = 'https', host = '', port = ''] =
     /^(?:(https?):\/\/)?(.*):(\d+)\/?$/.exec(text.toLowerCase()) ?? [];
   const tls = scheme === 'https';
-  const ip = host === 'localhost' || (host === '' && !tls) ? '127.0.0.1' : host || '[::]';
+  const ip = host === 'localhost' || (host === '' && !tls) ? '127.0.0.1' : host || allInterfaces();
   const address = Address.tryParse(`${ip}:${port}`, { literal: true });
   if (address === undefined) {
     throw new InvalidValueError(`The management address is ${quoted(text)}; ${ADDRESS_RULE}`);

@@ -53,8 +53,12 @@ export function coreListenAddress(
   }
   if (!isHostName) return address;
   if (isLoopback(address)) return `127.0.0.1:${port}`;
-  // `[::]` also accepts IPv4 connections, but cannot be bound if the kernel has no IPv6.
-  return existsSync('/proc/net/if_inet6') ? `[::]:${port}` : `0.0.0.0:${port}`;
+  return `${allInterfaces()}:${port}`;
+}
+
+/** `[::]` also accepts IPv4 connections, but cannot be bound if the kernel has no IPv6. */
+export function allInterfaces(): string {
+  return existsSync('/proc/net/if_inet6') ? '[::]' : '0.0.0.0';
 }
 
 /** Where a member connects to itself. Its advertised address may be unreachable from its own machine. */

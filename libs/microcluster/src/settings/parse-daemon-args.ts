@@ -34,6 +34,8 @@ export const MAX_UNTRUSTED_CONNECTIONS = 1_024;
 export interface UnparsedDaemonArgs extends StaticDaemonArgs, Omit<DynamicSettings, 'servers'> {
   /** Hook functions by name. Default: none. */
   readonly hooks?: object;
+  /** Only in tests: the `ip:port` to which the management server is moved, if it is enabled. Default: none. */
+  readonly moveManagementTo?: string;
   /** Only in tests. Default: none. */
   readonly routes?: Routes;
 }
@@ -285,7 +287,10 @@ export function parseDaemonArgs(
     formation,
     failureDomain: BigInt(data.failureDomain),
     metrics: { ...data.metrics, address: data.metrics.address },
-    management: parseManagement(data.management, environment),
+    management: {
+      ...parseManagement(data.management, environment),
+      ...(args.moveManagementTo !== undefined && { movedTo: args.moveManagementTo }),
+    },
     typeorm: args.typeorm ?? {},
     hooks: args.hooks ?? {},
     logger: eventLogger(args.logger ?? new Logger('Daemon'), {

@@ -83,6 +83,9 @@ export const STATE_LAYOUT = {
   clusterCa: file('cluster.ca', KEY_PAIR_MODES.ca),
   announcedClusterCertificates: file('cluster.announced', PUBLIC),
   previousClusterCertificates: file('cluster.previous', PUBLIC),
+  managementCertificate: file('management.crt', KEY_PAIR_MODES.crt, { scope: 'daemon' }),
+  managementKey: file('management.key', KEY_PAIR_MODES.key, { scope: 'daemon', ...secret }),
+  managementCa: file('management.ca', KEY_PAIR_MODES.ca, { scope: 'daemon' }),
   revocationList: entry('ca.crl'),
   exposedKeys: file('exposed-keys.json', PRIVATE),
   certificates: folder('certificates', { scope: 'daemon', ...secret }),
@@ -118,6 +121,7 @@ export const STATE_LAYOUT = {
   wipeJournal: file('.wipe', PRIVATE, unmanaged),
   serverKeyPairJournal: file('.server.pair', PRIVATE, secret),
   clusterKeyPairJournal: file('.cluster.pair', PRIVATE, secret),
+  managementKeyPairJournal: file('.management.pair', PRIVATE, { scope: 'daemon', ...secret }),
   keyPairJournal: file('.<name>.pair', PRIVATE, { ...inCertificates, ...secret }),
   trustJournal: file('.replace.json', PRIVATE, inTruststore),
 

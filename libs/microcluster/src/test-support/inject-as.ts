@@ -2,7 +2,13 @@
 import type { INestApplicationContext } from '@nestjs/common';
 import type { InjectOptions, LightMyRequestResponse } from 'fastify';
 import { injectRequest } from '../compat/fastify/inject-request.js';
-import { CORE_LISTENER, PRE_INIT_LISTENER, UNIX_LISTENER } from '../http/access/listener-names.js';
+import {
+  CORE_LISTENER,
+  MANAGEMENT_LISTENER,
+  PRE_INIT_LISTENER,
+  UNIX_LISTENER,
+} from '../http/access/listener-names.js';
+import type { Actor } from '../http/authorization/actor.js';
 import { INJECTED, markRequest, type AssumedCaller } from '../http/listeners/listener-identity.js';
 import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
 import { DeclaredServers } from '../http/servers/declared-servers.js';
@@ -13,6 +19,8 @@ export interface AssumedOrigin {
   readonly listener: string;
   /** Default: a caller without a certificate. */
   readonly caller?: AssumedCaller;
+  /** On the management server, the actor to assume instead of checking a credential. */
+  readonly actor?: Actor;
 }
 
 /** Handles `request` as if it had arrived from `origin`. */
@@ -21,7 +29,7 @@ export async function injectAs(
   origin: AssumedOrigin,
   request: InjectOptions,
 ): Promise<LightMyRequestResponse> {
-  const { listener, caller } = origin;
+  const { listener, caller, actor } = origin;
   const isTls = listener !== UNIX_LISTENER;
   return injectRequest((incoming, response) => {
     const isPublic = adapter.isPublicServer(listener);
@@ -31,6 +39,7 @@ export async function injectAs(
       isTls,
       isPublic,
       ...(caller && { assumedCaller: caller }),
+      ...(actor && { assumedActor: actor }),
     });
     adapter.dispatch(incoming, response);
   }, request);
@@ -39,5 +48,11 @@ export async function injectAs(
 /** The names of all listeners that the application can have, whether or not they are open. */
 export function listenerNames(app: INestApplicationContext): string[] {
   const servers = app.get(DeclaredServers, { strict: false }).additional;
-  return [UNIX_LISTENER, CORE_LISTENER, PRE_INIT_LISTENER, ...servers.map((server) => server.name)];
+  return [
+    UNIX_LISTENER,
+    CORE_LISTENER,
+    PRE_INIT_LISTENER,
+    MANAGEMENT_LISTENER,
+    ...servers.map((server) => server.name),
+  ];
 }

@@ -48,6 +48,10 @@ export function adjustmentFor(settings: TestSettings): DaemonArgsAdjustment {
           }),
         },
       }),
+      // A library may supply the address, so it is not in `args`.
+      ...(chosen.management?.address === undefined && {
+        moveManagementTo: await addresses.addressOf('management'),
+      }),
       ...chosen,
       ...(routes !== undefined && { routes }),
       stateDir,

@@ -5,6 +5,8 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { CORE_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
+import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { WireKeyPair } from '../../protocol/schemas.js';
 import type { KeyPair } from '../../state/certificates/generate.js';
@@ -33,6 +35,7 @@ export interface LocalCertificatesDeps {
   readonly trust: Pick<TrustStore, 'list'>;
   readonly declared: Pick<DeclaredServers, 'additionalNamed'>;
   readonly servers: Pick<ServerListeners, 'refreshCertificates'>;
+  readonly management: Pick<ManagementServer, 'refreshCertificate'>;
   readonly listeners: Pick<ListenerSet, 'has' | 'setKeyPair'>;
   readonly failpoints: Failpoints;
   readonly logger: LoggerService;
@@ -64,7 +67,11 @@ export class LocalCertificates {
         reason: 'Cannot replace server certificate after initialization',
       });
     }
-    if (!isOurs && this.deps.declared.additionalNamed(name) === undefined) {
+    if (
+      !isOurs &&
+      name !== MANAGEMENT_CERTIFICATE &&
+      this.deps.declared.additionalNamed(name) === undefined
+    ) {
       badRequest(`No matching additional server found for "${name}"`);
     }
     const requirements = { names: isOurs ? 'dns' : 'any', now: currentDate() } as const;
@@ -191,6 +198,7 @@ export class LocalCertificates {
     } else {
       await writeKeyPair(state.certificatesPath, name, pair);
       await servers.refreshCertificates();
+      if (name === MANAGEMENT_CERTIFICATE) await this.deps.management.refreshCertificate();
     }
     logger.log({ event: 'certificate-replaced', certificate: name, fingerprint });
     if (fingerprint !== before) this.deps.onReplaced?.(name, before, fingerprint);

@@ -5,7 +5,7 @@ import type { LoggerService } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { DaemonView } from '../../http/access/daemon-view.js';
-import { UNIX_LISTENER } from '../../http/access/listener-names.js';
+import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
 import type { ListenerSet } from '../../http/listeners/listener-set.js';
 import type { ServerListeners } from '../../http/servers/server-listeners.js';
 import type { ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
@@ -344,7 +344,8 @@ export class Daemon implements DaemonView {
     try {
       await Promise.all([
         runtime.closeListeners({ drainMs, awaitServers: options.handover }),
-        this.settleControlSocket(drainMs),
+        this.settle(UNIX_LISTENER, drainMs),
+        this.settle(MANAGEMENT_LISTENER, drainMs),
       ]);
     } finally {
       this.drainFinished.abort(reason);
@@ -353,12 +354,12 @@ export class Daemon implements DaemonView {
     }
   }
 
-  /** Drains the control socket, whose requests need the database just as network requests do. */
-  private async settleControlSocket(drainMs: number): Promise<void> {
+  /** Drains a listener that stays open until {@link release}. Its requests need the database just as others do. */
+  private async settle(listener: string, drainMs: number): Promise<void> {
     const { listeners, logger } = this.deps;
-    const connections = await listeners.waitForRequests(UNIX_LISTENER, drainMs);
+    const connections = await listeners.waitForRequests(listener, drainMs);
     if (connections > 0) {
-      logger.warn({ event: 'connections-cut', listener: UNIX_LISTENER, connections });
+      logger.warn({ event: 'connections-cut', listener, connections });
     }
   }
 }

@@ -2,6 +2,7 @@
 import type { INestApplication } from '@nestjs/common';
 import {
   CORE_LISTENER,
+  MANAGEMENT_LISTENER,
   PRE_INIT_LISTENER,
   UNIX_LISTENER,
 } from '../../http/access/listener-names.js';
@@ -25,6 +26,7 @@ export function adapterOfApplication(
     CORE_LISTENER,
     UNIX_LISTENER,
     PRE_INIT_LISTENER,
+    MANAGEMENT_LISTENER,
     ...additional.map(({ name }) => name),
   ];
   const unknown = listeners.find((name) => !known.includes(name));

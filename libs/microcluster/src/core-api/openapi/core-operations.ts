@@ -1,7 +1,11 @@
 /** Generates the OpenAPI operations of the Core API from its route declarations. */
+import { MANAGEMENT_LISTENER } from '../../http/access/listener-names.js';
 import type { CoreRouteDefinition } from '../../http/core-routes/core-route.js';
+import { AUTHENTICATED, PUBLIC } from '../../protocol/scopes.js';
 import {
+  BEARER_TOKEN,
   EMPTY_METADATA,
+  ERROR,
   reasonPhrase,
   accessErrors,
   securityOf,
@@ -37,6 +41,7 @@ function operationOf(
 ): OpenApiOperation {
   const { method, path, rule, doc } = route;
   const body = doc?.body;
+  const scope = listener === MANAGEMENT_LISTENER ? route.scope : undefined;
   return {
     operationId: `${method.toLowerCase()}${[...path.matchAll(WORD)].map(([word]) => capitalize(word)).join('')}`,
     ...(doc && { summary: doc.summary }),
@@ -51,10 +56,19 @@ function operationOf(
     responses: {
       200: success(route, names),
       ...(body && { 400: { $ref: '#/components/responses/Error' } }),
-      ...accessErrors(rule, listener),
+      ...accessErrors(
+        scope === undefined ? rule : { ...rule, allowUntrusted: scope === PUBLIC },
+        listener,
+      ),
+      ...(scope !== undefined && scope !== PUBLIC && { 401: ERROR }),
     },
-    ...securityOf(rule, listener),
+    ...(scope === undefined ? securityOf(rule, listener) : bearerSecurity(scope)),
   };
+}
+
+function bearerSecurity(scope: string): Pick<OpenApiOperation, 'security'> {
+  if (scope === PUBLIC) return {};
+  return { security: [{ [BEARER_TOKEN]: scope === AUTHENTICATED ? [] : [scope] }] };
 }
 
 function success({ doc }: CoreRouteDefinition, names: SchemaNames): OpenApiResponse {

@@ -1,10 +1,15 @@
 /** Generates the OpenAPI document of one listener. */
 import type { INestApplication } from '@nestjs/common';
 import type { SwaggerDocumentOptions } from '@nestjs/swagger';
-import { UNIX_LISTENER } from '../../http/access/listener-names.js';
+import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../../http/access/listener-names.js';
 import { adapterOfApplication } from './adapter-of-application.js';
 import { coreOperations } from './core-operations.js';
-import { ERROR_RESPONSE, ERROR_SCHEMA, TRUSTED_CERTIFICATE } from './envelope-schemas.js';
+import {
+  BEARER_TOKEN,
+  ERROR_RESPONSE,
+  ERROR_SCHEMA,
+  TRUSTED_CERTIFICATE,
+} from './envelope-schemas.js';
 import type { OpenApiDocument, OpenApiInfo } from './openapi-document.js';
 import { schemaNames } from './schema-names.js';
 import { userOperations } from './user-operations.js';
@@ -26,7 +31,7 @@ export interface OpenApiDocumentOptions {
  * envelopes.
  *
  * @param app an initialized application, so that its routes are known
- * @param listener `core`, `unix`, `pre-init`, or the name of an additional server
+ * @param listener `core`, `unix`, `pre-init`, `MANAGEMENT_LISTENER`, or the name of an additional server
  * @returns an OpenAPI 3.1 document as a plain object
  * @throws TypeError if the application has no such listener, or has a different adapter
  */
@@ -50,11 +55,24 @@ export function openApiDocument(
       responses: { Error: ERROR_RESPONSE },
       securitySchemes: {
         ...user.securitySchemes,
-        ...(listener !== UNIX_LISTENER && { [TRUSTED_CERTIFICATE]: TRUSTED_CERTIFICATE_SCHEME }),
+        ...securitySchemesOf(listener),
       },
     },
   };
 }
+
+function securitySchemesOf(listener: string): Record<string, object> {
+  if (listener === UNIX_LISTENER) return {};
+  return listener === MANAGEMENT_LISTENER
+    ? { [BEARER_TOKEN]: BEARER_TOKEN_SCHEME }
+    : { [TRUSTED_CERTIFICATE]: TRUSTED_CERTIFICATE_SCHEME };
+}
+
+const BEARER_TOKEN_SCHEME = {
+  type: 'http',
+  scheme: 'bearer',
+  description: 'An API token or a session token. Each operation lists the scope that it requires.',
+};
 
 const TRUSTED_CERTIFICATE_SCHEME = {
   type: 'mutualTLS',

@@ -1,6 +1,7 @@
 /** Serves OpenAPI documents on the listeners that the application selects. */
 import type { INestApplication } from '@nestjs/common';
 import { checkApplicationContainer } from '../../compat/nest/container.js';
+import { MANAGEMENT_LISTENER } from '../../http/access/listener-names.js';
 import { adapterOfApplication } from './adapter-of-application.js';
 import { openApiDocument, type OpenApiDocumentOptions } from './describe-listener.js';
 
@@ -29,6 +30,11 @@ export function serveOpenApi(app: INestApplication, options: ServeOpenApiOptions
   const { listeners, path = '/openapi.json', allowUntrusted = false, ...described } = options;
   if (listeners.length === 0) {
     throw new TypeError('serveOpenApi() needs at least one listener, such as "unix"');
+  }
+  if (listeners.includes(MANAGEMENT_LISTENER)) {
+    throw new TypeError(
+      'The management server serves only routes with a scope. Return openApiDocument() from a @ManagementRoute()',
+    );
   }
   const adapter = adapterOfApplication(app, listeners);
   // Documents are generated on the first request, which is too late to learn of an incompatible Nest.

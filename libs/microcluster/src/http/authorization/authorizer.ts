@@ -1,14 +1,19 @@
 /** The authorization step of the Core API's router: finds the actor of a request, and checks its scopes. */
 import type { IncomingMessage } from 'node:http';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import type { LoggerService } from '@nestjs/common';
+import { messageOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { AUTHENTICATED, PUBLIC, type ScopeCatalog } from '../../protocol/scopes.js';
-import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
+import { UNIX_LISTENER } from '../access/listener-names.js';
 import type { RequestContext } from '../access/request-context.js';
+import { listenerOf } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 import { ANONYMOUS_ACTOR, LOCAL_ACTOR, type Actor } from './actor.js';
+import type { ApplicationUsers } from './application-users.js';
 import type { AuditLog, AuditRecord } from './audit-log.js';
 import type { Credentials } from './credentials.js';
+import { FailedAttempts, MAX_FAILED_ATTEMPTS } from './failed-attempts.js';
 import { forwardedCaller, type Caller } from './forwarded-actor.js';
 
 /** The caller of a request, after authentication. */
@@ -22,11 +27,14 @@ export interface Identified extends Caller {
 export interface AuthorizerDeps {
   readonly scopes: ScopeCatalog;
   readonly credentials: Credentials;
+  readonly users: Pick<ApplicationUsers, 'authenticate'>;
   readonly audit: AuditLog;
   readonly logger: Pick<LoggerService, 'warn' | 'error'>;
 }
 
 export class Authorizer {
+  private readonly failures = new FailedAttempts();
+
   constructor(private readonly deps: AuthorizerDeps) {}
 
   /**
@@ -44,19 +52,37 @@ export class Authorizer {
   ): Promise<Identified> {
     const source = sourceOf(request);
     if (scope === PUBLIC) return { actor: ANONYMOUS_ACTOR, source, isAudited: true };
-    const found = await this.deps.credentials.authenticate({
-      method: request.method ?? '',
-      path: target.path,
-      query: new URLSearchParams(target.query),
-      headers: request.headers,
-      source,
-      scope,
-      closed,
-    });
-    if (found === undefined) {
-      throw new MicroclusterError('UNAUTHENTICATED', { reason: NO_CREDENTIAL });
+    const assumed = listenerOf(request)?.assumedActor;
+    if (assumed !== undefined) return { actor: assumed, source, isAudited: true };
+    const { credentials, users } = this.deps;
+    const { method = '', headers } = request;
+    const query = new URLSearchParams(target.query);
+    const presented = { method, path: target.path, query, headers, source, scope, closed };
+    const found =
+      (await credentials.authenticate(presented)) ?? (await users.authenticate(presented));
+    if (found !== undefined) return { ...found, source, isAudited: true };
+    const reason = headers.authorization === undefined ? NO_CREDENTIAL : UNKNOWN_CREDENTIAL;
+    throw new MicroclusterError('UNAUTHENTICATED', { reason });
+  }
+
+  /**
+   * Counts a failed attempt to authenticate or to log in. Only failures are limited, so a flood from a shared address,
+   * such as a proxy's, never locks out a valid credential.
+   *
+   * @param error a 401 error
+   * @returns the error to respond with
+   */
+  countFailure(request: IncomingMessage, error: unknown): unknown {
+    const reason = messageOf(error);
+    if (reason === NO_CREDENTIAL) return error;
+    const source = sourceOf(request);
+    const count = this.failures.add(source, performance.now());
+    if (count === 1 || count === MAX_FAILED_ATTEMPTS + 1) {
+      this.deps.logger.warn({ event: 'authentication-failed', source, count, reason });
     }
-    return { ...found, source, isAudited: true };
+    return count > MAX_FAILED_ATTEMPTS
+      ? new MicroclusterError('TOO_MANY_ATTEMPTS', { reason })
+      : error;
   }
 
   allows(actor: Actor, scope: string): boolean {
@@ -89,8 +115,10 @@ export class Authorizer {
   }
 }
 
-const NO_CREDENTIAL =
-  'The request has no credential; log in with `microctl console`, or send an API token as "Authorization: Bearer TOKEN"';
+const HOW_TO_AUTHENTICATE =
+  'log in with `microctl console`, or send an API token as "Authorization: Bearer TOKEN"';
+const NO_CREDENTIAL = `The request has no credential; ${HOW_TO_AUTHENTICATE}`;
+const UNKNOWN_CREDENTIAL = `The credential is not recognized; ${HOW_TO_AUTHENTICATE}`;
 
 const LOCAL: Identified = { actor: LOCAL_ACTOR, source: 'control socket', isAudited: true };
 
@@ -101,7 +129,7 @@ export function callerOnClusterListener(
 ): Identified {
   if (listener === UNIX_LISTENER) return LOCAL;
   const source = sourceOf(request);
-  if (peer === undefined || listener === MANAGEMENT_LISTENER) {
+  if (peer === undefined) {
     return { actor: ANONYMOUS_ACTOR, source, isAudited: false };
   }
   const forwarded = forwardedCaller(request.headers);

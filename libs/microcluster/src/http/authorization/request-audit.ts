@@ -14,7 +14,7 @@ export interface AuditedRoute {
 export type RequestResult =
   | 'running'
   | { readonly status: number }
-  | { readonly error: unknown; readonly wasAborted: boolean };
+  | { readonly error: unknown; readonly handler: 'not-run' | 'failed' | 'aborted' };
 
 export class RequestAudit {
   /** `undefined` if the request is not recorded. */
@@ -50,6 +50,8 @@ export class RequestAudit {
   }
 }
 
+const INTERRUPTED = new Set(['OUTCOME_UNKNOWN', 'TIMEOUT']);
+
 function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: string } {
   if (result === 'running') return { outcome: 'unknown' };
   if ('status' in result) {
@@ -59,6 +61,7 @@ function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: strin
   const { status, reason, code = `HTTP ${status}` } = describeError(result.error);
   if (code === 'SCOPE_MISSING') return { outcome: 'denied', code };
   // A handler that was interrupted may have made a part of its change.
-  const isUnknown = code === 'OUTCOME_UNKNOWN' || code === 'TIMEOUT' || result.wasAborted;
+  const isUnknown =
+    result.handler === 'aborted' || (result.handler === 'failed' && INTERRUPTED.has(code));
   return { outcome: isUnknown ? 'unknown' : 'failed', code: reason ?? code };
 }

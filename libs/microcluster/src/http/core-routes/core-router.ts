@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { Logger } from '@nestjs/common';
 import { errorMessage } from '../../errors/causes.js';
-import { describeError } from '../../errors/error-mapping.js';
+import { DEFECT_TEXT, describeError } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { isSystemError } from '../../errors/system-error.js';
 import { respondWithReport, respondWithSuccess } from '../../protocol/raw-response.js';
@@ -157,7 +157,8 @@ export class CoreRouter {
       if (result instanceof RawReply) await sendRaw(response, result);
       else respondWithSuccess(response, result);
     } catch (error) {
-      this.fail(request, response, target, (await access?.recordFailure(error)) ?? error);
+      const reported = (await access?.recordFailure(error)) ?? error;
+      this.fail(request, response, target, reported, access?.isUnauthenticated === true);
     }
     await this.runAfterReply(response, after);
   }
@@ -203,6 +204,7 @@ export class CoreRouter {
     response: ServerResponse,
     target: RequestTarget,
     error: unknown,
+    hidesDefects: boolean,
   ): void {
     const report = describeError(error);
     if (report.isDefect) {
@@ -212,6 +214,8 @@ export class CoreRouter {
       );
     }
     if (response.headersSent) response.destroy();
+    else if (hidesDefects && report.isDefect)
+      respondWithReport(response, { ...report, text: DEFECT_TEXT });
     else respondWithReport(response, report);
   }
 

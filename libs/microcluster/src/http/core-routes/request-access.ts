@@ -1,7 +1,9 @@
 /** The authorization state of one Core API request: its caller, its lifetime and its audit entry. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { setImmediate } from '@microcluster/dqlite/internal/timers';
+import { clearInterval, setImmediate, setInterval } from '@microcluster/dqlite/internal/timers';
+import { statusOf } from '../../errors/error-mapping.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { PUBLIC } from '../../protocol/scopes.js';
 import type { RequestContext } from '../access/request-context.js';
 import { ANONYMOUS_ACTOR } from '../authorization/actor.js';
 import type { AuditLog, AuditRecord } from '../authorization/audit-log.js';
@@ -10,10 +12,15 @@ import {
   type Authorizer,
   type Identified,
 } from '../authorization/authorizer.js';
+import { WINDOW_MS } from '../authorization/failed-attempts.js';
 import { headersFor } from '../authorization/forwarded-actor.js';
 import { RequestAudit, type RequestResult } from '../authorization/request-audit.js';
+import { listenerOf } from '../listeners/listener-identity.js';
 import type { RequestTarget } from '../listeners/request-target.js';
 import type { CoreRouteDefinition, RequestAuthorization } from './core-route.js';
+
+/** How long a transfer may continue after its credential has ended, in milliseconds. */
+const ENDED_GRACE_MS = 1_000;
 
 const UNIDENTIFIED: Identified = { actor: ANONYMOUS_ACTOR, source: '', isAudited: false };
 
@@ -21,6 +28,7 @@ export class RequestAccess {
   private caller = UNIDENTIFIED;
   private readonly audit: RequestAudit;
   private readonly aborted = new AbortController();
+  private isManagement = false;
   private hasReachedHandler = false;
   private isRecorded = false;
   /** Replaces the entry that was written when the handler began. */
@@ -49,13 +57,19 @@ export class RequestAccess {
     if (authorizer === undefined || route.scope === undefined) {
       throw new MicroclusterError('NOT_FOUND', {});
     }
-    const closed = new AbortController();
-    response.once('close', () => closed.abort());
-    this.caller = await authorizer.authenticate(request, target, route.scope, closed.signal);
+    this.isManagement = true;
+    const closing = new AbortController();
+    const { signal: closed } = closing;
+    response.once('close', () => closing.abort());
+    this.caller = await authorizer.authenticate(request, target, route.scope, closed);
+    closed.throwIfAborted();
     this.requireScope(route.scope);
+    if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, response);
     const { ended } = this.caller;
-    if (ended?.aborted) this.endCredential();
-    else ended?.addEventListener('abort', () => this.endCredential(), { signal: closed.signal });
+    if (ended?.aborted) throw credentialEnded();
+    const end = (): void => this.endCredential(closed);
+    ended?.addEventListener('abort', end);
+    closed.addEventListener('abort', () => ended?.removeEventListener('abort', end));
   }
 
   /**
@@ -112,8 +126,20 @@ export class RequestAccess {
 
   /** @returns the error to respond with */
   async recordFailure(error: unknown): Promise<unknown> {
-    await this.record({ error, wasAborted: this.hasReachedHandler && this.aborted.signal.aborted });
-    return error;
+    const ran = this.aborted.signal.aborted ? 'aborted' : 'failed';
+    await this.record({ error, handler: this.hasReachedHandler ? ran : 'not-run' });
+    const { authorizer, response } = this;
+    if (!this.isUnauthenticated || statusOf(error) !== 401) return error;
+    const counted = authorizer?.countFailure(response.req, error) ?? error;
+    if (counted === error) response.setHeader('WWW-Authenticate', 'Bearer');
+    // Each further attempt then costs the client a new connection.
+    else response.setHeader('Connection', 'close').setHeader('Retry-After', WINDOW_MS / 1_000);
+    return counted;
+  }
+
+  /** Whether the client is unauthenticated on the management server, and must not see the message of a defect. */
+  get isUnauthenticated(): boolean {
+    return this.isManagement && this.caller.actor.kind === 'anonymous';
   }
 
   private entry(result: RequestResult): AuditRecord | undefined {
@@ -130,8 +156,14 @@ export class RequestAccess {
     if (!this.hasScope(scope)) throw new MicroclusterError('SCOPE_MISSING', { scope });
   }
 
-  private endCredential(): void {
+  /** A handler should end its stream when its signal aborts. A transfer that continues anyway is disconnected. */
+  private endCredential(closed: AbortSignal): void {
+    const { response } = this;
     this.aborted.abort(credentialEnded());
+    const timer = setInterval(() => {
+      if (response.headersSent || !response.req.complete) response.destroy();
+    }, ENDED_GRACE_MS).unref();
+    closed.addEventListener('abort', () => clearInterval(timer));
   }
 }
 

@@ -75,6 +75,11 @@ export class Connections {
     if (connection !== undefined) this.byStream.set(stream, connection);
   }
 
+  /** The accepted socket that carries `request`. */
+  socketOf(request: IncomingMessage): Socket | undefined {
+    return this.byStream.get(request.socket)?.raw;
+  }
+
   /** Stops tracking a socket that has closed, or that another process has taken over. */
   forget(raw: Socket): void {
     this.all.delete(raw);

@@ -38,7 +38,7 @@ export class InheritedSockets {
    * Returns a descriptor for a listener, which the caller must close. Among the sockets with a matching address, it
    * prefers the socket with the listener's name.
    *
-   * @param name `control`, `core`, `pre-init`, `metrics` or the name of an additional server
+   * @param name `control`, `core`, `pre-init`, `metrics`, `management` or the name of an additional server
    * @param matches whether a bound address is the listener's address
    * @returns `undefined` if no socket matches. A socket with this name but a different address is then logged.
    */

@@ -1,6 +1,7 @@
 /** Records which listener received a connection or an injected request. */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
+import type { Actor } from '../authorization/actor.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
 import { RequestWithContext, type RequestPeer } from '../access/request-context.js';
 
@@ -19,6 +20,10 @@ export interface ListenerIdentity {
   readonly isSimulated?: boolean;
   /** Replaces the trust decision for one injected request. A real listener never has one. */
   readonly assumedCaller?: AssumedCaller;
+  /** Replaces authentication for one request that is injected into the management server. */
+  readonly assumedActor?: Actor;
+  /** Lifts the limits for unauthenticated clients from one request to the management server. */
+  readonly onAuthorized?: (request: IncomingMessage, response: ServerResponse) => void;
 }
 
 /** The caller that a test simulates. */

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { checkNodeApis } from '../../compat/node/check-node.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { Address, isSocketPath } from '../../protocol/address.js';
-import { UNIX_LISTENER } from '../access/listener-names.js';
+import { MANAGEMENT_LISTENER, UNIX_LISTENER } from '../access/listener-names.js';
 import type { ListenerAdapter } from './listener-adapter.js';
 import {
   isAccepting,
@@ -18,8 +18,9 @@ import { Listener, type ListenerSettings } from './listener.js';
 import type { ListenerKeyPair } from './tls-terminator.js';
 import { groupId, openSocket } from './unix-socket.js';
 
-/** The name of the control socket among inherited sockets. */
+/** The names of the control socket and the management server among inherited sockets. */
 const CONTROL = 'control';
+const MANAGEMENT = 'management';
 
 /** Options for opening the control socket. */
 export interface UnixListenerOptions {
@@ -157,6 +158,15 @@ export class ListenerSet {
     this.open.set(name, listener);
   }
 
+  /**
+   * Opens the listener of the management server, which requests no client certificate.
+   *
+   * @throws the same errors as {@link openTls}
+   */
+  async openManagement(options: Pick<PublicListenerOptions, 'address' | 'keyPair'>): Promise<void> {
+    await this.openNetwork({ ...options, name: MANAGEMENT_LISTENER });
+  }
+
   private async openNetwork(
     options: PublicListenerOptions & Pick<TlsListenerOptions, 'isRecipient'>,
     isPublic = false,
@@ -170,7 +180,10 @@ export class ListenerSet {
       isRecipient,
       ...(keyPair !== undefined && { keyPair }),
     });
-    const fd = this.options.inherited?.descriptorFor(name, (bound) => canServe(bound, address));
+    const socketName = name === MANAGEMENT_LISTENER ? MANAGEMENT : name;
+    const fd = this.options.inherited?.descriptorFor(socketName, (bound) =>
+      canServe(bound, address),
+    );
     if (fd === undefined) await requireNotAccepting(address);
     try {
       await listener.open(fd === undefined ? { host: address.host, port: address.port } : { fd });

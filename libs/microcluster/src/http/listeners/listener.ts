@@ -1,10 +1,12 @@
 /** One listener. It accepts connections, passes them to its HTTP server, and closes them gracefully. */
-import type { Server as HttpServer } from 'node:http';
+import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { nextTurn } from '@microcluster/dqlite/internal/timers';
+import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { peerCertificateOf } from '../access/peer-certificate.js';
+import { BodyDeadlines } from './body-deadlines.js';
 import { Connections } from './connections.js';
 import { createClusterHttpServer } from './cluster-http-server.js';
 import type { ListenerAdapter, RequestSink } from './listener-adapter.js';
@@ -45,6 +47,8 @@ export class Listener {
   private readonly tls: TlsTerminator | undefined;
   private readonly connections = new Connections();
   private readonly untrusted: UntrustedConnections;
+  /** Only the management server has them. */
+  private readonly deadlines: BodyDeadlines | undefined;
   private readonly identity: ListenerIdentity;
   private readonly draining = new AbortController();
   private closing: Promise<number> | undefined;
@@ -52,7 +56,10 @@ export class Listener {
 
   constructor(private readonly settings: ListenerSettings) {
     const { name, keyPair, limits, sink, isPublic = false } = settings;
-    const onDqlite = isPublic ? undefined : settings.onDqlite;
+    const isManagement = name === MANAGEMENT_LISTENER;
+    const servesMembers = !isPublic && !isManagement;
+    const onDqlite = servesMembers ? settings.onDqlite : undefined;
+    this.deadlines = isManagement ? new BodyDeadlines(limits) : undefined;
     this.untrusted = new UntrustedConnections(limits.maxUntrustedConnections);
     this.identity = {
       name,
@@ -60,18 +67,22 @@ export class Listener {
       isTls: keyPair !== undefined,
       draining: this.draining.signal,
       isPublic,
+      ...(isManagement && { onAuthorized: (request, response) => this.exempt(request, response) }),
     };
     // The HTTP server starts an interval that checks the timeouts of its connections.
     this.http = inRootContext(() =>
       isPublic
         ? createPublicHttpServer(sink.application, this.observing(sink))
-        : createClusterHttpServer(this.observing(sink), limits),
+        : createClusterHttpServer(
+            this.observing(sink),
+            isManagement ? { ...limits, requestTimeoutMs: 0 } : limits,
+          ),
     );
     this.tls =
       keyPair === undefined
         ? undefined
         : new TlsTerminator(name, keyPair, this.http, limits, {
-            requestsCertificate: !isPublic,
+            requestsCertificate: servesMembers,
             isRecipient: settings.isRecipient,
             onSecure: (raw, secure) => {
               if (this.isMember(secure)) this.untrusted.release(raw);
@@ -170,12 +181,9 @@ export class Listener {
       // The peer reset the connection. The `close` handler cleans up.
     });
     if (this.isUnixSocket) reportLoopbackAddress(socket);
-    if (this.tls === undefined) {
-      this.serve(socket, socket);
-      return;
-    }
-    if (this.identity.isPublic !== true) this.untrusted.add(socket);
-    void this.tls.accept(socket);
+    else if (this.identity.isPublic !== true) this.untrusted.add(socket);
+    if (this.tls === undefined) this.serve(socket, socket);
+    else void this.tls.accept(socket);
   }
 
   /** Records each request in the connection tracking, and then passes it to `next`. */
@@ -183,6 +191,7 @@ export class Listener {
     return {
       dispatch: (request, response) => {
         this.recordActivity(this.connections.begin(request, response));
+        this.deadlines?.watch(request);
         next.dispatch(request, response);
       },
       dispatchUpgrade: (request, socket, head) => {
@@ -190,6 +199,12 @@ export class Listener {
         next.dispatchUpgrade(request, socket, head);
       },
     };
+  }
+
+  private exempt(request: IncomingMessage, response: ServerResponse): void {
+    this.deadlines?.authorize(request);
+    const raw = this.connections.socketOf(request);
+    if (raw !== undefined) this.untrusted.exemptDuring(raw, response);
   }
 
   private recordActivity(raw: Socket | undefined): void {

@@ -41,7 +41,7 @@ export interface TlsHandlers {
 
 /**
  * Terminates TLS. A cluster listener requires TLS 1.3, and requests a client certificate without verifying it
- * (protocol.md, "TLS"). A public server uses Node's defaults.
+ * (protocol.md, "TLS"). A public server and the management server use Node's defaults.
  */
 export class TlsTerminator {
   private context: SecureContext;

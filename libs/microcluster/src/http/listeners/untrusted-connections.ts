@@ -1,4 +1,5 @@
 /** Limits the memory and file descriptors that clients other than members can use on a listener. */
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 /**
@@ -21,15 +22,27 @@ export class UntrustedConnections {
 
   /** Tracks an accepted socket until it closes. At the limit, it destroys the least recently used socket first. */
   add(raw: Socket): void {
+    this.track(raw);
+    raw.once('close', () => {
+      this.leastRecentFirst.delete(raw);
+    });
+  }
+
+  /** Exempts a socket from the limit while it carries the response to an authorized request. */
+  exemptDuring(raw: Socket, response: ServerResponse): void {
+    if (!this.leastRecentFirst.delete(raw)) return;
+    response.once('close', () => {
+      if (!raw.destroyed) this.track(raw);
+    });
+  }
+
+  private track(raw: Socket): void {
     const [leastRecent] = this.leastRecentFirst;
     if (leastRecent !== undefined && this.size >= this.limit) {
       this.leastRecentFirst.delete(leastRecent);
       leastRecent.destroy();
     }
     this.leastRecentFirst.add(raw);
-    raw.once('close', () => {
-      this.leastRecentFirst.delete(raw);
-    });
   }
 
   /** Records that a request has started on the socket. */

@@ -32,6 +32,7 @@ import { envelopeFor, isEnvelopable, sendEnvelope, usesEnvelope } from './envelo
 import { connectFastify, fastifyOptions } from './fastify-setup.js';
 import { Gateways } from './gateways.js';
 import { jsonRoute, registryEntryOf, type JsonRoute } from './json-route.js';
+import { ManagementDispatch, type ManagementSite } from './management-dispatch.js';
 import { isFastifyReply, rawErrorBody, replyStatus, withoutImpliedCreated } from './nest-reply.js';
 import { rejectMalformedUrl } from './public-responses.js';
 import { RequestDispatch } from './request-dispatch.js';
@@ -73,6 +74,7 @@ type AdapterReply = ReturnType<FastifyAdapter['reply']>;
 export class MicroclusterAdapter extends FastifyAdapter {
   private readonly views: DaemonViews = { core: DETACHED_VIEW, application: DETACHED_VIEW };
   private readonly core = new CoreRouter();
+  private readonly management = new ManagementDispatch(this.core);
   private readonly gateways = new Gateways();
   private readonly placements = new ControllerPlacements();
   private readonly router: ApplicationRouter;
@@ -103,7 +105,12 @@ export class MicroclusterAdapter extends FastifyAdapter {
     const router = new ApplicationRouter(instance, unpatchedRouting(instance));
     const shared = { views, core, gateways, gate, applicationServer, router };
     const upgrades = new UpgradeDispatch({ ...shared, instance });
-    const requests = new RequestDispatch({ ...shared, upgrades, routes: placements.registry });
+    const requests = new RequestDispatch({
+      ...shared,
+      upgrades,
+      management: this.management,
+      routes: placements.registry,
+    });
     const testRequests = new TestRequests({
       applicationServer,
       trustOwnServer,
@@ -217,11 +224,12 @@ export class MicroclusterAdapter extends FastifyAdapter {
   }
 
   /**
-   * Sets the authorization step of the Core API.
+   * Sets the authorization step of the Core API, and the names and files of the management server.
    *
    * @internal
    */
-  setAuthorizer(authorizer: Authorizer): void {
+  serveManagement(authorizer: Authorizer, site: ManagementSite): void {
+    this.management.site = site;
     this.core.authorizer = authorizer;
   }
 

@@ -4,6 +4,7 @@ import { respondDetached } from '../../compat/node/detached-response.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { respondWithError, respondWithSuccess } from '../../protocol/raw-response.js';
 import type { DaemonViews } from '../access/daemon-view.js';
+import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { requestContext, setRequestContext } from '../access/request-context.js';
 import type { CoreRouter } from '../core-routes/core-router.js';
 import { listenerOf, type ListenerIdentity } from '../listeners/listener-identity.js';
@@ -16,6 +17,7 @@ import { isCorePath, requestTarget, type RequestTarget } from '../listeners/requ
 import type { ApplicationRouter } from './application-router.js';
 import { establishContext, plainContext } from './establish-context.js';
 import { gatewayAccessError, type Gateways } from './gateways.js';
+import type { ManagementDispatch } from './management-dispatch.js';
 import { sendUnavailable } from './public-responses.js';
 import type { RouteGate } from './route-gate.js';
 import type { RouteRegistry } from './route-registry.js';
@@ -28,6 +30,7 @@ export interface RequestDispatchDeps {
   readonly views: DaemonViews;
   readonly upgrades: UpgradeDispatch;
   readonly core: CoreRouter;
+  readonly management: ManagementDispatch;
   readonly gateways: Gateways;
   readonly routes: Pick<RouteRegistry, 'hasPath'>;
   readonly gate: Pick<RouteGate, 'isOpenTo'>;
@@ -61,6 +64,16 @@ export class RequestDispatch {
       setRequestContext(request, plainContext(listener, false));
       if (output instanceof Upgrade) this.deps.upgrades.servePublic(output, listener);
       else this.servePublic(request, output, listener);
+      return;
+    }
+    // The management server authenticates by credential instead, has no upgrades, and skips all further steps.
+    if (listener.name === MANAGEMENT_LISTENER) {
+      setRequestContext(request, plainContext(listener, false));
+      if (output instanceof Upgrade) respondDetached(request, output.socket, sendNotFound);
+      else {
+        this.track(request, output, listener);
+        this.deps.management.serve(request, output, this.deps.views.core);
+      }
       return;
     }
     const target = requestTarget(request);

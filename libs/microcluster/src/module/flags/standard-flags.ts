@@ -72,6 +72,21 @@ export const STANDARD_FLAGS: Readonly<Record<string, readonly StandardFlag[]>> =
       option: 'formation.joinOnly',
     },
   ],
+  'Management server:': [
+    {
+      syntax: '--management-address <address>',
+      description:
+        'serve people and scripts at ip:port or :port with TLS, or at http://127.0.0.1:port; off disables it',
+      variable: 'MICROCLUSTER_MANAGEMENT_ADDRESS',
+      option: 'management.address',
+    },
+    {
+      syntax: '--management-url <url>',
+      description: 'the URL at which clients reach it, if that is a proxy or a DNS name',
+      variable: 'MICROCLUSTER_MANAGEMENT_URL',
+      option: 'management.url',
+    },
+  ],
   'Monitoring:': [
     {
       syntax: '--metrics <address>',

@@ -15,6 +15,7 @@ import { Peers } from '../../cluster/peers/peers.js';
 import { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { DeclaredServers } from '../../http/servers/declared-servers.js';
+import { ManagementServer } from '../../http/servers/management-server.js';
 import { ServerListeners } from '../../http/servers/server-listeners.js';
 import { EventLog } from '../../operations/events/event-log.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
@@ -42,6 +43,7 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       Daemon,
       MemberRuntime,
       EventLog,
+      ManagementServer,
     ],
     useFactory: (
       args: ParsedDaemonArgs,
@@ -55,8 +57,10 @@ export const CERTIFICATE_PROVIDERS: Provider[] = [
       daemon: Daemon,
       runtime: MemberRuntime,
       events: EventLog,
+      management: ManagementServer,
     ) =>
       new LocalCertificates({
+        management,
         state,
         identity,
         trust,

@@ -1,13 +1,19 @@
 /** Providers of the management server and of authorization. */
 import type { Provider } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
+import { ApplicationUsers } from '../../http/authorization/application-users.js';
 import { AuditLog } from '../../http/authorization/audit-log.js';
 import { Authorizer } from '../../http/authorization/authorizer.js';
 import { Credentials } from '../../http/authorization/credentials.js';
+import { ListenerSet } from '../../http/listeners/listener-set.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
+import { ExtensionMethods } from '../../operations/extensions/extension-methods.js';
 import { ScopeCatalog } from '../../protocol/scopes.js';
 import { resolveManagement } from '../../settings/management-settings.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../../settings/parse-daemon-args.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { StateDirectory } from '../../state/state-directory.js';
 import { declaredManagement } from '../management.module.js';
 
 export const MANAGEMENT_PROVIDERS: Provider[] = [
@@ -19,18 +25,48 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
   },
   {
     provide: Authorizer,
-    inject: [DAEMON_ARGS, ScopeCatalog, Credentials, AuditLog],
+    inject: [DAEMON_ARGS, ScopeCatalog, Credentials, AuditLog, ApplicationUsers],
     useFactory: (
       { logger }: ParsedDaemonArgs,
       scopes: ScopeCatalog,
       credentials: Credentials,
       audit: AuditLog,
-    ) => new Authorizer({ scopes, credentials, audit, logger }),
+      users: ApplicationUsers,
+    ) => new Authorizer({ scopes, credentials, users, audit, logger }),
+  },
+  {
+    provide: ApplicationUsers,
+    inject: [DAEMON_ARGS, ModulesContainer, ExtensionMethods],
+    useFactory: (args: ParsedDaemonArgs, modules: ModulesContainer, methods: ExtensionMethods) =>
+      new ApplicationUsers({
+        authenticators: () => methods.of('authenticator').map(({ call }) => call),
+        publicUrl: resolveManagement(args.management, declaredManagement(modules)).url,
+        logger: args.logger,
+      }),
   },
   {
     provide: ManagementServer,
-    inject: [DAEMON_ARGS, ModulesContainer],
-    useFactory: (args: ParsedDaemonArgs, modules: ModulesContainer) =>
-      new ManagementServer(resolveManagement(args.management, declaredManagement(modules))),
+    inject: [
+      DAEMON_ARGS,
+      ModulesContainer,
+      StateDirectory,
+      MemberIdentity,
+      ListenerSet,
+      DaemonState,
+    ],
+    useFactory: (
+      { management, logger }: ParsedDaemonArgs,
+      modules: ModulesContainer,
+      state: StateDirectory,
+      identity: MemberIdentity,
+      listeners: ListenerSet,
+      life: DaemonState,
+    ) => {
+      const settings = resolveManagement(management, declaredManagement(modules));
+      const server = new ManagementServer({ settings, state, identity, listeners, logger });
+      // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
+      if (server.isEnabled) life.onTransition(() => void server.refreshCertificate());
+      return server;
+    },
   },
 ];

@@ -11,6 +11,7 @@ import type { ClusterRecords, Tables } from '../../cluster/records/cluster-recor
 import type { SchemaGate } from '../../cluster/upgrade/schema-gate.js';
 import type { EngineView } from '../../database/engine/engine-runtime.js';
 import { libraryLabel } from '../../database/engine/library-label.js';
+import { MANAGEMENT_CERTIFICATE } from '../../http/servers/management-certificate.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { BackupStatus } from '../../protocol/backup-status.js';
 import { zeroTime } from '../../protocol/time.js';
@@ -56,7 +57,7 @@ export class ReportBuilder {
     },
     private readonly formation: Pick<FormationStatus, 'findings'>,
     private readonly backups: { readonly status: BackupStatus[] },
-    private readonly management: Pick<ManagementServer, 'url'>,
+    private readonly management: Pick<ManagementServer, 'url' | 'certificate'>,
   ) {}
 
   /** Where the Core API listens, if that is not the member's address. */
@@ -177,6 +178,8 @@ export class ReportBuilder {
     const { server, hasCluster } = this.identity;
     const pairs = [['server', server.certificate]];
     if (hasCluster) pairs.push(['cluster', this.identity.cluster.certificate]);
+    const { certificate } = this.management;
+    if (certificate !== undefined) pairs.push([MANAGEMENT_CERTIFICATE, certificate]);
     return pairs.map(([name = '', pem = '']) => describeCertificate(name, pem));
   }
 

@@ -4,6 +4,7 @@ import 'reflect-metadata';
 import { requireTopic, type ClusterMessageInfo } from '../../cluster/bus/cluster-bus.js';
 import { ConfigurationError } from '../../errors/expected-failure.js';
 import type { EndpointMethod, RequestAuthorization } from '../../http/core-routes/core-route.js';
+import type { ManagementFile } from '../../http/routing/management-dispatch.js';
 import type { Severity } from '../doctor/finding.js';
 
 /** The request that a `@MemberRoute()` method receives. */
@@ -50,15 +51,6 @@ export interface ManagementFileRequest {
   /** The raw, percent-encoded path. It starts with `/`, and may contain `..`, so never join it to a directory. */
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
-}
-
-/** The response of a `@ManagementFiles()` method. */
-export interface ManagementFile {
-  readonly body: Buffer | string;
-  /** Include `Content-Type`. `Content-Security-Policy` and `Cache-Control` replace the server's strict defaults. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** Default 200. */
-  readonly status?: number;
 }
 
 /** What a `@ManagementAuthenticator()` method receives. */
@@ -135,7 +127,8 @@ export type Extension =
       readonly method: EndpointMethod;
       readonly path: string;
     } & ManagementRouteOptions)
-  | { readonly kind: 'management-files' | 'authenticator' }
+  | { readonly kind: 'management-files' }
+  | { readonly kind: 'authenticator' }
   | { readonly kind: 'doctor' | 'readiness'; readonly name: string }
   | ({ readonly kind: 'command'; readonly usage: string } & CliCommandOptions);
 

@@ -27,6 +27,8 @@ export interface CertificateRequest {
   readonly subject?: { readonly organization: string; readonly commonName: string };
   /** Additional DNS names and IP addresses. The common name and the loopback addresses are always included. */
   readonly alternatives?: readonly string[];
+  /** How long the certificate is valid after `now`. Default 3,650. */
+  readonly validDays?: number;
   /** The time from which the validity period is computed. Default: the current time. */
   readonly now?: Date;
 }
@@ -39,7 +41,7 @@ const LOOPBACK_IPV4 = '\x7f\0\0\x01';
 const LOOPBACK_IPV6 = '\0'.repeat(15) + '\x01';
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-const TEN_YEARS_MS = 10 * 365 * DAY_MS;
+const DEFAULT_VALID_DAYS = 10 * 365;
 /**
  * How far `notBefore` is backdated. A new machine's clock may be in the wrong time zone or even the wrong month, and
  * its certificates must still be valid after the clock is corrected.
@@ -48,7 +50,7 @@ const BACKDATE_MS = 90 * DAY_MS;
 /** X.509 encodes this year and later ones as GeneralizedTime. */
 const FIRST_GENERALIZED_YEAR = 2050;
 
-/** Generates a P-384 key pair with a self-signed certificate that is valid for ten years and backdated by 90 days. */
+/** Generates a P-384 key pair with a self-signed certificate that is backdated by 90 days. */
 export async function generateKeyPair(request: CertificateRequest = {}): Promise<KeyPair> {
   const { publicKey, privateKey } = await promisify(generateKeys)('ec', { namedCurve: 'P-384' });
   const toBeSigned = describeCertificate(publicKey, request);
@@ -78,7 +80,7 @@ function describeCertificate(publicKey: KeyObject, request: CertificateRequest):
   const name = request.commonName ?? hostname();
   const now = (request.now ?? currentDate()).getTime();
   const notBefore = new Date(now - BACKDATE_MS);
-  const notAfter = new Date(now - MINUTE_MS + TEN_YEARS_MS);
+  const notAfter = new Date(now - MINUTE_MS + (request.validDays ?? DEFAULT_VALID_DAYS) * DAY_MS);
   const subject = sequence([
     request.subject === undefined
       ? attribute(pki.oids['organizationName'], asn1.Type.PRINTABLESTRING, DEFAULT_ORGANIZATION)

@@ -1,0 +1,69 @@
+/** Chooses, generates and renews the certificate of the management server. */
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { ownIps } from '../../protocol/member-address.js';
+import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
+import { describeIncompletePair } from '../../state/certificates/incomplete-pair.js';
+import { expiryOf, isWithinValidity, subjectOf } from '../../state/certificates/inspect.js';
+import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
+import type { StateDirectory } from '../../state/state-directory.js';
+
+/** The name of the key pair, in the state directory and in `microctl certificates set`. */
+export const MANAGEMENT_CERTIFICATE = 'management';
+
+/** Marks a certificate that the daemon has generated, and may therefore replace. */
+const ORGANIZATION = 'Self-signed management certificate';
+/** With 90 days of backdating, the validity period stays below the 825 days that Apple's platforms accept. */
+const VALID_DAYS = 730;
+/** Earlier than the doctor's warning, in milliseconds. */
+const RENEW_BEFORE_MS = 60 * 24 * 3_600_000;
+
+/**
+ * Returns the key pair to present: the cluster's from `certificates/`, or else this machine's, which is generated and
+ * renewed unless the operator has supplied it. A generated key pair is not in `certificates/`, because a joining member
+ * receives everything there.
+ *
+ * @param names the DNS names and IP addresses for which a generated certificate must be valid
+ * @throws MicroclusterError `INVALID_KEY_PAIR` if a certificate and its key do not match, or one of them is missing
+ */
+export async function managementKeyPair(
+  state: Pick<StateDirectory, 'path' | 'certificatesPath'>,
+  names: readonly string[],
+  now: Date,
+): Promise<KeyPair> {
+  const shared = await loadWholePair(state.certificatesPath);
+  if (shared !== undefined) return shared;
+  const own = await loadWholePair(state.path);
+  if (own !== undefined && !needsRenewal(own.certificate, names, now)) return own;
+  const generated = await generateKeyPair({
+    subject: { organization: ORGANIZATION, commonName: hostname() },
+    alternatives: [...new Set(['localhost', ...names, ...ownIps()])],
+    validDays: VALID_DAYS,
+    now,
+  });
+  await writeKeyPair(state.path, MANAGEMENT_CERTIFICATE, generated);
+  return generated;
+}
+
+/**
+ * A new certificate invalidates browsers' exceptions and scripts' fingerprints. A name that is no longer needed, or a
+ * new IP address that is not among `names`, therefore causes no renewal.
+ */
+export function needsRenewal(certificate: string, names: readonly string[], now: Date): boolean {
+  if (!subjectOf(certificate).includes(`O=${ORGANIZATION}`)) return false;
+  const parsed = new X509Certificate(certificate);
+  const lacks = (name: string): boolean =>
+    (isIP(name) === 0 ? parsed.checkHost(name) : parsed.checkIP(name)) === undefined;
+  const expiresSoon = expiryOf(certificate).getTime() - now.getTime() < RENEW_BEFORE_MS;
+  return expiresSoon || !isWithinValidity(certificate, now) || names.some(lacks);
+}
+
+async function loadWholePair(directory: string): Promise<KeyPair | undefined> {
+  const name = MANAGEMENT_CERTIFICATE;
+  const pair = await loadKeyPair(directory, name);
+  const reason = pair === undefined ? await describeIncompletePair(directory, name) : undefined;
+  if (reason !== undefined) throw new MicroclusterError('INVALID_KEY_PAIR', { name, reason });
+  return pair;
+}

@@ -1,0 +1,44 @@
+/** Connects authorization, the host names and the static files of the management server to the adapter. */
+import { Inject, Injectable } from '@nestjs/common';
+import { MANAGEMENT_LISTENER } from '../http/access/listener-names.js';
+import { Authorizer } from '../http/authorization/authorizer.js';
+import type { ManagementFile } from '../http/routing/management-dispatch.js';
+import type { MicroclusterAdapter } from '../http/routing/microcluster-adapter.js';
+import { ManagementServer } from '../http/servers/management-server.js';
+import { ExtensionMethods } from '../operations/extensions/extension-methods.js';
+import { ScopeCatalog } from '../protocol/scopes.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+
+@Injectable()
+export class ManagementBinder {
+  constructor(
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
+    private readonly server: ManagementServer,
+    private readonly authorizer: Authorizer,
+    private readonly scopes: ScopeCatalog,
+    private readonly methods: ExtensionMethods,
+  ) {}
+
+  /**
+   * Call it after all routes have been added.
+   *
+   * @throws TypeError if a route has an undeclared scope
+   */
+  bind(adapter: MicroclusterAdapter): void {
+    for (const { method, path, scope = '' } of adapter.servedOn(MANAGEMENT_LISTENER).core) {
+      this.scopes.requireDeclared(scope, `The route ${method} ${path}`);
+    }
+    const sources = this.methods.of('management-files');
+    adapter.serveManagement(this.authorizer, {
+      names: () => this.server.names,
+      file: async (request) => {
+        for (const { call } of sources) {
+          const file = await call(request);
+          if (file !== undefined) return file as ManagementFile;
+        }
+        return undefined;
+      },
+      onFileError: (error) => this.args.logger.error({ event: 'management-file-failed', error }),
+    });
+  }
+}
