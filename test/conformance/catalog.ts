@@ -178,6 +178,10 @@ export const catalog: readonly Row[] = [
     reached: { open: badCertificate },
   }),
   row('GET',    '/core/control/backup',                   local,    false, false),
+  row('GET',    '/core/control/backup-downloads/{id}',    local,    true,  false, {
+    sent: '/core/control/backup-downloads/none',
+    reached: { closed: { status: 404 }, open: { status: 404 } },
+  }),
   row('GET',    '/core/control/backups',                  local,    true,  false, { reached: { closed: ok, open: ok } }),
   row('POST',   '/core/control/restore',                  local,    false, false, {
     body: '{}',

@@ -1,19 +1,26 @@
-/** Backup and restore, on the control socket only. Go Microcluster has no such endpoints. */
+/** Backup and restore. Go Microcluster has no such endpoints. */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';
-import { writeStreamAtomic } from '@microcluster/dqlite/internal/atomic-file';
 import { Inject, Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { SchemaGate } from '../cluster/upgrade/schema-gate.js';
+import { InvalidValueError } from '../errors/invalid-value-error.js';
 import { MicroclusterError } from '../errors/microcluster-error.js';
 import { CoreRoute, type CoreRequest, RawReply } from '../http/core-routes/core-route.js';
+import { BackupDownloads } from '../operations/backup/backup-downloads.js';
 import { restoreBackup } from '../operations/backup/restore-backup.js';
 import { ScheduledBackups } from '../operations/backup/scheduled-backups.js';
 import { sourceOf, takeBackup } from '../operations/backup/take-backup.js';
-import { BACKUP_SETTINGS_PATH, backupSettingsSchema } from '../protocol/backup-status.js';
+import { receiveUpload } from '../operations/import/receive-upload.js';
+import {
+  BACKUP_SETTINGS_PATH,
+  backupDownloadSchema,
+  backupSettingsSchema,
+  type BackupDownload,
+} from '../protocol/backup-status.js';
 import { encodeValue } from '../protocol/parse-body.js';
 import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
 import { s3UrlOf } from '../settings/s3-settings.js';
@@ -26,6 +33,7 @@ const RESTORED = z.looseObject({ tables: z.number(), rows: z.number() });
 
 @Injectable()
 export class BackupEndpoints {
+  private readonly downloads = new BackupDownloads();
   private isRestoring = false;
 
   constructor(
@@ -41,13 +49,32 @@ export class BackupEndpoints {
   @CoreRoute('GET', '/core/control/backup', {
     scope: 'backup',
     audit: 'backup.download',
-    doc: { summary: 'Take a backup of the database', rawType: 'application/vnd.sqlite3' },
+    doc: {
+      summary: 'Take a backup of the database',
+      query: { id: 'Identifies the download in a request for its progress.' },
+      rawType: 'application/vnd.sqlite3',
+    },
   })
-  async backUp({ signal }: CoreRequest): Promise<RawReply> {
+  async backUp({ query, signal }: CoreRequest): Promise<RawReply> {
     const { args, state, identity, runtime } = this;
     const source = sourceOf({ args, state, identity, runtime });
-    const bytes = await takeBackup(source, AbortSignal.any([signal, this.daemon.drained]));
+    const take = (onCopied?: (bytes: number) => void): Promise<Readable> =>
+      takeBackup(source, AbortSignal.any([signal, this.daemon.drained]), onCopied);
+    const id = query.get('id');
+    const bytes = await (id === null ? take() : this.downloads.track(id, take));
+    // No Content-Length: a browser may keep a download that is shorter than that, but not one without its last chunk.
     return new RawReply(200, bytes, { 'Content-Type': 'application/vnd.sqlite3' });
+  }
+
+  @CoreRoute('GET', '/core/control/backup-downloads/{id}', {
+    scope: 'backup',
+    allowedBeforeInit: true,
+    doc: { summary: 'Show the progress of a backup download', reply: backupDownloadSchema },
+  })
+  progress({ params }: CoreRequest): BackupDownload {
+    const download = this.downloads.get(params['id'] ?? '');
+    if (download !== undefined) return download;
+    throw new MicroclusterError('RECORD_NOT_FOUND', { what: 'Backup download' });
   }
 
   @CoreRoute('GET', BACKUP_SETTINGS_PATH, {
@@ -87,9 +114,16 @@ export class BackupEndpoints {
       const combined = AbortSignal.any([signal, this.daemon.drained]);
       return await withScratchDirectory(this.state.path, randomUUID(), async (directory) => {
         const file = path.join(directory, 'backup');
-        await writeStreamAtomic(file, bodyStream ?? Readable.from([]), 0o600);
+        await receiveUpload(bodyStream ?? Readable.from([]), [{ file, bytes: Infinity }], {
+          directory: this.state.path,
+          minimumFreeBytes: this.args.minimumFreeBytes,
+        });
         return this.restoreFile(file, combined);
       });
+    } catch (cause) {
+      // A canceled upload is not a bug in the daemon.
+      if (!signal.aborted || bodyStream?.readableEnded !== false) throw cause;
+      throw new InvalidValueError('The client aborted the upload of the backup', { cause });
     } finally {
       this.isRestoring = false;
     }

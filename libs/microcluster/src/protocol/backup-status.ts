@@ -35,3 +35,15 @@ export const backupSettingsSchema = z.object({
   status: z.array(backupStatusSchema),
 });
 export type DaemonBackupSettings = z.output<typeof backupSettingsSchema>;
+
+/** The progress of `GET /core/control/backup?id=`. */
+export const backupDownloadSchema = z.object({
+  /** `copying` while the member reads the database. `sent` means that the last byte has left the daemon. */
+  state: z.enum(['copying', 'sending', 'sent', 'failed']),
+  /** In bytes. */
+  sent: z.number(),
+  /** In bytes. It is `null` while copying, and approximate while sending. */
+  total: z.number().nullable(),
+  error: z.string().nullable(),
+});
+export type BackupDownload = z.output<typeof backupDownloadSchema>;

@@ -1,6 +1,6 @@
 /** Takes a consistent backup of a database without blocking writers. */
 import { randomUUID } from 'node:crypto';
-import { open, statfs } from 'node:fs/promises';
+import { open, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { SqlEngine } from '@microcluster/dqlite';
@@ -71,14 +71,20 @@ export function sourceOf({
 /**
  * Copies all tables in one read transaction, which does not block writers.
  *
+ * @param onCopied receives the size of the backup, without its trailer
  * @returns a stream of the backup; the underlying file is already unlinked
  * @throws MicroclusterError `FAILED` if there is not enough disk space; the abort reason of `signal`
  */
-export async function takeBackup(source: BackupSource, signal: AbortSignal): Promise<Readable> {
+export async function takeBackup(
+  source: BackupSource,
+  signal: AbortSignal,
+  onCopied?: (bytes: number) => void,
+): Promise<Readable> {
   await requireDiskSpace(source);
   return withScratchDirectory(source.stateDir, randomUUID(), async (directory) => {
     const file = path.join(directory, 'backup');
     const header = await copyInto(file, source, signal);
+    onCopied?.((await stat(file)).size);
     const handle = await open(file);
     const database = handle.createReadStream({ highWaterMark: CHUNK_BYTES });
     return addAbortSignal(signal, sealBackup(database, header));

@@ -1,4 +1,4 @@
-/** Writes the body of an import to disk, so that a slow or dead client never holds the write lock. */
+/** Writes the body of an import or a restore to disk, so that a slow or dead client never holds the write lock. */
 import { open, statfs } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { reserveOf } from '../../database/engine/decide-space.js';
