@@ -1,11 +1,14 @@
-/** Runs an operator's SQL, on the control socket only (protocol.md, "SQL"). */
+/** Runs an operator's SQL (protocol.md, "SQL"). */
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { Injectable } from '@nestjs/common';
+import { z } from 'zod';
 import { Daemon } from '../cluster/member/daemon.js';
 import { MemberRuntime } from '../cluster/member/member-runtime.js';
 import { rejectClusterTableChanges } from '../database/schema/cluster-tables.js';
 import { dumpDatabase } from '../database/schema/sql-dump.js';
 import { runSqlBatch } from '../database/sql/sql-batch.js';
+import { previewSqlBatch } from '../database/sql/sql-preview.js';
+import { summarizeWrites } from '../database/sql/sql-summary.js';
 import { UNIX_LISTENER } from '../http/access/listener-names.js';
 import {
   CoreRoute,
@@ -14,6 +17,7 @@ import {
 } from '../http/core-routes/core-route.js';
 import { encodeValue, parseValue } from '../protocol/parse-body.js';
 import { sqlBatchSchema, sqlDumpSchema, sqlQuerySchema } from '../protocol/schemas.js';
+import { sqlPreviewSchema } from '../protocol/sql-preview.js';
 
 /** The timeout of one request. */
 const SQL_TIMEOUT_MS = 30_000;
@@ -33,9 +37,13 @@ const BATCH: CoreRouteOptions = {
   listeners: [UNIX_LISTENER],
   doc: {
     summary: 'Run SQL statements',
-    query: { transaction: '`1` runs the statements in one transaction.' },
+    query: {
+      transaction: '`1` runs the statements in one transaction.',
+      read_only: '`1` rejects the first statement that would change anything.',
+      preview: '`1` returns results of bounded size, with the storage class of each value.',
+    },
     body: sqlQuerySchema,
-    reply: sqlBatchSchema,
+    reply: z.union([sqlBatchSchema, sqlPreviewSchema]),
   },
 };
 
@@ -74,14 +82,20 @@ export class SqlEndpoints {
     return encodeValue(sqlDumpSchema, { text });
   }
 
-  private async batch({ body, query, signal }: CoreRequest): Promise<unknown> {
+  private async batch({ audit, body, query, signal }: CoreRequest): Promise<unknown> {
     const { query: text } = parseValue(sqlQuerySchema, body, 'SQLQuery');
+    const readOnly = query.get('read_only') === '1';
+    const writes = readOnly ? undefined : summarizeWrites(text);
+    audit(writes === undefined ? false : { detail: writes });
     rejectClusterTableChanges(text);
-    const results = await runSqlBatch(this.runtime.opened.sql, text, {
+    const { sql } = this.runtime.opened;
+    const options = {
       transaction: query.get('transaction') === '1',
+      readOnly,
       signal: this.withTimeout(signal),
-    });
-    return encodeValue(sqlBatchSchema, results);
+    };
+    if (query.get('preview') === '1') return previewSqlBatch(sql, text, options);
+    return encodeValue(sqlBatchSchema, await runSqlBatch(sql, text, options));
   }
 
   private withTimeout(client: AbortSignal): AbortSignal {

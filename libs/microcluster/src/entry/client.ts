@@ -65,6 +65,7 @@ export type {
   Session,
   SessionRevocation,
 } from '../protocol/credentials.js';
+export type { SqlPreview, StatementPreview, ValuePreview } from '../protocol/sql-preview.js';
 export type { CollectOptions } from '../operations/doctor/collect.js';
 export type { MemberEngine } from '../operations/doctor/check-database-processes.js';
 export type { Check, Finding, Fix, Severity } from '../operations/doctor/finding.js';
@@ -97,7 +98,7 @@ export type { StorageOptions, StoredBackup } from '../operations/backup/stored-b
 export type { MissingItem } from '../operations/support/archive-contents.js';
 export type { SupportArchive } from '../operations/support/write-support-archive.js';
 export type { AuditEntry, AuditPage } from '../protocol/audit.js';
-export type { DaemonBackupSettings } from '../protocol/backup-status.js';
+export type { BackupDownload, DaemonBackupSettings } from '../protocol/backup-status.js';
 export type { S3Connection, S3Credentials } from '../settings/s3-options.js';
 export type {
   ImportDatabaseOptions,

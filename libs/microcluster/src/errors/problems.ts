@@ -216,6 +216,11 @@ export const REASONS = {
     description: 'A member of the cluster, or the joining member, cannot use host names',
     hint: 'a cluster with Go members needs literal addresses, so give every member an ip:port address',
   },
+  QUERY_WRITES: {
+    refines: 'BAD_REQUEST',
+    description: 'A read-only query has a statement that writes, and nothing was changed',
+    hint: 'to allow writes, send the query without read_only=1',
+  },
 } as const satisfies Record<string, Reason>;
 
 /** All problems. Only the names in {@link REASONS} are public. */

@@ -7,6 +7,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** The timeout of the call. Default: the engine's. */
   readonly deadlineMs?: number;
+  /** Returns values as they are stored, regardless of the declared column type. Default `false`. */
+  readonly asStored?: boolean;
 }
 
 /** The result of one statement. */

@@ -1,4 +1,5 @@
 /** Runs the statements of `POST /core/internal/sql` (protocol.md, "SQL"). */
+import { classify } from '@microcluster/dqlite/internal';
 import { errorMessage } from '../../errors/causes.js';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { SqlBatch, SqlResult } from '../../protocol/schemas.js';
@@ -9,6 +10,7 @@ import {
   type CallOptions,
   type ConnectionSource,
 } from './any-connection.js';
+import { readOnly } from './read-only-connection.js';
 import { splitOperatorSql, type SqlStatement } from './sql-splitter.js';
 
 /** The options of a batch. */
@@ -17,6 +19,8 @@ export interface SqlBatchOptions {
   readonly signal: AbortSignal;
   /** Runs all statements in one transaction, which they must not end themselves. Default `false`. */
   readonly transaction?: boolean;
+  /** Rejects the first statement that would change anything, with the reason `QUERY_WRITES`. Default `false`. */
+  readonly readOnly?: boolean;
 }
 
 /**
@@ -37,19 +41,28 @@ export async function runSqlBatch(
   if (query === '') throw badRequest('No query provided');
   const statements = splitOperatorSql(query);
   if (statements.length === 0) return { Results: null };
-  return withConnection(engine, options.signal, async (connection) => {
-    const batch = new BatchRun(
-      connection,
-      { signal: options.signal },
-      options.transaction === true,
-    );
+  return withBatch(engine, options, async (batch) => {
     const results: SqlResult[] = [];
-    await batch.start();
     for (const [at, statement] of statements.entries()) {
       results.push(await batch.run(statement, `statement ${at + 1} of ${statements.length}`));
     }
-    await batch.finish();
     return { Results: results };
+  });
+}
+
+/** Starts a batch on a connection from `engine`, and finishes it after `work`. */
+export function withBatch<T>(
+  engine: ConnectionSource,
+  { signal, ...options }: SqlBatchOptions,
+  work: (batch: BatchRun) => Promise<T>,
+): Promise<T> {
+  return withConnection(engine, signal, async (acquired) => {
+    const connection = options.readOnly === true ? await readOnly(acquired, { signal }) : acquired;
+    const batch = new BatchRun(connection, { signal }, options.transaction === true);
+    await batch.start();
+    const result = await work(batch);
+    await batch.finish();
+    return result;
   });
 }
 
@@ -72,8 +85,36 @@ export class BatchRun {
 
   /** @param position the statement's position in the batch, for the error message */
   async run(statement: SqlStatement, position: string): Promise<SqlResult> {
+    const result = await this.runWith(statement, position, (connection) =>
+      connection.run(statement.sql, [], this.callOptions),
+    );
+    if (result === undefined) return NOTHING;
+    const { columns, rows, rowsAffected } = result;
+    if (!statement.returnsRows) return { ...NOTHING, rows_affected: rowsAffected };
+    const cells = rows.map((row) => row.map(jsonCell));
+    return {
+      type: 'select',
+      columns: [...columns],
+      rows: cells.length > 0 ? cells : null,
+      rows_affected: rowsAffected,
+    };
+  }
+
+  /**
+   * Like {@link run}, but `execute` sends the statement.
+   *
+   * @returns `undefined` for a statement that begins or ends a transaction, for which `execute` is not called
+   */
+  async runWith<T>(
+    statement: SqlStatement,
+    position: string,
+    execute: (connection: AnyConnection) => Promise<T>,
+  ): Promise<T | undefined> {
     try {
-      return await this.step(statement);
+      if (await this.control(statement)) return undefined;
+      const result = await execute(this.connection);
+      this.hasCommitted ||= !this.single && !this.inTransaction && classify(statement.sql).writes;
+      return result;
     } catch (cause) {
       throw failed(statement, cause, position);
     }
@@ -88,7 +129,8 @@ export class BatchRun {
     }
   }
 
-  private async step(statement: SqlStatement): Promise<SqlResult> {
+  /** Runs the statement if it begins or ends a transaction. @returns whether it did */
+  private async control(statement: SqlStatement): Promise<boolean> {
     const { callOptions, connection } = this;
     switch (controlOf(statement)) {
       case 'begin':
@@ -100,18 +142,18 @@ export class BatchRun {
           callOptions,
         );
         this.inTransaction = true;
-        return NOTHING;
+        return true;
       case 'commit':
         this.requireTransaction('commit');
         await connection.commit(callOptions);
         this.hasCommitted = true;
         this.inTransaction = false;
-        return NOTHING;
+        return true;
       case 'rollback':
         this.requireTransaction('rollback');
         await connection.rollback(callOptions);
         this.inTransaction = false;
-        return NOTHING;
+        return true;
       case 'savepoint':
         if (!this.single && !this.inTransaction) {
           throw badRequest('a savepoint needs an open transaction; begin the query with BEGIN');
@@ -119,16 +161,7 @@ export class BatchRun {
         break;
       case undefined:
     }
-    const { columns, rows, rowsAffected } = await connection.run(statement.sql, [], callOptions);
-    this.hasCommitted ||= !this.single && !this.inTransaction && !statement.returnsRows;
-    if (!statement.returnsRows) return { ...NOTHING, rows_affected: rowsAffected };
-    const cells = rows.map((row) => row.map(jsonCell));
-    return {
-      type: 'select',
-      columns: [...columns],
-      rows: cells.length > 0 ? cells : null,
-      rows_affected: rowsAffected,
-    };
+    return false;
   }
 
   private requireTransaction(what: string): void {

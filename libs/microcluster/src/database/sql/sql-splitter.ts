@@ -15,6 +15,8 @@ export interface SqlStatement {
   readonly opening: readonly string[];
   /** Whether the statement returns rows, judging by its SQL. */
   readonly returnsRows: boolean;
+  /** Whether it is a SELECT or VALUES, which can also be a subquery. */
+  readonly isQuery: boolean;
 }
 
 /**
@@ -26,7 +28,14 @@ export function splitStatements(text: string): SqlStatement[] {
 }
 
 export function describeStatement({ sql, tokens }: StatementText): SqlStatement {
-  return { sql, opening: openingOf(tokens), returnsRows: returnsRows(tokens) };
+  const words = outermostWords(tokens);
+  const verb = verbOf(words);
+  return {
+    sql,
+    opening: openingOf(tokens),
+    returnsRows: READING.has(verb) || (WRITING.has(verb) && words.includes('RETURNING')),
+    isQuery: verb === 'SELECT' || verb === 'VALUES',
+  };
 }
 
 /**
@@ -72,12 +81,10 @@ function openingOf(tokens: readonly SqlToken[]): string[] {
 const READING = new Set(['SELECT', 'VALUES', 'EXPLAIN', 'PRAGMA']);
 const WRITING = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
 
-function returnsRows(tokens: readonly SqlToken[]): boolean {
-  const outer = outermostWords(tokens);
+function verbOf(words: readonly string[]): string {
   const verb =
-    outer[0] === 'WITH' ? outer.find((word) => READING.has(word) || WRITING.has(word)) : outer[0];
-  if (verb === undefined) return false;
-  return READING.has(verb) || (WRITING.has(verb) && outer.includes('RETURNING'));
+    words[0] === 'WITH' ? words.find((word) => READING.has(word) || WRITING.has(word)) : words[0];
+  return verb ?? '';
 }
 
 function outermostWords(tokens: readonly SqlToken[]): string[] {

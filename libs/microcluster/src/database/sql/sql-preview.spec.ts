@@ -1,0 +1,145 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { describeError } from '../../errors/error-mapping.js';
+import { ENGINES, type OpenDatabase } from '../engine/engines.fixture.js';
+import { previewSqlBatch } from './sql-preview.js';
+
+const ENDLESS = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)';
+
+describe.each(ENGINES)('previews on $name', (engineCase) => {
+  let database: OpenDatabase;
+  beforeAll(async () => {
+    database = await engineCase.open();
+    await database.engine.run('CREATE TABLE t (name TEXT UNIQUE, at DATETIME, flag BOOLEAN)');
+  });
+  afterAll(() => database.close());
+  beforeEach(async () => {
+    await database.engine.run('DELETE FROM t');
+    await database.engine.run(`INSERT INTO t VALUES ('a', 1.5, NULL)`);
+  });
+
+  async function run(query: string, options = {}) {
+    const signal = AbortSignal.timeout(60_000);
+    return (await previewSqlBatch(database.engine, query, { signal, ...options })).results;
+  }
+  const failureOf = (query: string, options = {}) =>
+    run(query, options).then(() => undefined, describeError);
+  const names = async () => (await database.engine.run('SELECT name FROM t')).rows.flat();
+
+  it('keep the storage class of every value', async () => {
+    const [result] = await run(
+      `SELECT NULL AS a, '' AS b, -9223372036854775808 AS c, 2.0 AS d, 0.1 + 0.2 AS e, -1e999 AS f,
+         X'' AS g, X'00FF' AS h, 'a' || char(0) || ':é' AS i, at, flag FROM t`,
+    );
+
+    expect(result.rows[0]).toEqual([
+      null,
+      { type: 'text', value: '', bytes: 0, truncated: false },
+      { type: 'integer', value: '-9223372036854775808' },
+      { type: 'real', value: '2.0' },
+      { type: 'real', value: '0.30000000000000004' },
+      { type: 'real', value: '-Inf' },
+      { type: 'blob', value: '', bytes: 0, truncated: false },
+      { type: 'blob', value: '00ff', bytes: 2, truncated: false },
+      { type: 'text', value: 'a\0:é', bytes: 5, truncated: false },
+      { type: 'real', value: '1.5' },
+      null,
+    ]);
+  });
+
+  it('truncate text at a character boundary', async () => {
+    const [result] = await run(`SELECT replace(hex(zeroblob(1000)), '00', '€')`);
+
+    expect(result.rows).toEqual([
+      [{ type: 'text', value: '€'.repeat(682), bytes: 3000, truncated: true }],
+    ]);
+  });
+
+  it('stop an endless query at the row limit, and keep its order', async () => {
+    const [endless, ordered] = await run(
+      `${ENDLESS} SELECT i FROM n; SELECT column1 FROM (VALUES (1), (3), (2)) ORDER BY 1 DESC -- end`,
+    );
+
+    expect(endless).toMatchObject({ truncated: true, rows: { length: 500 } });
+    expect(ordered.rows.flat().map(({ value }) => value)).toEqual(['3', '2', '1']);
+    expect(ordered.truncated).toBe(false);
+  });
+
+  it('limit the size of all results together', async () => {
+    const results = await run(`${ENDLESS} SELECT zeroblob(9999) FROM n;`.repeat(3));
+
+    expect(JSON.stringify(results).length).toBeLessThan(4_100_000);
+    expect(results[2]).toMatchObject({ truncated: true, rows: [] });
+  });
+
+  it('have the columns of an empty result, and of duplicate names', async () => {
+    const [empty, twice] = await run(
+      `SELECT name AS "a ""b""?" FROM t WHERE 0; SELECT 1 AS x, 2 AS x`,
+    );
+
+    expect(empty).toMatchObject({ columns: ['a "b"?'], rows: [] });
+    expect(twice).toMatchObject({
+      columns: ['x', 'x:1'],
+      rows: [[{ value: '1' }, { value: '2' }]],
+    });
+  });
+
+  it('have the rows of PRAGMA, EXPLAIN and RETURNING', async () => {
+    const results = await run(
+      `PRAGMA foreign_keys; EXPLAIN SELECT 1; UPDATE t SET name = 'b' RETURNING name, at; DELETE FROM t`,
+    );
+
+    expect(results).toMatchObject([
+      { rows: [[{ type: 'integer', value: '1' }]] },
+      { columns: expect.arrayContaining(['opcode']) },
+      { rows: [[{ value: 'b' }, { type: 'real', value: '1.5' }]], rows_affected: 1 },
+      { sql: 'DELETE FROM t', columns: null, rows_affected: 1, duration_ms: expect.any(Number) },
+    ]);
+  });
+
+  it.each([
+    ['SELECT * FROM', /incomplete input/],
+    ['SELECT 1) UNION SELECT (2', /near "\)": syntax error/],
+    ['-- nothing', /no statement/],
+    ['SELECT 1;'.repeat(101), /limit is 100/],
+    ['VACUUM', /VACUUM was not sent/],
+  ])('reject %.30s', async (query, text) => {
+    expect(await failureOf(query, { readOnly: true })).toMatchObject({
+      status: 400,
+      text: expect.stringMatching(text),
+    });
+  });
+
+  it('say whether earlier statements were committed', async () => {
+    const query = `INSERT INTO t (name) VALUES ('b') RETURNING name; SELECT broken`;
+
+    expect((await failureOf(query, { transaction: true })).text).toMatch(/\(statement 2 of 2\)$/);
+    expect(await names()).toEqual(['a']);
+    expect((await failureOf(query)).text).toMatch(/earlier statements were committed/);
+    expect(await names()).toEqual(['a', 'b']);
+  });
+
+  it.each([
+    'DELETE FROM t',
+    'SELECT 1; WITH x AS (SELECT 1) DELETE FROM t RETURNING name',
+    'BEGIN; COMMIT; DROP TABLE t',
+    'BEGIN IMMEDIATE; DELETE FROM t; COMMIT',
+    'PRAGMA user_version = 7',
+    'PRAGMA query_only = 0; DELETE FROM t',
+    'EXPLAIN PRAGMA query_only = 0; DELETE FROM t',
+    'PRAGMA soft_heap_limit = 1',
+    'ANALYZE',
+  ])('reject a write in read-only mode: %s', async (query) => {
+    expect(await failureOf(query, { readOnly: true })).toMatchObject({ reason: 'QUERY_WRITES' });
+    expect(await names()).toEqual(['a']);
+  });
+
+  it('allow reads in read-only mode, and leave no read-only connection behind', async () => {
+    const results = await run(`BEGIN; SELECT 'DELETE FROM t'; PRAGMA table_info(t); COMMIT`, {
+      readOnly: true,
+    });
+    expect(results.map(({ rows }) => rows.length)).toEqual([0, 1, 3, 0]);
+
+    await run('DELETE FROM t');
+    expect(await names()).toEqual([]);
+  });
+});
