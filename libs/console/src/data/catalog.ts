@@ -1,0 +1,75 @@
+/** The application's tables in one read transaction, and the check that a query reads nothing else. */
+import type { DqliteDataSource, SqlParameter } from '@microcluster/dqlite';
+import { applicationTables, type ApplicationTable } from '@microcluster/nest';
+import { ForbiddenException, NotFoundException } from '@nestjs/common';
+
+export type Manager = DqliteDataSource['manager'];
+
+interface Instruction {
+  readonly opcode: string;
+  /** For an instruction that opens a table or an index, its root page. */
+  readonly p2: number;
+}
+
+const OPENS_TREE = new Set(['OpenRead', 'ReopenIdx']);
+const OPENS_VIRTUAL_TABLE = 'VOpen';
+
+export function quoteName(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+export class Catalog {
+  private constructor(
+    private readonly manager: Manager,
+    readonly tables: readonly ApplicationTable[],
+    /** The root pages of the application's tables and of their indexes. */
+    private readonly rootPages: ReadonlySet<number>,
+  ) {}
+
+  /** @param manager the entity manager of a transaction, so that the schema cannot change after a check */
+  static async load(manager: Manager): Promise<Catalog> {
+    const tables = await applicationTables(manager);
+    const names = new Set(tables.map(({ name }) => name));
+    const trees = await manager.query<{ tbl_name: string; rootpage: number }[]>(
+      'SELECT tbl_name, rootpage FROM sqlite_master WHERE rootpage > 0',
+    );
+    const own = trees.filter(({ tbl_name }) => names.has(tbl_name));
+    return new Catalog(manager, tables, new Set(own.map(({ rootpage }) => rootpage)));
+  }
+
+  /** @throws NotFoundException unless `name` is exactly the name of one of the application's tables or views */
+  find(name: string): ApplicationTable {
+    const table = this.tables.find((candidate) => candidate.name === name);
+    if (table !== undefined) return table;
+    throw new NotFoundException(`The application has no table or view ${JSON.stringify(name)}`);
+  }
+
+  /** Runs a query about the schema. It must not read a table's rows. */
+  inspect<Row>(sql: string, parameters: readonly SqlParameter[] = []): Promise<Row[]> {
+    return this.manager.query<Row[]>(sql, [...parameters]);
+  }
+
+  /**
+   * Runs a query that reads rows. SQLite's compiled program shows which tables it opens, however deeply views are nested
+   * and however they spell a name.
+   *
+   * @throws ForbiddenException if it opens a table that is not the application's, or a virtual table, whose module can
+   * read any table
+   */
+  async read<Row>(sql: string, parameters: readonly SqlParameter[] = []): Promise<Row[]> {
+    const program = await this.inspect<Instruction>(`EXPLAIN ${sql}`, parameters);
+    for (const { opcode, p2 } of program) {
+      if (opcode === OPENS_VIRTUAL_TABLE) throw forbidden('a virtual table');
+      if (OPENS_TREE.has(opcode) && !this.rootPages.has(p2)) {
+        throw forbidden('a table that does not belong to the application');
+      }
+    }
+    return this.inspect<Row>(sql, parameters);
+  }
+}
+
+function forbidden(source: string): ForbiddenException {
+  return new ForbiddenException(
+    `These rows come from ${source}. Read them with a query, which needs the scope "sql"`,
+  );
+}

@@ -1,0 +1,198 @@
+import type { DqliteDataSource } from '@microcluster/dqlite';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ENGINES } from '../../../microcluster/src/database/engine/engines.fixture.js';
+import { DataRoutes } from './data.routes.js';
+
+const ODD = `a "b" 'c' ?1 :d <i>é</i>/..`;
+const odd = `"${ODD.replaceAll('"', '""')}"`;
+const numbers = (count: number) =>
+  `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${count})`;
+const FEATURE = JSON.stringify({ tables: ['sessions'], restore: 'keep', excludeFromBackup: [] });
+
+const SCHEMA = [
+  'CREATE TABLE core_token_records (id INTEGER PRIMARY KEY, secret TEXT UNIQUE)',
+  `INSERT INTO core_token_records VALUES (1, 'hunter2')`,
+  'CREATE TABLE core_of_a_newer_release (secret)',
+  'CREATE TABLE core_feature_schemas (name, version, policy)',
+  `INSERT INTO core_feature_schemas VALUES ('login', 1, '${FEATURE}')`,
+  'CREATE TABLE sessions (secret)',
+  `CREATE VIEW direct AS SELECT secret FROM main.'CORE_token_records'`,
+  'CREATE VIEW nested AS SELECT (SELECT max(secret) FROM direct) AS secret',
+  'CREATE VIEW of_feature AS SELECT * FROM sessions',
+  'CREATE VIEW of_schema AS SELECT * FROM sqlite_master',
+  `CREATE VIRTUAL TABLE search USING fts5(secret, content = 'core_token_records')`,
+  `INSERT INTO search (search) VALUES ('rebuild')`,
+  'CREATE VIEW of_virtual AS SELECT * FROM search',
+  'CREATE VIEW of_shadow AS SELECT * FROM search_data',
+  'CREATE TABLE kinds (value, at DATETIME, flag BOOLEAN)',
+  `INSERT INTO kinds VALUES (NULL, 1.5, NULL), ('', NULL, 1), (9223372036854775807, NULL, 0), (2.0, NULL, 0),
+     (zeroblob(2000000), NULL, 0), (replace(hex(zeroblob(500)), '00', 'é'), NULL, 0)`,
+  `CREATE TABLE ${odd} (${odd} TEXT, c0 REAL, b BLOB, n INT, PRIMARY KEY (${odd}, c0, b, n)) WITHOUT ROWID`,
+  `INSERT INTO ${odd} VALUES ('<b>', 2, X'00', 9007199254740993), ('<b>', 1, X'00', 9007199254740993),
+     (hex(zeroblob(500)), 3, X'01', 1)`,
+  `CREATE TABLE large (id INTEGER PRIMARY KEY, indexed, plain, partial, folded,
+     twice AS (id * 2), FOREIGN KEY (plain, partial) REFERENCES other (a, b) ON DELETE CASCADE)`,
+  'CREATE TABLE other (a, b, rowid TEXT NOT NULL DEFAULT 0, UNIQUE (a, b))',
+  'CREATE INDEX by_indexed ON large (indexed, abs(id))',
+  'CREATE INDEX by_partial ON large (partial) WHERE partial > 0',
+  'CREATE INDEX by_folded ON large (folded COLLATE NOCASE)',
+  `${numbers(10_001)} INSERT INTO large (id, indexed) SELECT i, -i FROM n`,
+  `${numbers(120)} INSERT INTO other SELECT i, i % 2, 'same' FROM n`,
+  'CREATE VIEW plain_view AS SELECT a FROM other',
+  'CREATE VIEW broken AS SELECT * FROM dropped',
+  `CREATE VIEW endless AS ${numbers(-1)} SELECT max(i) FROM n`,
+];
+
+describe.each(ENGINES)('the data routes on $name', (engineCase) => {
+  let database: { dataSource: DqliteDataSource; close(): Promise<void> };
+  beforeAll(async () => {
+    database = await engineCase.open();
+    await database.dataSource.transaction(async (manager) => {
+      for (const sql of SCHEMA) await manager.query(sql);
+    });
+  });
+  afterAll(() => database.close());
+
+  function get(route: string, query = {}, signal = AbortSignal.timeout(60_000)) {
+    const routes = new DataRoutes(database.dataSource);
+    return routes[route]({ query: new URLSearchParams(query), signal });
+  }
+  const column = (page, at: number) => page.rows.map(({ values }) => values[at]?.value);
+
+  it("list only the application's tables and views", async () => {
+    const tables = await get('tables');
+
+    expect(tables.filter(({ type }) => type !== 'view')).toEqual([
+      { name: ODD, type: 'table' },
+      { name: 'kinds', type: 'table' },
+      { name: 'large', type: 'table' },
+      { name: 'other', type: 'table' },
+      { name: 'search', type: 'virtual' },
+    ]);
+    expect(tables).toContainEqual({ name: 'plain_view', type: 'view' });
+  });
+
+  it.each([
+    'core_token_records',
+    'CORE_TOKEN_RECORDS',
+    'main.core_token_records',
+    'kinds", "core_token_records',
+    'core_of_a_newer_release',
+    'sessions',
+    'sqlite_master',
+    'search_data',
+    'dbstat',
+  ])('do not find %s', async (table) => {
+    for (const route of ['schema', 'rows', 'row']) {
+      await expect(get(route, { table })).rejects.toMatchObject({ status: 404 });
+    }
+  });
+
+  it.each(['direct', 'nested', 'of_feature', 'of_schema', 'search', 'of_virtual', 'of_shadow'])(
+    'do not read other tables through %s',
+    async (table) => {
+      for (const route of ['rows', 'row']) {
+        await expect(get(route, { table })).rejects.toMatchObject({ status: 403 });
+      }
+    },
+  );
+
+  it('describe columns, keys and indexes', async () => {
+    const schema = await get('schema', { table: 'large' });
+
+    expect(schema.columns[0]).toMatchObject({ name: 'id', type: 'INTEGER', primary_key: 1 });
+    expect(schema.columns.at(-1)).toMatchObject({ name: 'twice', generated: true });
+    expect(schema.indexes).toMatchObject([
+      { name: 'by_folded', unique: false },
+      { name: 'by_indexed', columns: ['indexed', null] },
+      { name: 'by_partial', partial: true },
+    ]);
+    expect(schema.foreign_keys).toMatchObject([
+      {
+        columns: ['plain', 'partial'],
+        table: 'other',
+        references: ['a', 'b'],
+        on_delete: 'CASCADE',
+      },
+    ]);
+    expect(schema.sql).toHaveLength(4);
+  });
+
+  it('keep the types of values, and truncate long ones', async () => {
+    const { rows } = await get('rows', { table: 'kinds' });
+
+    expect(rows[0].values).toEqual([null, { type: 'real', value: '1.5' }, null]);
+    expect(rows.slice(1).map(({ values }) => values[0])).toEqual([
+      { type: 'text', value: '', bytes: 0, truncated: false },
+      { type: 'integer', value: '9223372036854775807' },
+      { type: 'real', value: '2.0' },
+      { type: 'blob', value: '00'.repeat(120), bytes: 2_000_000, truncated: true },
+      { type: 'text', value: 'é'.repeat(60), bytes: 1000, truncated: true },
+    ]);
+    const row = await get('row', { table: 'kinds', key: rows[5].key });
+    expect(row.values[0]).toMatchObject({ value: 'é'.repeat(500), truncated: false });
+  });
+
+  it('read a WITHOUT ROWID table with odd names', async () => {
+    const page = await get('rows', { table: ODD, sort: 'c0' });
+    expect(page.columns[0].name).toBe(ODD);
+    expect(column(page, 1)).toEqual(['1.0', '2.0', '3.0']);
+
+    const byKey = await get('row', { table: ODD, key: page.rows[1].key });
+    expect(byKey.values).toEqual(page.rows[1].values);
+
+    expect(page.rows[2].key).toBeNull();
+    const byPosition = await get('row', { table: ODD, sort: 'c0', offset: 2 });
+    expect(byPosition.values[0]).toMatchObject({ bytes: 1000, truncated: false });
+  });
+
+  it.each(['asc', 'desc'])('show each row once if the sort column has ties: %s', async (order) => {
+    const seen = [];
+    for (const offset of [0, 50, 100]) {
+      seen.push(...column(await get('rows', { table: 'other', sort: 'b', order, offset }), 0));
+    }
+
+    expect(new Set(seen).size).toBe(120);
+  });
+
+  it('page through a view', async () => {
+    const page = await get('rows', { table: 'plain_view', sort: 'a', order: 'desc', offset: 100 });
+
+    expect(page).toMatchObject({ count: 120, is_large: false, rows: { length: 20 } });
+    expect(page.rows[0]).toEqual({ key: null, values: [{ type: 'integer', value: '20' }] });
+  });
+
+  it('stop counting a large table, and sort it only through an index', async () => {
+    const page = await get('rows', { table: 'large', sort: 'indexed' });
+
+    expect(page).toMatchObject({ count: 10_000, is_large: true });
+    expect(column(page, 0)[0]).toBe('10001');
+    const sortable = page.columns.filter((it) => it.sortable).map(({ name }) => name);
+    expect(sortable).toEqual(['id', 'indexed']);
+    await expect(get('rows', { table: 'large', sort: 'plain' })).rejects.toThrow(/needs an index/);
+  });
+
+  it.each([
+    ['rows', {}, 400, /table/],
+    ['rows', { table: 'large', offset: 10_000 }, 400, /offset/],
+    ['rows', { table: 'large', order: 'desc; --' }, 400, /order/],
+    ['rows', { table: 'kinds', sort: '(SELECT 1)' }, 400, /no column/],
+    ['rows', { table: 'broken' }, 400, /no such table: main.dropped/],
+    ['row', { table: 'kinds', key: '1 OR 1' }, 400, /key/],
+    ['row', { table: 'plain_view', key: '[]' }, 400, /key/],
+    ['row', { table: 'kinds', key: '[["integer","99"]]' }, 404, /no longer exists/],
+  ])('reject %s with %j', async (route, query, status, message) => {
+    await expect(get(route, query)).rejects.toMatchObject({
+      status,
+      message: expect.stringMatching(message),
+    });
+  });
+
+  it('cancel the query of an endless view when the client leaves', async () => {
+    await expect(get('rows', { table: 'endless' }, AbortSignal.timeout(100))).rejects.toThrow(
+      /abort|cancel|timed out|within 5 s/i,
+    );
+
+    expect(await get('tables')).not.toEqual([]);
+  });
+});
