@@ -57,6 +57,8 @@ const notABus: Reached = {
   status: 400,
   error: /^This endpoint accepts only WebSocket connections/,
 };
+const invalid: Reached = { status: 400, error: /^Invalid / };
+const noSession: Reached = { status: 400, error: /session/ };
 const notFound: Reached = { status: 404, error: 'not found' };
 const noFounders: Reached = { status: 409, error: /^This daemon has no list of founders/ };
 const closedDatabase: Reached = {
@@ -292,6 +294,27 @@ export const catalog: readonly Row[] = [
   row('GET',    '/core/internal/host-names',              internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/support',                 internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/1.0/audit',                        local,    true,  false, { reached: { closed: ok, open: ok } }),
+  // Our additions: credentials. `test/credentials` tests them with a management server.
+  row('POST',   '/core/control/login-links',              local,    true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
+  row('POST',   '/core/1.0/sessions',                     internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
+  row('GET',    '/core/1.0/sessions',                     internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/sessions/current',             internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('DELETE', '/core/1.0/sessions/current',             internal, true,  false, { reached: { closed: noSession, open: noSession } }),
+  row('POST',   '/core/1.0/sessions/current/hand-overs',  internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('DELETE', '/core/1.0/sessions/{id}',                internal, true,  false, {
+    sent: '/core/1.0/sessions/none',
+    reached: { closed: noSession, open: noSession },
+  }),
+  row('GET',    '/core/1.0/api-tokens',                   internal, false, false, { reached: { open: ok } }),
+  row('POST',   '/core/1.0/api-tokens',                   internal, false, false, { body: '{}', reached: { open: invalid } }),
+  row('DELETE', '/core/1.0/api-tokens/{name}',            internal, false, false, {
+    sent: '/core/1.0/api-tokens/none',
+    reached: { open: { status: 404, error: 'API token "none" not found' } },
+  }),
+  row('POST',   '/core/1.0/tickets',                      internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
+  row('GET',    '/core/internal/sessions',                internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/internal/revocations',             internal, true,  false, { body: '{"sessions":[]}', reached: { closed: ok, open: ok } }),
+  row('POST',   '/core/internal/redemptions',             internal, true,  false, { body: '{}', reached: { closed: invalid, open: invalid } }),
   // Our additions: the bus, and the commands of libraries.
   row('GET',    '/core/internal/bus',                     ['N'],    true,  false, { reached: { closed: notABus, open: notABus } }),
   row('GET',    '/core/control/commands',                 local,    true,  false, { reached: { closed: ok, open: ok } }),

@@ -238,6 +238,7 @@ describe('wipe', () => {
     'exposed-keys.json',
     'backups.mark',
     'initialising.json',
+    'management-credentials.json',
     'patch.global.sql',
     'patch.global.sql.applying',
     'recovery_db.tar.gz',

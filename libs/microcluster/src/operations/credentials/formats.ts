@@ -56,7 +56,9 @@ export function linkTo(managementUrl: string, code: string): string {
 /** Extracts the code from a pasted code or link, without the quotes or punctuation around it. */
 export function pastedCode(text: string): string {
   const code = text.replace(INVISIBLE, '').split('#code=').at(-1) ?? '';
-  return /[\w-]+(?:\.[\w-]+)?/.exec(code)?.[0] ?? '';
+  const word = /[\w-]+(?:\.[\w-]+)?/.exec(code)?.[0] ?? '';
+  // A login code has a fixed end, so the lines that were copied with it can be cut off.
+  return /^mclogin_[\w-]+\.[\w-]{43}/.exec(word)?.[0] ?? word;
 }
 
 /** The token of an `Authorization` header, if it is one of ours. Any other belongs to the application. */
