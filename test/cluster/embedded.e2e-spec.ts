@@ -54,6 +54,11 @@ describe('a member with the sqlite engine', () => {
     expect(command.err).toContain('embedded sqlite engine');
   });
 
+  it('explains that it cannot transfer leadership', async () => {
+    const { status, error } = await member.request('POST', '/core/1.0/leader');
+    expect([status, error]).toEqual([400, expect.stringContaining('embedded sqlite engine')]);
+  });
+
   it('rejects an unknown engine', async () => {
     const rejected = await runProgram('microd', ['--state-dir', `${member.stateDir}-other`], {
       ...process.env,

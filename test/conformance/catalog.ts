@@ -109,6 +109,11 @@ export const catalog: readonly Row[] = [
     // The message of Go Microcluster 3.0, which can identify a node by its address.
     reached: { open: { status: 404, error: 'Cluster member "nobody" not found in truststore; please provide a node address' } },
   }),
+  // Our addition.
+  row('POST',   '/core/1.0/leader',                       internal, false, false, {
+    body: '{"member":1}',
+    reached: { open: { status: 400 } },
+  }),
   row('PUT',    '/core/1.0/cluster/certificates/{name}',  all,      true,  false, {
     sent: '/core/1.0/cluster/certificates/cluster',
     body: '{"cert":"x","key":"x","ca":""}',

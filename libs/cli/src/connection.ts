@@ -110,6 +110,23 @@ export async function withDaemon<T>(
   );
 }
 
+/** Like {@link withDaemon}, for endpoints that Go members and earlier releases do not have. */
+export async function withCurrentDaemon<T>(
+  settings: Settings,
+  work: (connection: Connection) => Promise<T>,
+): Promise<T> {
+  const { isClientError } = await import('@microcluster/nest/client');
+  return withDaemon(settings, work).catch((error: unknown) => {
+    const isUnknownPath =
+      isClientError(error) && error.status === 404 && error.message === 'not found';
+    // With `--url`, a wrong port or path is the likelier cause.
+    if (!isUnknownPath || settings.remote !== undefined) throw error;
+    throw new Error('This daemon does not support the command. Upgrade it first.', {
+      cause: error,
+    });
+  });
+}
+
 /**
  * Says what a daemon with formation settings is waiting for. The protocol fixes the message of `rejection`, and its usual
  * hint to run `init` would be wrong.

@@ -124,6 +124,16 @@ export abstract class MicroclusterControl<TFix = unknown> {
   }
 
   /**
+   * Transfers leadership to the voter `name`, or to any voter that is online. Writes wait during the transfer.
+   *
+   * @returns the name of the new leader
+   * @throws MicroclusterClientError 404 if there is no such member, and 409 if it cannot take over
+   */
+  transferLeadership(name?: string, options?: CallOptions): Promise<string> {
+    return this.withClient((client) => client.transferLeadership(name, options));
+  }
+
+  /**
    * Runs SQL statements on the cluster's database.
    *
    * @param options.transaction runs all statements in one transaction. By default, each one commits separately.

@@ -32,11 +32,11 @@ describe('console', () => {
     expect(requests[0]?.[2]).toEqual({ name: 'night shift', scopes: ['viewer', 'backup'] });
   });
 
-  it('explains that an earlier release has no management server', async () => {
+  it('explains that an earlier release does not support it', async () => {
     expect(await microctl(['console'], [{ status: 404, error: 'not found' }])).toMatchObject({
       code: 1,
       out: '',
-      err: expect.stringContaining('has no management server'),
+      err: expect.stringContaining('Upgrade it first'),
     });
   });
 });

@@ -1,5 +1,4 @@
 /** What the commands for login links, API tokens, sessions and the audit log share. */
-import { isClientError } from '@microcluster/nest/client';
 import { z } from 'zod';
 import { isoSeconds } from '../output/iso-seconds.js';
 
@@ -19,10 +18,4 @@ export function parseScopes(text: string): string[] {
 /** Formats an RFC 3339 time for a table. */
 export function timeCell(time: string | null, missing = ''): string {
   return time === null ? missing : isoSeconds(new Date(time));
-}
-
-/** Explains the 404 of a Go member or an earlier release. Use it only for requests that name no record. */
-export function explainMissingEndpoint(error: unknown): never {
-  if (!isClientError(error) || error.status !== 404 || error.message !== 'not found') throw error;
-  throw new Error('This daemon has no management server. Upgrade it first.', { cause: error });
 }

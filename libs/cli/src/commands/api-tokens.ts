@@ -1,16 +1,10 @@
 /** `microctl api-tokens`: creates, lists and revokes API tokens. */
 import { visible } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
-import {
-  explainMissingEndpoint,
-  NOT_REPLICATED,
-  parseScopes,
-  revocationSchema,
-  timeCell,
-} from './access.js';
+import { NOT_REPLICATED, parseScopes, revocationSchema, timeCell } from './access.js';
 import { parseLifetime } from './tokens.js';
 
 const PATH = '/core/1.0/api-tokens';
@@ -45,9 +39,9 @@ export async function createApiToken(
     scopes: parseScopes(scopes),
     ...(seconds > 0n && { expires_in_seconds: Number(seconds) }),
   };
-  const response = await withDaemon(settings, (daemon) =>
+  const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('POST', PATH, { body }),
-  ).catch(explainMissingEndpoint);
+  );
   const schema = apiTokenSchema.extend({ token: z.string() });
   const { token, expires_at } = parseResponse(schema, 'the new API token', response);
   const expiry = expires_at === null ? 'never expires' : `expires at ${timeCell(expires_at)}`;
@@ -57,9 +51,7 @@ export async function createApiToken(
 
 export async function listApiTokens(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const response = await withDaemon(settings, (daemon) => daemon.request('GET', PATH)).catch(
-    explainMissingEndpoint,
-  );
+  const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
   const tokens = parseResponse(z.array(apiTokenSchema), 'the list of API tokens', response);
   settings.terminal.out(
     await render(format, {
@@ -79,7 +71,7 @@ export async function listApiTokens(settings: Settings, format: string): Promise
 
 /** Prints nothing on success. */
 export async function revokeApiToken(settings: Settings, name: string): Promise<void> {
-  const response = await withDaemon(settings, (daemon) =>
+  const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('DELETE', `${PATH}/${encodeURIComponent(name)}`),
   );
   const revocation = parseResponse(revocationSchema, 'the revocation', response);

@@ -1,11 +1,11 @@
 /** `microctl audit`: shows the audit log. */
 import { quoted } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
-import { explainMissingEndpoint, timeCell } from './access.js';
+import { timeCell } from './access.js';
 
 /** The most entries that one response contains. */
 const PAGE_SIZE = 1_000;
@@ -85,9 +85,9 @@ async function readEntries(
       ...(actor !== undefined && { actor }),
       ...(before !== null && { before }),
     };
-    const response = await withDaemon(settings, (daemon) =>
+    const response = await withCurrentDaemon(settings, (daemon) =>
       daemon.request('GET', '/core/1.0/audit', { query }),
-    ).catch(explainMissingEndpoint);
+    );
     const page = parseResponse(pageSchema, 'the audit log', response);
     entries.push(...page.entries);
     complete &&= page.complete;

@@ -2,10 +2,10 @@
 import { userInfo } from 'node:os';
 import { visible } from '@microcluster/nest/operator-input';
 import { z } from 'zod';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, withCurrentDaemon } from '../connection.js';
 import type { Settings } from '../settings.js';
 import type { Environment } from '../target.js';
-import { explainMissingEndpoint, parseScopes, timeCell } from './access.js';
+import { parseScopes, timeCell } from './access.js';
 
 const linkSchema = z.object({
   url: z.string(),
@@ -28,9 +28,9 @@ export async function printLoginLink(
 ): Promise<void> {
   const name = options.name ?? loginName(environment);
   const scopes = parseScopes(options.scopes);
-  const response = await withDaemon(settings, (daemon) =>
+  const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('POST', '/core/control/login-links', { body: { name, scopes } }),
-  ).catch(explainMissingEndpoint);
+  );
   const { url, expires_at, fingerprint } = parseResponse(linkSchema, 'the login link', response);
   const { out, err } = settings.terminal;
   out(`${visible(url)}\n`);

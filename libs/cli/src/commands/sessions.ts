@@ -1,10 +1,10 @@
 /** `microctl sessions`: lists and ends console sessions. */
 import { z } from 'zod';
-import { parseResponse, withDaemon } from '../connection.js';
+import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
-import { explainMissingEndpoint, NOT_REPLICATED, revocationSchema, timeCell } from './access.js';
+import { NOT_REPLICATED, revocationSchema, timeCell } from './access.js';
 
 const PATH = '/core/1.0/sessions';
 /** The width of the SCOPES column in tables, in characters. An administrator has more than ten scopes. */
@@ -20,9 +20,7 @@ const sessionSchema = z.object({
 
 export async function listSessions(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
-  const response = await withDaemon(settings, (daemon) => daemon.request('GET', PATH)).catch(
-    explainMissingEndpoint,
-  );
+  const response = await withCurrentDaemon(settings, (daemon) => daemon.request('GET', PATH));
   const sessions = parseResponse(z.array(sessionSchema), 'the list of sessions', response);
   settings.terminal.out(
     await render(format, {
@@ -41,7 +39,7 @@ export async function listSessions(settings: Settings, format: string): Promise<
 
 /** Prints nothing on success. */
 export async function revokeSession(settings: Settings, id: string): Promise<void> {
-  const response = await withDaemon(settings, (daemon) =>
+  const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('DELETE', `${PATH}/${encodeURIComponent(id)}`),
   );
   const revocation = parseResponse(revocationSchema, 'the revocation', response);

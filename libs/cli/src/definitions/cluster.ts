@@ -129,6 +129,14 @@ export function defineCluster(program: Command, { perform, withProgramName }: De
         return removeMember(settings, name, options, withProgramName);
       }),
     );
+  leaf(cluster, 'transfer-leadership [name]', 'Make another voter the leader', '1m')
+    .addHelpText('after', '\nWithout a name, the daemon chooses a voter that is online.')
+    .action((name: string | undefined, _options: unknown, command: Command) =>
+      perform(command, async (settings) => {
+        const { transferLeadership } = await import('../commands/transfer-leadership.js');
+        return transferLeadership(settings, name);
+      }),
+    );
 }
 
 /** The default timeout is meant for a single list, so it does not apply to a watch. */

@@ -23,6 +23,7 @@ import { restartNode } from './restart-node.js';
 import { isLeaving, mayStopVoting } from './roles/index.js';
 import { RoundLoop } from './round-loop.js';
 import { Rounds } from './rounds.js';
+import { untilPromotionIsKnown } from './transfer.js';
 
 /** Options for calls that wait. */
 export interface AppWaitOptions {
@@ -258,6 +259,9 @@ export class DqliteApp {
   /** Transfers leadership to voter `id`, or to any other voter. */
   async transfer(id?: bigint, signal?: AbortSignal): Promise<void> {
     await this.#change(signal, async (timeout) => {
+      const members = id === undefined ? [] : await this.members(timeout);
+      const successor = members.find((member) => member.id === id && member.role === 'voter');
+      if (successor !== undefined) await untilPromotionIsKnown(this.#context, successor, timeout);
       const resumeClients = await this.#context.holdClients(timeout);
       try {
         await this.#request(timeout, (session) => session.transfer(id ?? 0n));

@@ -2,6 +2,7 @@
 import { isDqliteError } from '../errors/index.js';
 import { timeLimit } from '../time-limit.js';
 import { sleep as pause } from '../timers.js';
+import type { NodeInfo } from '../values.js';
 import type { LeaderSession } from './leader-session.js';
 import { callLeader, type MemberContext } from './member-context.js';
 import { retryTransient } from './retry-transient.js';
@@ -57,9 +58,9 @@ export async function transferLeadership(
  * Waits until a newly promoted node knows that it is a voter. Until then it ignores a leadership transfer, and the
  * attempt blocks all writes for an election timeout.
  */
-async function untilPromotionIsKnown(
+export async function untilPromotionIsKnown(
   { prober }: MemberContext,
-  successor: MemberState,
+  successor: NodeInfo,
   signal: AbortSignal,
 ): Promise<void> {
   const timeout = AbortSignal.any([signal, timeLimit(PROMOTION_WAIT_MS)]);

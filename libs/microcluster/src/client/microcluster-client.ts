@@ -193,6 +193,22 @@ export class MicroclusterClient {
   }
 
   /**
+   * `POST /core/1.0/leader`: transfers leadership to the voter `member`, or to any voter that is online.
+   *
+   * @returns the name of the new leader
+   */
+  async transferLeadership(member?: string, options?: RequestOptions): Promise<string> {
+    const path = '/core/1.0/leader';
+    const reply = await this.request('POST', path, {
+      ...options,
+      body: member === undefined ? {} : { member },
+    });
+    const leader: unknown = Object(reply)['leader'];
+    if (typeof leader === 'string') return leader;
+    throw this.#badReply(path, 'the leader must be a string');
+  }
+
+  /**
    * `PUT /core/1.0/cluster/certificates/{name}`
    *
    * @param pair the new key pair. Without it, the member generates a cluster certificate.

@@ -16,6 +16,7 @@ import { HealthEndpoints } from './health.endpoints.js';
 import { HeartbeatEndpoints } from './heartbeat.endpoints.js';
 import { HooksEndpoints } from './hooks.endpoints.js';
 import { ImportEndpoints } from './import.endpoints.js';
+import { LeaderEndpoints } from './leader.endpoints.js';
 import { MoveEndpoints } from './move.endpoints.js';
 import { ReportEndpoints } from './report.endpoints.js';
 import { ServerEndpoints } from './server.endpoints.js';
@@ -31,6 +32,7 @@ export const CORE_ENDPOINTS: readonly Type<object>[] = [
   ServerEndpoints,
   ControlEndpoints,
   ClusterEndpoints,
+  LeaderEndpoints,
   MoveEndpoints,
   TokensEndpoints,
   SessionsEndpoints,

@@ -266,6 +266,14 @@ export const MICROCLUSTER_ERRORS = {
     'The database has {database} MiB, for which a member needs {needed} MiB of memory, but this member has only {reachable} MiB, so inserts are rejected',
     'delete what is not needed, or give the members more memory',
   ),
+  // Leadership transfer
+  MEMBER_UNKNOWN: entry(404, 'There is no member {name}; the members are {names}'),
+  NO_SUCCESSOR: entry(409, 'Cannot transfer leadership: {reason}'),
+  TRANSFER_FAILED: entry(
+    503,
+    '"{name}" did not become the leader',
+    'it may be behind or cut off, or another change may be in progress. Try again, or choose another voter',
+  ),
   // Recovery
   /**
    * This member has newer data than the recovery archive.

@@ -113,7 +113,8 @@ export async function openDqlite(
     unavailableMembers: (signal) => app.unavailableMembers(signal),
     addMember: (node, signal) => app.add(node, signal),
     removeMember: (id, signal) => app.remove(id, signal),
-    transferLeadership: (signal) => transferLeadership(app, signal),
+    transferLeadership: (signal, id) =>
+      id === undefined ? transferLeadership(app, signal) : app.transfer(id, signal),
     refreshRoles: () => app.refresh(),
     onRemoved: (listener) => void app.onRemoved(listener),
     acceptRaw: (socket, head) => host.acceptRaw(socket, head),

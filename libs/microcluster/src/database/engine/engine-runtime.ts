@@ -85,11 +85,12 @@ export interface OpenEngine {
   /** Removes a node from the Raft configuration. Idempotent. */
   removeMember(id: bigint, signal: AbortSignal): Promise<void>;
   /**
-   * Transfers leadership to another member. If there is no other voter, it promotes one first.
+   * Transfers leadership to the voter `id`. Without `id`, it transfers it from this member to any other, and promotes one
+   * first if there is no other voter.
    *
    * @throws MicroclusterError if there is no other member
    */
-  transferLeadership(signal: AbortSignal): Promise<void>;
+  transferLeadership(signal: AbortSignal, id?: bigint): Promise<void>;
   /** If this member is the leader, adjusts the members' roles now instead of in the next round. */
   refreshRoles(): void;
   /** Calls `listener` when this member has been removed from the Raft configuration. The engine is then unusable. */

@@ -1,0 +1,53 @@
+/** Transfers leadership at an operator's request (protocol.md, "Leadership transfer"). */
+import { isDqliteError } from '@microcluster/dqlite';
+import type { OpenEngine } from '../../database/engine/engine-runtime.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
+import { sameAddress } from '../../protocol/address.js';
+import type { TrustedMember } from '../../state/trust/trusted-member.js';
+import { leaderAfter } from '../removal/next-leader.js';
+import { decideSuccessor, type Candidate } from './decide-successor.js';
+
+/**
+ * Asks the leader's database process directly. The transfer therefore also works if the leader's daemon is overloaded,
+ * or is a Go member.
+ *
+ * @param name the successor. Default: any voter that is online.
+ * @returns the name of the new leader
+ */
+export async function transferLeadership(
+  engine: OpenEngine,
+  trusted: readonly TrustedMember[],
+  name: string | undefined,
+  signal: AbortSignal,
+): Promise<string> {
+  if (engine.name === 'sqlite') throw new MicroclusterError('ENGINE_HAS_NO_PEERS', {});
+  const members = await candidatesOf(engine, trusted, signal);
+  const successor = decideSuccessor(members, name);
+  const former = members.find(({ isLeader }) => isLeader)?.address ?? '';
+  await engine.transferLeadership(signal, successor.id).catch((cause: unknown) => {
+    if (!isDqliteError(cause, 'MEMBERSHIP')) throw cause;
+    throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name }, { cause });
+  });
+  const leader = await leaderAfter(former, (timeout) => engine.leader(timeout), signal);
+  // A transfer is an election, which another voter can win.
+  if (sameAddress(leader, successor.address)) return successor.name;
+  throw new MicroclusterError('TRANSFER_FAILED', { name: successor.name });
+}
+
+async function candidatesOf(
+  engine: OpenEngine,
+  trusted: readonly TrustedMember[],
+  signal: AbortSignal,
+): Promise<Candidate[]> {
+  // The probes can take seconds, so read the leader after them.
+  const unavailable = await engine.unavailableMembers(signal);
+  const { leader = '', members } = await engine.view(signal);
+  return members.map(({ id, address, role }) => ({
+    id,
+    address,
+    role,
+    name: trusted.find((member) => sameAddress(member.address, address))?.name ?? address,
+    isLeader: sameAddress(address, leader),
+    isAvailable: !unavailable.some((node) => node.id === id),
+  }));
+}

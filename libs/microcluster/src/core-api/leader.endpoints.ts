@@ -1,0 +1,40 @@
+/** Transfers leadership: `/core/1.0/leader` (protocol.md, "Leadership transfer"). */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { Inject, Injectable } from '@nestjs/common';
+import { transferLeadership } from '../cluster/leadership/transfer-leadership.js';
+import { Daemon } from '../cluster/member/daemon.js';
+import { MemberRuntime } from '../cluster/member/member-runtime.js';
+import { CoreRoute, type CoreRequest } from '../http/core-routes/core-route.js';
+import { leaderReplySchema, leaderRequestSchema } from '../protocol/leader.js';
+import { parseValue } from '../protocol/parse-body.js';
+import { type ParsedDaemonArgs, DAEMON_ARGS } from '../settings/parse-daemon-args.js';
+import { TrustStore } from '../state/trust/trust-store.js';
+
+@Injectable()
+export class LeaderEndpoints {
+  constructor(
+    @Inject(DAEMON_ARGS) private readonly args: ParsedDaemonArgs,
+    private readonly daemon: Daemon,
+    private readonly runtime: MemberRuntime,
+    private readonly trust: TrustStore,
+  ) {}
+
+  /** A disconnect does not abort the transfer, because writes would then resume in the middle of it. */
+  @CoreRoute('POST', '/core/1.0/leader', {
+    scope: 'leader',
+    audit: 'leader.transfer',
+    doc: {
+      summary: 'Transfer leadership to another voter',
+      body: leaderRequestSchema,
+      reply: leaderReplySchema,
+    },
+  })
+  async transfer({ body, audit }: CoreRequest): Promise<{ leader: string }> {
+    const name = parseValue(leaderRequestSchema, body ?? {}, 'transfer').member ?? undefined;
+    if (name !== undefined) audit({ target: name });
+    const signal = AbortSignal.any([this.daemon.signal, timeLimit(this.args.timeouts.request)]);
+    const leader = await transferLeadership(this.runtime.opened, this.trust.list(), name, signal);
+    audit({ target: leader });
+    return { leader };
+  }
+}
