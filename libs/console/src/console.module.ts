@@ -2,6 +2,7 @@
 import { MicroclusterModule } from '@microcluster/nest';
 import { Module, type DynamicModule } from '@nestjs/common';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
+import { DataRoutes } from './data/data.routes.js';
 import { ConsoleFiles } from './files/console-files.js';
 
 @Module({})
@@ -18,7 +19,7 @@ export class ConsoleModule {
     return {
       module: ConsoleModule,
       imports: [MicroclusterModule.forManagement(management)],
-      providers: [{ provide: BRANDING, useValue: branding }, ConsoleFiles],
+      providers: [{ provide: BRANDING, useValue: branding }, ConsoleFiles, DataRoutes],
     };
   }
 }

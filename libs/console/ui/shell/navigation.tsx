@@ -1,8 +1,16 @@
 /** The pages that the current user can open. */
-import { Activity, KeyRound, LayoutDashboard, Server, type LucideIcon } from 'lucide-preact';
+import {
+  Activity,
+  Database,
+  KeyRound,
+  LayoutDashboard,
+  Server,
+  type LucideIcon,
+} from 'lucide-preact';
 import type { JSX } from 'preact';
 import { can } from '../api/session.js';
 import { AccessPage } from '../pages/access/access-page.js';
+import { canOpenData, DataPage } from '../pages/data/data-page.js';
 import { EventsPage } from '../pages/events/events-page.js';
 import { MembersPage } from '../pages/members/members-page.js';
 import { OverviewPage } from '../pages/overview/overview-page.js';
@@ -26,6 +34,7 @@ export function useNavigation(): Navigation {
   const destinations = [
     can('status') && clusterPage('Overview', LayoutDashboard, <OverviewPage />),
     can('status') && clusterPage('Members', Server, <MembersPage />),
+    canOpenData() && clusterPage('Data', Database, <DataPage />),
     (can('status') || can('audit')) && clusterPage('Events', Activity, <EventsPage />),
     can('credentials') && clusterPage('Access', KeyRound, <AccessPage />),
   ].filter((destination) => destination !== false);
