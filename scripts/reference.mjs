@@ -9,6 +9,7 @@ import { apiReports } from './reference/api.mjs';
 import { daemonArgsPage } from './reference/daemon-args.mjs';
 import { errorsPage } from './reference/errors.mjs';
 import { hooksPage } from './reference/hooks.mjs';
+import { scopesPage } from './reference/scopes.mjs';
 import { troubleshootingPage } from './reference/troubleshooting.mjs';
 
 export const root = dirname(import.meta.dirname);
@@ -19,6 +20,7 @@ export async function referencePages() {
     'docs/reference/daemon-args.md': await daemonArgsPage(root),
     'docs/reference/errors.md': await errorsPage(root),
     'docs/reference/hooks.md': await hooksPage(root),
+    'docs/reference/scopes.md': await scopesPage(root),
     'docs/troubleshooting.md': await troubleshootingPage(root),
   };
   const style = JSON.parse(await readFile(join(root, '.oxfmtrc.json'), 'utf8'));

@@ -12,6 +12,7 @@ const SECTIONS = [
   ['`serverConfig` of a server', ['ServerListenConfig']],
   ['`timeouts`', ['DaemonTimeouts']],
   ['`metrics`', ['MetricsArgs']],
+  ['`management`', ['ManagementArgs']],
   ['`backups`', ['BackupSettings']],
   ['`backups.s3`', ['BackupS3Settings', 'S3Connection']],
   ['`formation`', ['FormationSettings']],
