@@ -4,7 +4,7 @@
  *
  * Fastify is updated with `@nestjs/platform-fastify`, which depends on one exact version of it.
  */
-import { readFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { openScratch } from './scratch.mjs';
 import { root } from './setup.mjs';
@@ -18,7 +18,7 @@ if (command === undefined) {
 
 try {
   const copy = join(openScratch('newest').directory, 'clone');
-  await runOrThrow('cp', ['--archive', root, copy]);
+  await copyClone(copy);
   await updateDependencies(copy);
   const { code, output } = await run(command, args, { cwd: copy, show: true });
   // The output of the command is not captured, so this is the reason why it did not start.
@@ -27,6 +27,18 @@ try {
 } catch (error) {
   console.error(`Error: ${error.message}`);
   process.exitCode = 1;
+}
+
+/** Leaves out Vite's temporary files, which a concurrent test run deletes while they are copied. */
+async function copyClone(copy) {
+  await copyExcept(root, copy, 'node_modules');
+  await copyExcept(join(root, 'node_modules'), join(copy, 'node_modules'), '.vite-temp');
+}
+
+async function copyExcept(from, to, omitted) {
+  const names = (await readdir(from)).filter((name) => name !== omitted);
+  await mkdir(to);
+  await runOrThrow('cp', ['--archive', '--target-directory', to, '--', ...names], { cwd: from });
 }
 
 async function updateDependencies(clone) {
