@@ -30,17 +30,10 @@ export class InstalledProject implements AsyncDisposable {
     readonly printed: ScriptResult,
   ) {}
 
-  /**
-   * Follows the tutorial literally. Its first command runs in the repository, and the others in a new folder.
-   *
-   * @param upTo `installed` stops after the installation, before the sources are written
-   */
-  static async fromTutorial(upTo: 'installed' | 'end'): Promise<InstalledProject> {
+  /** Follows the tutorial literally. Its first command runs in the repository, and the others in a new folder. */
+  static async fromTutorial(): Promise<InstalledProject> {
     const sandbox = await Sandbox.empty();
-    const [pack, ...others] = await tutorialBlocks(
-      'Create a project',
-      ...(upTo === 'end' ? APPLICATION_SECTIONS : []),
-    );
+    const [pack, ...others] = await tutorialBlocks('Create a project', ...APPLICATION_SECTIONS);
     if (pack === undefined) throw new Error('the tutorial has no command that packs the packages');
     const steps = [
       'cd "$CLONE"',
@@ -151,8 +144,9 @@ export class InstalledProject implements AsyncDisposable {
     };
     const config = { compilerOptions, files: ['program.ts'] };
     writeFileSync(join(this.path, 'tsconfig.program.json'), JSON.stringify(config));
-    // Use the repository's TypeScript 6, because version 7 dropped the `node10` resolution.
-    const compiler = join(REPOSITORY, 'node_modules', 'typescript', 'bin', 'tsc');
+    // TypeScript 7 needs a fraction of the CPU time of version 6, but has dropped the `node10` resolution.
+    const version = options.resolution === 'node10' ? 'typescript' : '@typescript/native';
+    const compiler = join(REPOSITORY, 'node_modules', version, 'bin', 'tsc');
     const { status, stdout } = spawnSync(
       process.execPath,
       [compiler, '--pretty', 'false', '-p', 'tsconfig.program.json'],

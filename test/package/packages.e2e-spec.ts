@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { expectTutorialOutput } from '../docs/tutorial.js';
 import { REPOSITORY } from '../support/programs.js';
 import { InstalledProject } from './installed-project.js';
 import { ENGINE_WORKS, PACKAGES_WORK, USE_ENGINE, USE_PACKAGES } from './use-packages.js';
@@ -13,6 +14,7 @@ const COMPILERS = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'cmake
 const ENGINE_PACKAGE = `@microcluster/engine-${process.platform}-${process.arch}`;
 const FOLDERS = {
   '@microcluster/cli': 'libs/cli',
+  '@microcluster/console': 'libs/console',
   '@microcluster/dqlite': 'libs/dqlite',
   '@microcluster/nest': 'libs/microcluster',
   '@microcluster/services': 'libs/services',
@@ -22,12 +24,17 @@ const FOLDERS = {
 let project: InstalledProject;
 
 beforeAll(async () => {
-  project = await InstalledProject.fromTutorial('installed');
+  project = await InstalledProject.fromTutorial();
   if (project.printed.code !== 0) throw new Error(project.printed.output);
 }, TIMEOUT_MS);
 
 afterAll(async () => {
   await project[Symbol.asyncDispose]();
+});
+
+it('the tutorial forms a cluster that survives the loss of its leader', async () => {
+  expectTutorialOutput(project.printed.output);
+  await project.idle();
 });
 
 describe('a tarball', () => {
@@ -71,13 +78,14 @@ describe('a tarball', () => {
 
 it('packing removes earlier packages of any version and platform, and no other file', async () => {
   const { code, output } = await project.inNewFolder(`
-    touch microcluster-{nest,services,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
+    touch microcluster-{console,nest,services,engine-linux-x64,engine-linux-arm64}-0.0.1.tgz microcluster-notes-1.0.0.tgz
     npm run --prefix '${REPOSITORY}' pack -- "$PWD" --no-engine > /dev/null
     ls`);
 
   expect(code, output).toBe(0);
   expect(output.trimEnd().split('\n')).toEqual([
     'microcluster-cli-0.1.0.tgz',
+    'microcluster-console-0.1.0.tgz',
     'microcluster-create-0.1.0.tgz',
     'microcluster-dqlite-0.1.0.tgz',
     'microcluster-nest-0.1.0.tgz',
@@ -194,6 +202,7 @@ describe("in the tutorial's project", () => {
   });
 
   const program = `
+    import { ConsoleModule } from '@microcluster/console';
     import { DqliteClient, type DqliteErrorCode, type NodeRole, type SqlValue } from '@microcluster/dqlite';
     import { timeLimit } from '@microcluster/dqlite/time-limit';
     import { CoreApi, MicroclusterModule, isMicroclusterError } from '@microcluster/nest';
@@ -217,6 +226,7 @@ describe("in the tutorial's project", () => {
     @Module({
       imports: [
         MicroclusterModule.forRoot({ stateDir: '/nonexistent', version: '1.0.0' }),
+        ConsoleModule.forRoot({ address: ':8443', title: 'Notes' }),
         ClusterFilesModule.forRoot(),
         ClusterQueueModule.forRoot(),
       ],

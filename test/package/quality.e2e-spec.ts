@@ -8,7 +8,14 @@ import { z } from 'zod';
 import { REPOSITORY } from '../support/programs.js';
 import { anysIn, requirementsOf, undeclaredImports } from './quality.js';
 
-const LIBRARIES = ['libs/cli', 'libs/dqlite', 'libs/microcluster', 'libs/services', 'libs/testing'];
+const LIBRARIES = [
+  'libs/cli',
+  'libs/console',
+  'libs/dqlite',
+  'libs/microcluster',
+  'libs/services',
+  'libs/testing',
+];
 const TIMEOUT_MS = 180_000;
 
 const manifestSchema = z.object({

@@ -3,20 +3,21 @@ import { join } from 'node:path';
 /** Shell commands that import from every package in an installed project, and run `microctl`. */
 export const USE_PACKAGES = `
 cat > program.mjs <<'END'
+  import { ConsoleModule } from '@microcluster/console';
   import { DqliteApp } from '@microcluster/dqlite';
   import { runDaemon } from '@microcluster/nest';
   import { MicroclusterClient } from '@microcluster/nest/client';
   import { JobQueue } from '@microcluster/services/queue';
   import { TestCluster } from '@microcluster/testing';
   import { runCommandLine } from '@microcluster/cli';
-  console.log([DqliteApp, runDaemon, MicroclusterClient, JobQueue, TestCluster, runCommandLine].length, 'are there');
+  console.log([ConsoleModule, DqliteApp, runDaemon, MicroclusterClient, JobQueue, TestCluster, runCommandLine].length, 'are there');
 END
 node program.mjs
 node_modules/.bin/microctl --version
 `;
 
 /** The output of `USE_PACKAGES`. */
-export const PACKAGES_WORK = '6 are there\n0.1.0\n';
+export const PACKAGES_WORK = '7 are there\n0.1.0\n';
 
 /** Shell commands that start a database in an installed project, and print where its libraries were loaded from. */
 export const USE_ENGINE = `

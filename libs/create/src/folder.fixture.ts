@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-export const LIBRARIES = ['cli', 'dqlite', 'nest', 'services', 'testing', 'tools'];
+export const LIBRARIES = ['cli', 'console', 'dqlite', 'nest', 'services', 'testing', 'tools'];
 export const ENGINE = `engine-${process.platform}-${process.arch}`;
 
 /** An empty folder that is removed after the test. */
