@@ -1,7 +1,7 @@
 /**
  * Forms a real cluster on this machine and demonstrates replication, failover and jobs: `npm run demo`.
  *
- *   --keep        leave the cluster running, and print example commands
+ *   --keep        leave the cluster running, and print a login link for the console and example commands
  *   --single      run one member on the embedded engine (the default if libdqlite is missing)
  *   --no-setup    skip installation and build
  *
@@ -10,16 +10,13 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clusterDemo } from './demo/cluster-demo.mjs';
-import { Member } from './demo/member.mjs';
+import { createMembers } from './demo/members.mjs';
 import { Reporter } from './demo/reporter.mjs';
-import { freeAddresses } from './demo/ports.mjs';
 import { singleMemberDemo } from './demo/single-member-demo.mjs';
 import { build } from './build.mjs';
 import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
-import { hasDqlite, root, setUp } from './setup.mjs';
-
-const HEARTBEAT = '1s';
+import { hasDqlite, setUp } from './setup.mjs';
 
 const reporter = new Reporter();
 
@@ -41,13 +38,14 @@ async function main() {
   const { directory, keep } = openScratch('demo');
   // Node 22 and later would otherwise leave a compile cache in the system's temporary folder.
   process.env.NODE_COMPILE_CACHE = join(directory, 'compiled');
-  const members = await createMembers(directory, single);
+  const members = await createMembers(directory, { single, withConsole: flags.keep });
   const cleanUp = async () => {
     for (const member of members) member.destroy();
     await Promise.all(members.map((member) => member.waitUntilGone()));
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   };
 
+  let link;
   try {
     if (single) {
       reporter.title(
@@ -58,6 +56,7 @@ async function main() {
       reporter.title('A three-member cluster on this machine');
       await clusterDemo(reporter, members, flags);
     }
+    if (flags.keep) link = await members[0].loginLink();
   } catch (error) {
     reporter.failure(error.message);
     for (const member of members) reporter.note(`last lines of ${member.name}:\n${member.log()}`);
@@ -66,7 +65,7 @@ async function main() {
   }
   if (flags.keep) {
     reporter.success(`${reporter.verified} checks passed. The cluster is still running.`);
-    explainKept(members, directory);
+    explainKept(members, directory, link);
     keep();
     return 0;
   }
@@ -75,27 +74,15 @@ async function main() {
   return 0;
 }
 
-async function createMembers(directory, single) {
-  const addresses = await freeAddresses(single ? 1 : 3);
-  return addresses.map((address, at) => {
-    const name = `c${at + 1}`;
-    return new Member({
-      name,
-      address,
-      root,
-      stateDir: join(directory, name),
-      logFile: join(directory, `${name}.log`),
-      arguments: ['--heartbeat', HEARTBEAT, '--services'],
-      env: { ...process.env, MICROCLUSTER_ENGINE: single ? 'sqlite' : 'dqlite', NO_COLOR: '1' },
-    });
-  });
-}
-
-function explainKept(members, directory) {
+function explainKept(members, directory, link) {
   for (const member of members) member.leaveRunning();
   const [first] = members;
   const socket = join(first.stateDir, 'control.socket');
   reporter.note('');
+  reporter.note('Open the console with this link. It works once, within ten minutes:');
+  reporter.note(link);
+  reporter.note('For a new link:');
+  reporter.command(`npx microctl --state-dir ${first.stateDir} console`);
   reporter.note('Try these commands:');
   reporter.command(`npx microctl --state-dir ${first.stateDir} cluster list`);
   reporter.command(`npx microctl --state-dir ${first.stateDir} sql 'select * from items'`);

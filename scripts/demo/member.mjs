@@ -78,6 +78,14 @@ export class Member {
     await this.#microctl(['init', this.name, this.address, '--token', '-'], token);
   }
 
+  /** A single-use link to this member's console. */
+  async loginLink(...args) {
+    const output = await this.control('console', ...args);
+    const link = /http\S+#code=\S+/.exec(output)?.[0];
+    if (link === undefined) throw new Error(`microctl console printed no link:\n${output}`);
+    return link;
+  }
+
   async #microctl(args, input) {
     const program = join(this.options.root, 'dist/microctl/main.js');
     const { code, output } = await run(

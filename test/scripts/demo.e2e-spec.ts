@@ -41,9 +41,18 @@ it('cleans up when it is interrupted repeatedly', async () => {
   expect(demo.files()).toEqual([]);
 });
 
-it('leaves the cluster running with --keep, and says how to stop it', async () => {
+it('leaves the cluster running with --keep, prints a login link, and says how to stop it', async () => {
   const demo = await startDemo('--single', '--keep');
   expect(await demo.code, demo.output()).toBe(0);
+  const link = new URL(/http:\S+#code=\S+/.exec(demo.output())?.[0] ?? '');
+  expect(await (await fetch(link)).text()).toContain('<html');
+  const login = await fetch(new URL('core/1.0/sessions', link), {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ code: link.hash.slice('#code='.length) }),
+  });
+  expect(login.status, await login.text()).toBe(200);
+
   const args = /microctl (--state-dir \S+ shutdown)/.exec(demo.output())?.[1]?.split(' ') ?? [];
   const shutdown = await startScript('dist/microctl/main.js', ...args);
   expect(await shutdown.code, shutdown.output()).toBe(0);
