@@ -1,0 +1,80 @@
+/** What holds for the console as a whole. */
+import { gzipSync } from 'node:zlib';
+import { describe, expect } from 'vitest';
+import { it, redeem, visit } from '../support/harness.js';
+import { everyPage, headline } from '../support/pages.js';
+import { RecordingProxy } from '../support/proxy.js';
+
+const MAX_COMPRESSED_BYTES = 150_000;
+
+describe('The console', () => {
+  it('works behind a path prefix, and is smaller than 150 kB compressed', async ({
+    cluster,
+    page,
+  }) => {
+    await using proxy = await RecordingProxy.start(cluster.urlOf(cluster.member(1)));
+    await redeem(page, proxy.relocate(await cluster.loginLink(cluster.member(1))));
+    for await (const name of everyPage(page)) {
+      expect(await page.getByRole('alert').allInnerTexts(), name).toEqual([]);
+    }
+    await page.reload();
+    await expect(page.getByRole('heading', { level: 1 })).toBeVisible();
+    await visit(page, 'Overview');
+    await expect(headline(page)).toShow('3 of 3 members online');
+
+    expect(proxy.strayRequests).toEqual([]);
+    expect(proxy.exchanges.filter(({ status }) => status === 404)).toEqual([]);
+    const files = proxy.exchanges.filter(
+      (it) => it.status === 200 && !it.path.startsWith('/core/'),
+    );
+    const sizes = new Map(files.map(({ path, text }) => [path, gzipSync(text).length]));
+    expect([...sizes.keys()]).toContainEqual(expect.stringMatching(/\.js$/));
+    expect([...sizes.values()].reduce((a, b) => a + b)).toBeLessThan(MAX_COMPRESSED_BYTES);
+  });
+
+  it('stays live in eight tabs, although a browser opens only six connections to a host', async ({
+    cluster,
+    page,
+    profile,
+  }) => {
+    await using proxy = await RecordingProxy.start(cluster.urlOf(cluster.member(1)));
+    await redeem(page, proxy.relocate(await cluster.loginLink(cluster.member(1))));
+    const tabs = [page];
+    while (tabs.length < 8) tabs.push(await profile.newPage());
+    for (const tab of tabs) {
+      await tab.goto(`${proxy.url}#/members`);
+      await expect(tab.getByRole('table', { name: 'Members' })).toShow('c3');
+    }
+    await expect.poll(() => proxy.streams).toHaveLength(1);
+
+    // Another tab takes over the stream of the first.
+    const [first] = proxy.streams;
+    await tabs.shift()?.close();
+    await expect.poll(() => proxy.streams.filter((it) => it !== first)).toHaveLength(1);
+    await cluster.member(2).issueToken('for-all-tabs');
+    for (const tab of tabs) {
+      await expect(tab.getByRole('table', { name: 'Join tokens' })).toShow('for-all-tabs');
+    }
+  });
+
+  it('shows the other panels when one fails, and loads it again on request', async ({
+    page,
+    logIn,
+  }) => {
+    const history = /\/console\/history/;
+    await page.route(history, (route) => route.abort('connectionreset'));
+    await logIn();
+
+    const charts = page.getByRole('region', { name: 'Database' });
+    await expect(charts.getByRole('alert')).toShow('Not available');
+    await expect(headline(page)).toShow('3 of 3 members online');
+    await expect(page).toBeAccessible();
+
+    const retried = page.waitForRequest(history);
+    await charts.getByRole('button', { name: 'Try again' }).click();
+    await retried;
+    await page.unroute(history);
+    await expect(charts).toShow('Write latency');
+    await expect(charts.getByRole('alert')).not.toBeVisible();
+  });
+});

@@ -1,0 +1,143 @@
+/** Changes of the membership and failures of members, as the console shows them. The tests run in order. */
+import type { Locator, Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { it, visit } from './support/harness.js';
+import { headline, loaded } from './support/pages.js';
+
+function rowOf(page: Page, name: string): Locator {
+  const rows = page.getByRole('table', { name: 'Members' }).getByRole('row');
+  return rows.filter({ has: page.getByText(name, { exact: true }) });
+}
+
+async function expectUsable(page: Page): Promise<void> {
+  await loaded(page);
+  await expect.soft(page).toBeAccessible();
+  await expect.soft(page).toFitPhone();
+}
+
+it('shows a member die and return', async ({ cluster, page, logIn }) => {
+  await logIn();
+  await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
+  const tile = page
+    .getByRole('list', { name: 'Members' })
+    .getByRole('listitem')
+    .filter({ hasText: 'c3' });
+  const problem = page
+    .getByRole('region', { name: 'Problems' })
+    .getByRole('listitem')
+    .filter({ hasText: 'c3' });
+
+  await cluster.member(3).kill();
+  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+  await expect(tile).toShow('Offline');
+  await expect(problem.first()).toShow('Started');
+  await expectUsable(page);
+
+  await cluster.member(3).start();
+  await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
+  await expect(tile).toShow('Online');
+  await visit(page, 'Events');
+  await expect(page.getByRole('region', { name: 'Timeline' })).toShow(/c3 is .*online/);
+});
+
+it('transfers leadership, and records who did', async ({ cluster, page, logIn }) => {
+  await logIn({ name: 'dana' });
+  await visit(page, 'Members');
+  const leader = await cluster.leader();
+  const next = cluster.member(leader.name === 'c2' ? 3 : 2);
+
+  await page.getByRole('button', { name: `Transfer leadership to ${next.name}` }).click();
+  const dialog = page.getByRole('dialog');
+  await expect(dialog).toShow(`microctl cluster transfer-leadership ${next.name}`);
+  await expectUsable(page);
+  await dialog.getByRole('button', { name: 'Transfer leadership' }).click();
+
+  await expect(rowOf(page, next.name)).toShow('Leader');
+  expect((await cluster.leader()).name).toBe(next.name);
+  await visit(page, 'Events');
+  await page.getByRole('link', { name: 'Audit log' }).click();
+  const entry = page.getByRole('row').filter({ hasText: 'dana' }).filter({ hasText: 'leader' });
+  await expect(entry).toShow('Succeeded');
+});
+
+it('adds a member with the token from the dialog, and removes it after a dry run', async ({
+  cluster,
+  page,
+  logIn,
+}) => {
+  const { spare } = cluster;
+  await Promise.all([spare.start(), logIn()]);
+  await visit(page, 'Members');
+  const dialog = page.getByRole('dialog');
+
+  await page.getByRole('button', { name: 'Add member' }).click();
+  await dialog.getByLabel('Name').fill('c4');
+  await expect(dialog).toShow('microctl tokens add c4');
+  await expectUsable(page);
+  await dialog.getByRole('button', { name: 'Create token' }).click();
+  await expect(dialog.getByRole('img', { name: /QR code/ })).toBeVisible();
+  await expectUsable(page);
+  const token = dialog.getByRole('figure', { name: 'Join token' }).getByRole('code');
+  await spare.joinByCommand(await token.innerText());
+  await expect(dialog).toShow('c4 has joined the cluster');
+  await dialog.getByRole('button', { name: 'Close' }).click();
+  await expect(rowOf(page, 'c4')).toShow('Online');
+
+  await page.getByRole('button', { name: 'Remove c4' }).click();
+  await expect(dialog.getByRole('listitem').first()).toBeVisible();
+  await expectUsable(page);
+  const remove = dialog.getByRole('button', { name: 'Remove member' });
+  expect(await remove.isDisabled()).toBe(true);
+  expect(await cluster.member(1).control('cluster', 'list')).toContain(spare.address);
+  await dialog.getByLabel('Type c4 to confirm').fill('c4');
+  await remove.click();
+
+  await expect(page.getByText('Removed c4')).toBeVisible();
+  await expect(rowOf(page, 'c4')).not.toBeVisible();
+  await cluster.settled();
+  await spare.destroy();
+});
+
+it('keeps the last state when the serving member dies, and continues on another', async ({
+  cluster,
+  page,
+  logIn,
+}) => {
+  const handOvers = page.waitForResponse(/hand-overs$/);
+  await logIn({ name: 'erin' });
+  await (await handOvers).finished();
+  await expect(headline(page)).toShow('3 of 3 members online');
+
+  await cluster.member(1).kill();
+  await expect(page.getByRole('alert').first()).toShow('c1 does not respond');
+  await expect(page.getByRole('region', { name: 'Cluster status' })).toShow(
+    /Last known state\s*3 of 3/,
+  );
+  await expect.soft(page).toBeAccessible();
+  await expect.soft(page).toFitPhone();
+
+  await page.getByRole('link', { name: 'Continue on c2' }).click();
+  await page.getByRole('button', { name: 'Log in' }).click();
+  await expect(page.getByRole('banner')).toShow(/erin\s*on c2/);
+  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+});
+
+it('logs in with two of three members down, and recovers with the quorum', async ({
+  cluster,
+  page,
+  logIn,
+}) => {
+  await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
+
+  await logIn({ member: cluster.member(3) });
+  await expect(headline(page)).toShow('1 of 3 members online. The cluster has no quorum.');
+  await expect(page.getByRole('region', { name: 'Problems' })).toShow('Critical');
+  await expectUsable(page);
+  await visit(page, 'Members');
+  await expect(rowOf(page, 'c1')).toShow('Offline');
+  await expect(rowOf(page, 'c3')).toShow('Online');
+
+  await cluster.member(2).start();
+  await visit(page, 'Overview');
+  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+});
