@@ -76,6 +76,16 @@ let dev: Dev;
 
 beforeAll(async () => {
   project = await GeneratedProject.installed();
+  await project.edit(
+    'src/app.module.ts',
+    '@Module',
+    "import { ConsoleModule } from '@microcluster/console';\n@Module",
+  );
+  await project.edit(
+    'src/app.module.ts',
+    'NotesModule,',
+    "NotesModule, ConsoleModule.forRoot({ address: '127.0.0.1:8444' }),",
+  );
   longPath = `${project.path} with a long name ${'x'.repeat(100)}`;
 });
 
@@ -105,6 +115,16 @@ it('prints a command line that lists the members', async () => {
   const { output } = await project.run(command);
 
   expect(output.match(/\| n\d .*ONLINE/g), output).toHaveLength(3);
+});
+
+it('serves the console on another port for each member, although the project names one port', async () => {
+  const { output } = await project.run(
+    'for name in n1 n2; do node dist/cli.js --state-dir .microcluster/$name console; done',
+  );
+
+  const urls = new Set(output.match(/http:\S+(?=#code=)/g));
+  expect(urls.size, output).toBe(2);
+  for (const url of urls) expect(await (await fetch(url)).text()).toContain('console.js');
 });
 
 it('rejects a second run, even with --reset', async () => {

@@ -114,6 +114,8 @@ export class DevCluster {
         ...Object.fromEntries(inherited),
         STATE_DIR: member.stateDir,
         HTTP_ADDRESS: member.httpAddress,
+        MICROCLUSTER_MANAGEMENT_ADDRESS: member.managementAddress,
+        MICROCLUSTER_MANAGEMENT_URL: member.managementAddress,
       },
       onLine: (line) => printMemberLine(member, line),
       onMessage: (message) => {

@@ -32,7 +32,8 @@ it('plans three members with separate ports', async () => {
   const members = await plan();
 
   expect(members.map(({ name }) => name)).toEqual(['n1', 'n2', 'n3']);
-  expect(new Set(members.flatMap((it) => [it.address, it.httpAddress])).size).toBe(6);
+  const addresses = members.flatMap((it) => [it.address, it.httpAddress, it.managementAddress]);
+  expect(new Set(addresses.map((address) => address.split(':').at(-1))).size).toBe(9);
 });
 
 it('keeps the number and the addresses of the members, and can add more', async () => {

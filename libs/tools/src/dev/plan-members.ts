@@ -16,6 +16,8 @@ export interface MemberPlan {
   readonly address: string;
   /** The address of its public server. */
   readonly httpAddress: string;
+  /** The address of its management server, which serves the console. It has no TLS, so a browser does not warn. */
+  readonly managementAddress: string;
 }
 
 export interface PlanOptions {
@@ -45,12 +47,14 @@ export async function planMembers(state: DevState, options: PlanOptions): Promis
   const http = await httpPorts(count, options.port, existing);
   const added = await freePorts(count - existing.length, [...existing, ...http]);
   state.update({ ports: [...existing, ...added] });
+  const management = await freePorts(count, [...state.record.ports, ...http]);
   return state.record.ports.map((port, index) => ({
     index,
     name: `n${index + 1}`,
     stateDir: join(state.path, `n${index + 1}`),
     address: `${HOST}:${port}`,
     httpAddress: `${HOST}:${http[index]}`,
+    managementAddress: `http://${HOST}:${management[index]}`,
   }));
 }
 
