@@ -17,6 +17,7 @@ const DOCUMENTS = [
   'SECURITY.md',
   'examples/notes/README.md',
   'libs/cli/README.md',
+  'libs/console/README.md',
   'libs/create/README.md',
   'libs/dqlite/README.md',
   'libs/microcluster/README.md',

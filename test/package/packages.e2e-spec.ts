@@ -21,6 +21,8 @@ const FOLDERS = {
   '@microcluster/testing': 'libs/testing',
 };
 
+const BUILT_BY_VITE = ['dist/built-files.js', 'dist/THIRD-PARTY-LICENSES.md'];
+
 let project: InstalledProject;
 
 beforeAll(async () => {
@@ -46,7 +48,9 @@ describe('a tarball', () => {
       expect(files).toEqual(
         expect.arrayContaining(['LICENSE', 'README.md', 'package.json', 'dist/index.js']),
       );
-      const compiled = files.filter((file) => file.startsWith('dist/'));
+      const compiled = files.filter(
+        (file) => file.startsWith('dist/') && !BUILT_BY_VITE.includes(file),
+      );
       expect(files.filter((file) => !file.startsWith('dist/'))).toHaveLength(3);
       // A file without a source is left over from an older build. `npm run clean` removes it.
       const sourceOf = (file: string): string =>
@@ -58,6 +62,10 @@ describe('a tarball', () => {
       expect(compiled.filter((file) => /\.(spec|fixture)\./.test(file))).toEqual([]);
     },
   );
+
+  it('of the console holds the built user interface, and the licenses of the libraries in it', () => {
+    expect(project.filesOf('@microcluster/console')).toEqual(expect.arrayContaining(BUILT_BY_VITE));
+  });
 
   it('of the engine holds the libraries, their licenses and the source of libdqlite', () => {
     expect(project.filesOf(ENGINE_PACKAGE).toSorted()).toEqual([
