@@ -35,7 +35,9 @@ afterAll(async () => {
 });
 
 it('the tutorial forms a cluster that survives the loss of its leader', async () => {
-  expectTutorialOutput(project.printed.output);
+  const { code, output } = project.printed;
+  expect(code, output).toBe(0);
+  expectTutorialOutput(output);
   await project.idle();
 });
 

@@ -1,9 +1,10 @@
 /** Checks the packages with publint and attw, and checks their imports and public types. */
-import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { publint } from 'publint';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { REPOSITORY } from '../support/programs.js';
 import { anysIn, requirementsOf, undeclaredImports } from './quality.js';
@@ -34,24 +35,40 @@ function entryTypes(folder: string): string[] {
   );
 }
 
+let tarballs: string;
+
+beforeAll(() => {
+  tarballs = mkdtempSync(join(tmpdir(), 'microcluster-quality-'));
+  // The `prepack` scripts would rebuild while other tests use the build.
+  const args = ['pack', '--workspaces', '--ignore-scripts', '--pack-destination', tarballs];
+  execFileSync('npm', args, { cwd: REPOSITORY, stdio: 'pipe', timeout: TIMEOUT_MS });
+});
+
+afterAll(() => rmSync(tarballs, { recursive: true }));
+
+function tarballOf(folder: string): string {
+  const { name, version } = JSON.parse(
+    readFileSync(join(REPOSITORY, folder, 'package.json'), 'utf8'),
+  );
+  return join(tarballs, `${name.slice(1).replace('/', '-')}-${version}.tgz`);
+}
+
+async function lint(folder: string): Promise<unknown[]> {
+  const tarball = new Uint8Array(readFileSync(tarballOf(folder))).buffer;
+  return (await publint({ pack: { tarball }, strict: true })).messages;
+}
+
 describe.each(LIBRARIES)('the package in %s', (folder) => {
   it('passes publint', async () => {
-    const { messages } = await publint({ pkgDir: join(REPOSITORY, folder), strict: true });
-    expect(messages).toEqual([]);
+    expect(await lint(folder)).toEqual([]);
   });
 
   it('has correct types for every module resolution', () => {
     // The package is ESM only. Supported versions of Node can also `require` it.
     const { status, stdout } = spawnSync(
       join(REPOSITORY, 'node_modules/.bin/attw'),
-      ['--pack', '.', '--profile', 'esm-only', '--no-emoji', '--no-color'],
-      {
-        cwd: join(REPOSITORY, folder),
-        // Its `prepack` script would rebuild while other tests use the build.
-        env: { ...process.env, npm_config_ignore_scripts: 'true' },
-        encoding: 'utf8',
-        timeout: TIMEOUT_MS,
-      },
+      [tarballOf(folder), '--profile', 'esm-only', '--no-emoji', '--no-color'],
+      { encoding: 'utf8', timeout: TIMEOUT_MS },
     );
     expect(status, stdout).toBe(0);
   });
@@ -67,8 +84,7 @@ describe.each(LIBRARIES)('the package in %s', (folder) => {
 
 describe.each(['libs/create', 'libs/tools'])('the executable in %s', (folder) => {
   it('passes publint', async () => {
-    const { messages } = await publint({ pkgDir: join(REPOSITORY, folder), strict: true });
-    expect(messages).toEqual([]);
+    expect(await lint(folder)).toEqual([]);
   });
 
   it('declares what it imports', () => {

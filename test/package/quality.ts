@@ -79,7 +79,7 @@ export function undeclaredImports(folder: string): string[] {
       (file) => ts.preProcessFile(readFileSync(join(path, 'dist', file), 'utf8')).importedFiles,
     )
     .map(({ fileName }) => fileName)
-    .filter((specifier) => !specifier.startsWith('.') && !isBuiltin(specifier))
+    .filter((specifier) => !/^[.#]/.test(specifier) && !isBuiltin(specifier))
     .map((specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier);
   return [...new Set(imported)].filter((specifier) => !declared.has(specifier)).toSorted();
 }

@@ -111,7 +111,7 @@ describe('a failure', () => {
 
     for (const path of ['a/b/shop', 'empty']) {
       await expect(create(join(parent, path), incomplete)).rejects.toThrow(
-        'has no microcluster-dqlite-1.2.3.tgz',
+        'has no microcluster-console-1.2.3.tgz',
       );
     }
 
