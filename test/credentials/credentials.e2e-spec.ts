@@ -72,7 +72,7 @@ describe('sessions', () => {
     const link = await c1.link('night shift', ['viewer']);
     const attempts = await Promise.all([c2, c3, c2].map((via) => via.redeem(` ${link}\n`)));
     const [success, ...failures] = attempts.toSorted((a, b) => a.status - b.status);
-    const { token, session } = success?.metadata as Login;
+    const { token, session } = metadataOf<Login>(success!);
     expect(session).toMatchObject({ name: 'night shift', member: 'c1', kind: 'session' });
     expect(session.scopes).toEqual(['status', 'jobs:read']);
     for (const { error } of failures) expect(error).toMatch(/already used.*microctl console/);

@@ -4,6 +4,7 @@ import {
   openFixtureSession,
   type FixtureSession,
 } from '../../database/sql/sqlite-session.fixture.js';
+import { CredentialsTables } from '../../database/tables/credentials-tables.js';
 import { ExposedKeysTable } from '../../database/tables/exposed-keys-table.js';
 import { FormationTables } from '../../database/tables/formation-tables.js';
 import { MembersTable } from '../../database/tables/members-table.js';
@@ -31,6 +32,7 @@ export async function openTables(extensions: readonly string[] = []): Promise<Fi
     removals: new RemovalsTable(session),
     exposedKeys: new ExposedKeysTable(session),
     formation: new FormationTables(session),
+    credentials: new CredentialsTables(session),
   };
   const records: FixtureTables['records'] = {
     read: (work) => work(tables),

@@ -14,6 +14,8 @@ export const REDEMPTIONS_PATH = '/core/internal/redemptions';
 /** A member that does not respond within this many milliseconds is skipped. */
 const OPTIONAL_TIMEOUT_MS = 2_000;
 const REDEMPTION_TIMEOUT_MS = 10_000;
+/** Any client can cause a redemption, and each opens a connection that the other member trusts and does not limit. */
+const MAX_CONCURRENT_REDEMPTIONS = 16;
 
 export const memberSessionsSchema = z.object({
   management_url: z.string().nullable(),
@@ -29,6 +31,7 @@ export const redemptionSchema = z.object({ secret: z.string() });
 export class CredentialPeers {
   /** The management URLs that the current members last reported. */
   private urls: ReadonlyMap<string, string> = new Map();
+  private redemptions = 0;
 
   constructor(private readonly peers: Pick<Peers, 'others' | 'callEach' | 'with'>) {}
 
@@ -80,6 +83,11 @@ export class CredentialPeers {
   ): Promise<T | undefined> {
     const member = this.peers.others().find(({ name }) => name === issuer);
     if (member === undefined) return undefined;
+    if (this.redemptions >= MAX_CONCURRENT_REDEMPTIONS) {
+      const reason = `This member is forwarding too many codes; retry, or open the link on "${issuer}" itself`;
+      throw new MicroclusterError('UNAVAILABLE', { reason });
+    }
+    this.redemptions += 1;
     const options = { body: { secret }, signal, timeoutMs: REDEMPTION_TIMEOUT_MS };
     try {
       const reply = await this.peers.with(member.address, (client) =>
@@ -92,6 +100,8 @@ export class CredentialPeers {
       throw new MicroclusterError('UNAVAILABLE', {
         reason: `Only "${issuer}" can redeem this code, and it does not respond; get a new one from a member that is running, for example with \`microctl console\``,
       });
+    } finally {
+      this.redemptions -= 1;
     }
   }
 }

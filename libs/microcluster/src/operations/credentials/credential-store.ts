@@ -60,13 +60,15 @@ export class CredentialStore {
 
   static async open(deps: CredentialStoreDeps): Promise<CredentialStore> {
     const store = new CredentialStore(deps);
-    const saved = await FILE.read(deps.directory);
+    const saved = deps.isEnabled ? await FILE.read(deps.directory) : undefined;
     for (const session of saved?.sessions ?? []) store.sessionsById.set(session.claims.id, session);
     for (const entry of saved?.revocations ?? []) store.revocationsById.set(entry.id, entry);
     store.tokensByHash = byHash(saved?.api_tokens ?? []);
     store.written = store.serialized();
+    let previous = deps.life.name;
     deps.life.onTransition(({ name }) => {
-      if (name === 'resetting') store.forget();
+      if (previous === 'resetting') store.forget();
+      previous = name;
     });
     return store;
   }
@@ -111,12 +113,12 @@ export class CredentialStore {
     await this.writes.run(() => Promise.resolve());
   }
 
-  /** The wipe deletes the file. */
+  /** The wipe has deleted the file, but a write that was in progress may have created it again. */
   private forget(): void {
     this.sessionsById.clear();
     this.revocationsById.clear();
     this.tokensByHash.clear();
-    this.written = this.serialized();
+    void this.writes.run(() => this.write());
   }
 
   private changed(): Promise<void> {
@@ -127,16 +129,18 @@ export class CredentialStore {
     for (const [id, { expires_at }] of this.revocationsById) {
       if (expires_at < before) this.revocationsById.delete(id);
     }
-    if (this.deps.life.name === 'resetting') this.forget();
     for (const listener of this.listeners) listener();
     return this.writes.run(() => this.write());
   }
 
   private async write(): Promise<void> {
     const current = this.serialized();
-    if (current === this.written || !this.deps.isEnabled) return;
+    const { directory, life, isEnabled } = this.deps;
+    if (current === this.written || !isEnabled || life.name === 'resetting') return;
     try {
-      await FILE.write(this.deps.directory, this.contents());
+      const contents = this.contents();
+      const isEmpty = Object.values(contents).every((list) => list.length === 0);
+      await (isEmpty ? FILE.remove(directory) : FILE.write(directory, contents));
       this.written = current;
       this.failed = undefined;
     } catch (error) {

@@ -2,7 +2,7 @@
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
 import { clearInterval, currentDate, setInterval } from '@microcluster/dqlite/internal/timers';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
-import type { BeforeApplicationShutdown } from '@nestjs/common';
+import type { BeforeApplicationShutdown, OnModuleInit } from '@nestjs/common';
 import type { DaemonState } from '../../cluster/member/daemon-state.js';
 import type { ClusterRecords } from '../../cluster/records/cluster-records.js';
 import type { Revocation } from '../../database/tables/credentials-tables.js';
@@ -13,7 +13,7 @@ import { RETENTION_MS, type CredentialStore } from './credential-store.js';
 /** The longest time for which a connected member misses a change if its notification is lost, in milliseconds. */
 const INTERVAL_MS = 5_000;
 /** The timeout of a read or a write, in milliseconds. It covers an election. */
-export const DATABASE_TIMEOUT_MS = 5_000;
+const DATABASE_TIMEOUT_MS = 5_000;
 
 export interface CredentialSyncDeps {
   readonly store: CredentialStore;
@@ -24,7 +24,7 @@ export interface CredentialSyncDeps {
   readonly isEnabled: boolean;
 }
 
-export class CredentialSync implements BeforeApplicationShutdown {
+export class CredentialSync implements OnModuleInit, BeforeApplicationShutdown {
   private readonly closing = new AbortController();
   private readonly reads = new SerialQueue();
   private queuedRead: Promise<boolean> | undefined;
@@ -36,8 +36,8 @@ export class CredentialSync implements BeforeApplicationShutdown {
 
   constructor(private readonly deps: CredentialSyncDeps) {
     deps.life.onTransition(({ name }) => {
-      if (name === 'resetting') this.replicated = new Map();
       if (name === 'ready') this.wake();
+      if (name === 'stopping') this.stop();
     });
   }
 
@@ -52,8 +52,7 @@ export class CredentialSync implements BeforeApplicationShutdown {
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    clearInterval(this.timer);
-    this.closing.abort(new Error('The daemon is stopping'));
+    this.stop();
     await this.round;
     await this.deps.store.flushed();
   }
@@ -99,27 +98,33 @@ export class CredentialSync implements BeforeApplicationShutdown {
     await (revocations.length > 0 ? this.deps.store.update(revocations) : this.refresh());
   }
 
+  /** One round. It writes only if the database lacks a revocation or has an obsolete one. Never rejects. */
+  async reconcile(): Promise<void> {
+    const isAvailable = await this.refresh();
+    const now = currentDate().getTime();
+    const live = [...this.deps.store.revocations.values()].filter((it) => it.expires_at > now);
+    if (!isAvailable) {
+      // A peer that was offline cannot read even those that the database has.
+      if (live.length > 0) await this.deps.peers.notify(live, this.closing.signal);
+      return;
+    }
+    const missing = live.filter(({ id }) => !this.replicated.has(id));
+    const hasObsolete = [...this.replicated.values()].some(
+      ({ expires_at }) => expires_at < now - RETENTION_MS,
+    );
+    if (missing.length > 0 || hasObsolete) await this.write(missing);
+  }
+
+  private stop(): void {
+    clearInterval(this.timer);
+    this.closing.abort(new Error('The daemon is stopping'));
+  }
+
   private wake(): void {
     if (!this.deps.isEnabled || this.closing.signal.aborted) return;
     this.round ??= inRootContext(() => this.reconcile()).finally(() => {
       this.round = undefined;
     });
-  }
-
-  /** Writes only if the database lacks a revocation or has an obsolete one. Never rejects. */
-  private async reconcile(): Promise<void> {
-    const isAvailable = await this.refresh();
-    const now = currentDate().getTime();
-    const missing = [...this.deps.store.revocations.values()].filter(
-      ({ id, expires_at }) => expires_at > now && !this.replicated.has(id),
-    );
-    const hasObsolete = [...this.replicated.values()].some(
-      ({ expires_at }) => expires_at < now - RETENTION_MS,
-    );
-    if (missing.length === 0 && !hasObsolete) return;
-    const isWritten = isAvailable && (await this.write(missing));
-    if (!isWritten && missing.length > 0)
-      await this.deps.peers.notify(missing, this.closing.signal);
   }
 
   private async read(): Promise<boolean> {

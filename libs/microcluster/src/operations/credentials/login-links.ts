@@ -1,21 +1,16 @@
 /** Issues login links, and exchanges their codes for sessions. */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
+import { z } from 'zod';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { Actor } from '../../http/authorization/actor.js';
 import type { ManagementServer } from '../../http/servers/management-server.js';
 import type { LoginLink, LoginLinkRequest } from '../../protocol/credentials.js';
 import type { ScopeCatalog } from '../../protocol/scopes.js';
-import { z } from 'zod';
 import type { CredentialPeers } from './credential-peers.js';
 import { decideScopes } from './decide-grant.js';
 import { issuerOf, linkTo, newId, PREFIXES } from './formats.js';
 import { OneTimeSecrets } from './one-time-secrets.js';
-import {
-  SESSION_LIFETIME_MS,
-  sessionClaimsSchema,
-  timeText,
-  type SessionClaims,
-} from './session-claims.js';
+import { sessionClaimsSchema, timeText, type SessionClaims } from './session-claims.js';
 import { loginRequired, type Sessions, type SignedSession } from './sessions.js';
 
 const CODE_LIFETIME_MS = 10 * 60_000;
@@ -81,8 +76,7 @@ export class LoginLinks {
     const claims = this.codes.redeem(code);
     const now = currentDate().getTime();
     if (claims === undefined || !sessions.isValid({ ...claims, signed_at: now })) return undefined;
-    const expires_at = Math.min(claims.expires_at, now + SESSION_LIFETIME_MS);
-    return sessions.issue({ ...claims, expires_at });
+    return sessions.issue(claims);
   }
 
   private requireUrl(): string {

@@ -13,7 +13,7 @@ import type { Sessions } from './sessions.js';
 const MAX_REVOCATIONS = 10_000;
 
 export interface SessionDirectoryDeps {
-  readonly sessions: Pick<Sessions, 'known' | 'isValid'>;
+  readonly sessions: Pick<Sessions, 'known'>;
   readonly store: Pick<CredentialStore, 'revocations'>;
   readonly peers: Pick<CredentialPeers, 'survey'>;
   readonly sync: Pick<CredentialSync, 'revoke'>;
@@ -24,10 +24,10 @@ export class SessionDirectory {
 
   /** The valid sessions, oldest first. A session that was handed over appears once, with its latest signer. */
   async list(signal: AbortSignal): Promise<{ sessions: SessionClaims[]; isComplete: boolean }> {
-    const { sessions, peers } = this.deps;
+    const { sessions, store, peers } = this.deps;
     const replies = [...(await peers.survey(signal)).values()];
     const all = [...sessions.known(), ...replies.flatMap((reply) => reply?.sessions ?? [])]
-      .filter((claims) => sessions.isValid(claims))
+      .filter((claims) => !store.revocations.has(claims.id))
       .toSorted((a, b) => a.signed_at - b.signed_at);
     return {
       sessions: [...new Map(all.map((claims) => [claims.id, claims])).values()],

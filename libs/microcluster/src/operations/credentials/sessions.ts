@@ -9,6 +9,7 @@ import type { TrustStore } from '../../state/trust/trust-store.js';
 import type { CredentialStore, IssuedSession } from './credential-store.js';
 import {
   SESSION_FORMAT,
+  SESSION_LIFETIME_MS,
   sessionFault,
   type SessionClaims,
   type SessionGrant,
@@ -56,12 +57,14 @@ export class Sessions {
     return format.sign(claims, this.deps.identity.server.privateKey);
   }
 
-  /** Signs a session, and records it before the first `await`. */
+  /** Signs a session of at most 12 hours, and records it before the first `await`. */
   async issue(
-    { id, name, scopes, expires_at }: SessionGrant,
+    { id, name, scopes, expires_at: latest }: SessionGrant,
     redeemed: IssuedSession['redeemed'] = [],
   ): Promise<SignedSession> {
-    const claims = { id, name, scopes, expires_at, ...this.signer };
+    const { signer } = this;
+    const expires_at = Math.min(latest, signer.signed_at + SESSION_LIFETIME_MS);
+    const claims = { id, name, scopes, expires_at, ...signer };
     const token = this.sign(SESSION_FORMAT, claims);
     await this.deps.store.putSession({ claims, redeemed });
     return { token, claims };

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { LOCAL_ACTOR } from '../../http/authorization/actor.js';
+import { openMember } from './credentials.fixture.js';
+import { hashOf, newApiToken, newId } from './formats.js';
+
+const STATUS = { method: 'GET', scope: 'status' };
+const SQL = { method: 'POST', scope: 'sql' };
+const REQUEST = { name: 'ci', scopes: ['admin'] };
+
+it('records the use of a token once an hour', async () => {
+  const { apiTokens, database } = await openMember();
+  const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  for (const route of [STATUS, SQL, SQL]) await apiTokens.authenticate(token, route);
+  expect(database.writes).toBe(2);
+  const [listed] = await apiTokens.list(new AbortController().signal);
+  expect(listed?.last_used_at).not.toBeNull();
+});
+
+it('rejects a change at once if this member has missed the revocation', async () => {
+  const { apiTokens, table } = await openMember();
+  const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  await table.removeApiToken('ci');
+  await expect(apiTokens.authenticate(token, SQL)).rejects.toMatchObject({ status: 401 });
+});
+
+it('allows only reading the status without the database', async () => {
+  const { apiTokens, database } = await openMember();
+  const { token } = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  const backup = await apiTokens.create(LOCAL_ACTOR, { name: 'backup', scopes: ['backup'] });
+  database.isAvailable = false;
+  await expect(apiTokens.authenticate(token, SQL)).rejects.toMatchObject({ status: 503 });
+  expect((await apiTokens.authenticate(token, STATUS)).scopes).toEqual(['status']);
+  expect((await apiTokens.authenticate(backup.token, STATUS)).scopes).toEqual([]);
+  const unknown = apiTokens.authenticate(newApiToken(newId()), STATUS);
+  await expect(unknown).rejects.toMatchObject({ status: 503 });
+});
+
+it('rejects an expired token, and frees its name', async () => {
+  const { apiTokens, table } = await openMember();
+  const id = newId();
+  const token = newApiToken(id);
+  const times = { created_at: 0, created_by: 'ops', expires_at: 1000 };
+  await table.addApiToken({ ...REQUEST, ...times, id, hash: hashOf(token) });
+  await expect(apiTokens.authenticate(token, STATUS)).rejects.toThrow(/"ci" expired at 1970/);
+  const created = await apiTokens.create(LOCAL_ACTOR, REQUEST);
+  expect((await table.apiTokens()).map((record) => record.id)).toEqual([created.id]);
+});

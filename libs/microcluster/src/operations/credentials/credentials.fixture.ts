@@ -1,0 +1,61 @@
+/** One member's credentials on a real state directory and a real SQLite database, without the network. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished, vi } from 'vitest';
+import { DaemonState } from '../../cluster/member/daemon-state.js';
+import { openTables } from '../../cluster/records/tables.fixture.js';
+import { ScopeCatalog } from '../../protocol/scopes.js';
+import { generateKeyPair } from '../../state/certificates/generate.js';
+import { MemberIdentity } from '../../state/member-identity.js';
+import { SerialQueue } from '../../state/serial-queue.js';
+import { ApiTokens } from './api-tokens.js';
+import { CredentialStore } from './credential-store.js';
+import { CredentialSync } from './credential-sync.js';
+import { HandOvers } from './hand-overs.js';
+import { Sessions } from './sessions.js';
+
+export async function openMember({ isEnabled = true } = {}) {
+  const directory = await mkdtemp(join(tmpdir(), 'credentials-'));
+  const { tables, records: real, close } = await openTables();
+  const database = { isAvailable: true, writes: 0 };
+  // The fixture has one connection.
+  const connection = new SerialQueue();
+  const use = <T>(work: () => Promise<T>) =>
+    database.isAvailable ? connection.run(work) : Promise.reject(new Error('No leader'));
+  const records: typeof real = {
+    read: (work) => use(() => real.read(work)),
+    write: (work) => {
+      database.writes += 1;
+      return use(() => real.write(work));
+    },
+  };
+  const logger = { log: vi.fn<() => void>(), warn: vi.fn<() => void>() };
+  const life = new DaemonState(logger);
+  const pair = await generateKeyPair({ commonName: 'n1' });
+  const identity = new MemberIdentity({ name: 'n1', address: '', server: pair, cluster: pair });
+  const peers = { notify: vi.fn<() => Promise<void>>(async () => undefined) };
+  const reopen = () => CredentialStore.open({ directory, life, isEnabled, logger });
+  const store = await reopen();
+  const sync = new CredentialSync({ store, records, peers, life, isEnabled });
+  const sessions = new Sessions({ identity, trust: { byName: () => undefined }, life, store });
+  onTestFinished(async () => {
+    await sync.beforeApplicationShutdown();
+    await connection.run(close);
+    await rm(directory, { recursive: true, force: true });
+  });
+  return {
+    directory,
+    database,
+    table: tables.credentials,
+    logger,
+    life,
+    peers,
+    store,
+    reopen,
+    sync,
+    sessions,
+    handOvers: new HandOvers({ sessions, store, peers }),
+    apiTokens: new ApiTokens({ records, store, sync, scopes: new ScopeCatalog(), identity }),
+  };
+}
