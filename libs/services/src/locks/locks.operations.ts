@@ -20,6 +20,8 @@ export class LocksOperations {
 
   @CliCommand('list', {
     description: 'List the locks that are held',
+    scope: 'jobs:read',
+    readOnly: true,
     columns: ['name', 'member', 'fencingToken', 'acquiredAt', 'ttlMs'],
   })
   list(): Promise<LockInfo[]> {
@@ -28,6 +30,7 @@ export class LocksOperations {
 
   @CliCommand('break <name>', {
     description: 'Take a lock from its holder',
+    scope: 'jobs:write',
     confirm: 'The holder may keep running for a moment after another one starts. Break the lock?',
   })
   async break({ args: [name = ''] }: CliCall): Promise<string> {

@@ -50,6 +50,8 @@ export class QueueOperations {
 
   @CliCommand('list [name]', {
     description: 'Count the jobs of every name, or list the newest jobs of one name',
+    scope: 'jobs:read',
+    readOnly: true,
     options: {
       '--state <state>': `list only jobs in this state: ${STATES.join('|')}`,
       '--limit <count>': 'list at most this many jobs (default: 100)',
@@ -74,28 +76,38 @@ export class QueueOperations {
     return jobs.map(rowOf);
   }
 
-  @CliCommand('show <id>', { description: 'Print a job with its data' })
+  @CliCommand('show <id>', {
+    description: 'Print a job with its data',
+    scope: 'data:read',
+    readOnly: true,
+  })
   async show({ args: [id = ''] }: CliCall): Promise<string> {
     const job = await this.queue.get(id);
     if (job === undefined) throw new ServiceError('NOT_FOUND', `The job ${id} does not exist`);
     return JSON.stringify(job, undefined, 2);
   }
 
-  @CliCommand('pause <name>', { description: 'Stop starting jobs of this name on all members' })
+  @CliCommand('pause <name>', {
+    description: 'Stop starting jobs of this name on all members',
+    scope: 'jobs:write',
+  })
   async pause({ args: [name = ''] }: CliCall): Promise<string> {
     await this.require(name);
     await this.queue.pause(name);
     return `Paused "${name}". Running jobs will finish`;
   }
 
-  @CliCommand('resume <name>', { description: 'Start jobs of this name again' })
+  @CliCommand('resume <name>', {
+    description: 'Start jobs of this name again',
+    scope: 'jobs:write',
+  })
   async resume({ args: [name = ''] }: CliCall): Promise<string> {
     await this.require(name);
     await this.queue.resume(name);
     return `Resumed "${name}"`;
   }
 
-  @CliCommand('run <id>', { description: 'Start a delayed job now' })
+  @CliCommand('run <id>', { description: 'Start a delayed job now', scope: 'jobs:write' })
   async run({ args: [id = ''] }: CliCall): Promise<string> {
     await this.queue.runNow(id);
     return `The job ${id} is ready to start`;
@@ -103,6 +115,7 @@ export class QueueOperations {
 
   @CliCommand('retry <id-or-name>', {
     description: 'Retry a failed job, or all failed jobs of a name',
+    scope: 'jobs:write',
   })
   async retry({ args: [which = ''] }: CliCall): Promise<string> {
     if ((await this.find(which)) !== undefined)
@@ -111,7 +124,10 @@ export class QueueOperations {
     return `Retrying the job ${which}`;
   }
 
-  @CliCommand('remove <id>', { description: 'Delete a job that is not running' })
+  @CliCommand('remove <id>', {
+    description: 'Delete a job that is not running',
+    scope: 'jobs:write',
+  })
   async remove({ args: [id = ''] }: CliCall): Promise<string> {
     await this.queue.remove(id);
     return `Deleted the job ${id}`;
@@ -119,6 +135,7 @@ export class QueueOperations {
 
   @CliCommand('clear <name> <state>', {
     description: 'Delete all delayed, waiting, completed or failed jobs of a name',
+    scope: 'jobs:write',
     confirm: 'The jobs cannot be recovered. Delete them?',
   })
   async clear({ args: [name = '', state] }: CliCall): Promise<string> {

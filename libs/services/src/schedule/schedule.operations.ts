@@ -37,14 +37,17 @@ export class ScheduleOperations {
 
   @CliCommand('list', {
     description: 'List the scheduled jobs',
+    scope: 'jobs:read',
+    readOnly: true,
     columns: ['name', 'schedule', 'state', 'next', 'last', 'outcome', 'member'],
   })
   async list(): Promise<object[]> {
-    return (await this.schedule.list()).map(({ name, schedule, state, next, last }) => ({
+    return (await this.schedule.list()).map(({ name, schedule, state, next, aheadMs, last }) => ({
       name,
       schedule,
       state,
       next,
+      aheadMs,
       last: last?.scheduledFor ?? null,
       outcome: last?.outcome ?? null,
       member: last?.member ?? null,
@@ -53,6 +56,8 @@ export class ScheduleOperations {
 
   @CliCommand('history <name>', {
     description: 'List the runs of a job, newest first',
+    scope: 'jobs:read',
+    readOnly: true,
     options: { '--limit <count>': 'list at most this many runs (default: 20)' },
     columns: ['scheduledFor', 'outcome', 'member', 'manual', 'finishedAt', 'detail'],
   })
@@ -60,19 +65,28 @@ export class ScheduleOperations {
     return this.schedule.runs(name, Number(limit));
   }
 
-  @CliCommand('pause <name>', { description: 'Stop starting a job on all members' })
+  @CliCommand('pause <name>', {
+    description: 'Stop starting a job on all members',
+    scope: 'jobs:write',
+  })
   async pause({ args: [name = ''] }: CliCall): Promise<string> {
     await this.schedule.pause(name);
     return `Paused "${name}"`;
   }
 
-  @CliCommand('resume <name>', { description: 'Continue a job at its next planned time' })
+  @CliCommand('resume <name>', {
+    description: 'Continue a job at its next planned time',
+    scope: 'jobs:write',
+  })
   async resume({ args: [name = ''] }: CliCall): Promise<string> {
     await this.schedule.resume(name);
     return `Resumed "${name}"`;
   }
 
-  @CliCommand('run <name>', { description: 'Start an extra run on this member now' })
+  @CliCommand('run <name>', {
+    description: 'Start an extra run on this member now',
+    scope: 'jobs:write',
+  })
   async run({ args: [name = ''] }: CliCall): Promise<string> {
     await this.schedule.runNow(name);
     return `Started "${name}"`;
@@ -80,6 +94,7 @@ export class ScheduleOperations {
 
   @CliCommand('reset <name>', {
     description: 'Continue a job from now, after a wrong clock has made it run future times',
+    scope: 'jobs:write',
     confirm: 'Planned times that have run too early will run again. Reset the job?',
   })
   async reset({ args: [name = ''] }: CliCall): Promise<string> {
@@ -90,6 +105,7 @@ export class ScheduleOperations {
 
   @CliCommand('remove <name>', {
     description: 'Delete the history of a job that the application no longer has',
+    scope: 'jobs:write',
   })
   async remove({ args: [name = ''] }: CliCall): Promise<string> {
     await this.schedule.remove(name);
