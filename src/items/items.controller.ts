@@ -4,9 +4,9 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { CoreApi, ServeUnix } from '@microcluster/nest';
 import { Repository } from 'typeorm';
 import { z } from 'zod';
-import { Item } from './item.entity.js';
+import { Item, MAX_NAME_LENGTH } from './item.entity.js';
 
-const createItem = z.strictObject({ name: z.string().min(1).max(255) });
+const createItem = z.strictObject({ name: z.string().min(1).max(MAX_NAME_LENGTH) });
 type CreateItem = z.infer<typeof createItem>;
 
 @CoreApi()

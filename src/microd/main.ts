@@ -27,5 +27,6 @@ if (flags.values['services']) {
 const address = flags.values['consoleAddress'];
 if (typeof address === 'string') {
   optionalModules.push((await import('@microcluster/console')).ConsoleModule.forRoot({ address }));
+  optionalModules.push((await import('../items/items-page.module.js')).ItemsPageModule);
 }
 await runDaemon(appModule({ version }, optionalModules), { flags, configure });

@@ -4,6 +4,7 @@ import { Module, type DynamicModule } from '@nestjs/common';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
 import { DataRoutes } from './data/data.routes.js';
 import { ConsoleFiles } from './files/console-files.js';
+import { PagesModule } from './pages/pages.module.js';
 
 @Module({})
 export class ConsoleModule {
@@ -18,7 +19,7 @@ export class ConsoleModule {
     const { branding, management } = parseConsoleOptions(options);
     return {
       module: ConsoleModule,
-      imports: [MicroclusterModule.forManagement(management)],
+      imports: [MicroclusterModule.forManagement(management), PagesModule],
       providers: [{ provide: BRANDING, useValue: branding }, ConsoleFiles, DataRoutes],
     };
   }

@@ -53,8 +53,9 @@ export function capitalize(text: string): string {
 
 /** A `microctl` command that can be pasted into a shell. Each argument becomes one word. */
 export function microctl(...words: readonly string[]): string {
-  const quoted = words.map((word) =>
-    SAFE_WORD.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`,
-  );
-  return ['microctl', ...quoted].join(' ');
+  return ['microctl', ...words.map(shellWord)].join(' ');
+}
+
+export function shellWord(word: string): string {
+  return SAFE_WORD.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

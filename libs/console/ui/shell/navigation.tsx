@@ -4,14 +4,20 @@ import {
   Database,
   KeyRound,
   LayoutDashboard,
+  LayoutList,
+  ListTodo,
   Server,
   type LucideIcon,
 } from 'lucide-preact';
 import type { JSX } from 'preact';
+import type { PageSummary } from '../../src/pages/pages.types.js';
+import { useResource } from '../api/resource.js';
 import { can } from '../api/session.js';
 import { AccessPage } from '../pages/access/access-page.js';
+import { ApplicationPage } from '../pages/application/application-page.js';
 import { canOpenData, DataPage } from '../pages/data/data-page.js';
 import { EventsPage } from '../pages/events/events-page.js';
+import { JobsPage, serviceGroupsOf, type CommandGroup } from '../pages/jobs/jobs-page.js';
 import { MembersPage } from '../pages/members/members-page.js';
 import { OverviewPage } from '../pages/overview/overview-page.js';
 
@@ -31,16 +37,34 @@ export interface Navigation {
 }
 
 export function useNavigation(): Navigation {
+  const commands = useResource<CommandGroup[]>(
+    can('jobs:read') ? 'core/control/commands' : undefined,
+  );
+  const pages = useResource<PageSummary[]>('core/features/console/pages');
+  const services = serviceGroupsOf(commands.data ?? []);
   const destinations = [
     can('status') && clusterPage('Overview', LayoutDashboard, <OverviewPage />),
     can('status') && clusterPage('Members', Server, <MembersPage />),
     canOpenData() && clusterPage('Data', Database, <DataPage />),
+    services.length > 0 && clusterPage('Jobs', ListTodo, <JobsPage groups={services} />),
     (can('status') || can('audit')) && clusterPage('Events', Activity, <EventsPage />),
     can('credentials') && clusterPage('Access', KeyRound, <AccessPage />),
+    ...(pages.data ?? []).map(applicationPage),
   ].filter((destination) => destination !== false);
-  return { destinations, isLoading: false };
+  const isLoading = pages.data === undefined || (can('jobs:read') && commands.data === undefined);
+  return { destinations, isLoading };
 }
 
 function clusterPage(title: string, icon: LucideIcon, page: JSX.Element): Destination {
   return { route: [title.toLowerCase()], title, icon, group: 'Cluster', page };
+}
+
+function applicationPage(page: PageSummary): Destination {
+  return {
+    route: ['pages', page.id],
+    title: page.title,
+    icon: LayoutList,
+    group: 'Application',
+    page: <ApplicationPage page={page} />,
+  };
 }

@@ -62,6 +62,7 @@ function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: strin
   if (code === 'SCOPE_MISSING') return { outcome: 'denied', code };
   // A handler that was interrupted may have made a part of its change.
   const isUnknown =
-    result.handler === 'aborted' || (result.handler === 'failed' && INTERRUPTED.has(code));
+    result.handler === 'aborted' ||
+    (result.handler === 'failed' && (INTERRUPTED.has(code) || reason === 'OUTCOME_UNKNOWN'));
   return { outcome: isUnknown ? 'unknown' : 'failed', code: reason ?? code };
 }

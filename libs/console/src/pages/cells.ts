@@ -1,0 +1,85 @@
+/** Turns the values that an application returns into cells of bounded size. */
+import type { Cell, ColumnType, PageColumn, StatusTone } from './pages.types.js';
+
+/** A column whose type may depend on the values. */
+export interface Column {
+  readonly name: string;
+  readonly label?: string | undefined;
+  readonly type?: ColumnType | undefined;
+  readonly tones?: Readonly<Record<string, StatusTone>> | undefined;
+  readonly detailsOnly?: boolean | undefined;
+}
+
+export const MAX_COLUMNS = 50;
+
+export function valueOf(row: object, name: string): unknown {
+  return Reflect.get(row, name);
+}
+
+/** One column for each property of the rows, in the order of their first appearance. */
+export function columnsOf(rows: readonly object[]): Column[] {
+  const names = new Set(rows.flatMap((row) => Object.keys(row)));
+  return [...names].slice(0, MAX_COLUMNS).map((name) => ({ name }));
+}
+
+/** Fills in the defaults of a column, from its name and its values in `rows`. */
+export function describeColumn(column: Column, rows: readonly object[]): PageColumn {
+  const { name, label = labelOf(name), type, tones } = column;
+  const hasDates = rows.some((row) => valueOf(row, name) instanceof Date);
+  const inferred = tones === undefined ? (hasDates ? 'time' : 'text') : 'status';
+  return { name, label, type: type ?? inferred, tones: tones ?? {} };
+}
+
+/** `createdAt` and `created_at` become "Created at". */
+export function labelOf(name: string): string {
+  const words = name
+    .slice(0, 100)
+    .replaceAll(/(\p{Ll}|\d)(\p{Lu})/gu, '$1 $2')
+    .split(/[\s_-]+/)
+    .map((word) => (/^\p{Lu}{2}/u.test(word) ? word : word.toLowerCase()))
+    .map((word) => (/^(?:id|ip|url|uuid)$/.test(word) ? word.toUpperCase() : word));
+  return words
+    .join(' ')
+    .trim()
+    .replace(/^./u, (first) => first.toUpperCase());
+}
+
+export function cellOf(value: unknown, type: ColumnType | undefined, maxLength: number): Cell {
+  if (value === undefined || value === null) return null;
+  if (value instanceof Date || (type === 'time' && typeof value === 'number')) {
+    // `toJSON()` returns null for an invalid date.
+    return new Date(value).toJSON();
+  }
+  if (typeof value === 'boolean' || (typeof value === 'number' && Number.isFinite(value))) {
+    return value;
+  }
+  const isSafeBigInt = typeof value === 'bigint' && Number.isSafeInteger(Number(value));
+  return isSafeBigInt ? Number(value) : shorten(textOf(value), maxLength);
+}
+
+export function shorten(text: string, maxLength: number): string {
+  return text.length <= maxLength
+    ? text
+    : `${text.slice(0, maxLength - 1).replace(/\p{Cs}$/u, '')}…`;
+}
+
+function textOf(value: unknown): string {
+  if (typeof value === 'function') return '(function)';
+  if (typeof value !== 'object') return String(value);
+  if (ArrayBuffer.isView(value)) return `(${value.byteLength} bytes of binary data)`;
+  if (value instanceof Error) return value.message;
+  const items: unknown = value instanceof Set ? [...value] : value;
+  if (Array.isArray(items) && items.every((item) => typeof item !== 'object'))
+    return items.join(', ');
+  try {
+    return JSON.stringify(items, jsonValue) ?? '';
+  } catch {
+    // Entities with relations in both directions are circular.
+    return '(object)';
+  }
+}
+
+function jsonValue(_name: string, value: unknown): unknown {
+  if (value instanceof Map) return Object.fromEntries(value);
+  return typeof value === 'bigint' ? String(value) : value;
+}

@@ -1,0 +1,161 @@
+/** The decorators with which an application adds pages to the console. */
+import 'reflect-metadata';
+import type { Actor } from '@microcluster/nest';
+import type { ColumnType, FieldType, FieldValue, StatusTone } from './pages.types.js';
+
+type MaybePromise<T> = T | Promise<T>;
+
+export interface ConsoleColumn {
+  /** Default: derived from the property's name, so `createdAt` becomes "Created at". */
+  readonly label?: string;
+  /** Default: `time` for a `Date`, and otherwise `text`. A `time` can also be a string, or Unix milliseconds. */
+  readonly type?: ColumnType;
+  /** Shows the value as a badge, with a color for each value: `{ ready: 'good', failed: 'critical' }`. */
+  readonly tones?: Readonly<Record<string, StatusTone>>;
+  /** Shows the property in the row's details, but not in the table. */
+  readonly detailsOnly?: boolean;
+}
+
+export interface ConsolePageOptions {
+  /** The page's name in URLs and in the audit log. Default: derived from the title. */
+  readonly id?: string;
+  /** A sentence below the title. */
+  readonly description?: string;
+  /** The scope that is needed to read the page. Default: `pages`, which only `admin` includes. */
+  readonly scope?: string;
+  /** The property that identifies a row, for details and row actions. Default: `id`. */
+  readonly key?: string;
+  /** The properties to show, with a label or options for each. No others are sent. Default: all properties. */
+  readonly columns?: readonly string[] | Readonly<Record<string, string | ConsoleColumn>>;
+}
+
+export interface ConsoleContext {
+  readonly actor: Actor;
+  /** Aborts at the time limit: 10 s for a read, and 60 s for an action. */
+  readonly signal: AbortSignal;
+}
+
+/** What `list()` receives. It can ignore all of it. */
+export interface ConsoleQuery extends ConsoleContext {
+  /** The text that the user searches for, or `''`. */
+  readonly search: string;
+  readonly offset: number;
+  readonly limit: number;
+}
+
+/** The rows from `offset` on, and the number of all rows that match the search. */
+export interface ConsoleRows<Row> {
+  readonly rows: readonly Row[];
+  readonly total: number;
+}
+
+/** The methods of a `@ConsolePage()` class. */
+export interface ConsolePageProvider<Row extends object = object> {
+  /** Return an array of all rows, which the console then searches and pages, or do both and return one page. */
+  list(query: ConsoleQuery): MaybePromise<readonly Row[] | ConsoleRows<Row>>;
+  /** Properties that the details of a row show in addition to its columns. */
+  details?(row: Row, context: ConsoleContext): MaybePromise<object>;
+}
+
+export interface ConsoleField {
+  /** Default: derived from the field's name. */
+  readonly label?: string;
+  /** Default: `select` if there are `choices`, and otherwise `text`. */
+  readonly type?: FieldType;
+  readonly choices?: readonly string[];
+  /** Default: `true`. An optional field that is left empty is missing from `input`. */
+  readonly required?: boolean;
+  readonly default?: FieldValue;
+  /** A sentence below the field. */
+  readonly hint?: string;
+}
+
+export interface ConsoleActionOptions<Row = never> {
+  /** Whether the action applies to one row or to the page. Default: `row`. */
+  readonly on?: 'row' | 'page';
+  /** The scope that is needed in addition to the page's. Default: `pages`, which only `admin` includes. */
+  readonly scope?: string;
+  /** What the user should know before confirming. */
+  readonly confirm?: string;
+  /** Marks an action that destroys something. */
+  readonly danger?: boolean;
+  /** The values to ask for, with a label or options for each. */
+  readonly fields?: Readonly<Record<string, string | ConsoleField>>;
+  /** Whether a row offers the action. It is checked again before the action runs. */
+  readonly when?: (row: Row) => boolean;
+  /** The equivalent command, with `{name}` for a field or for the row's key. The console only displays it. */
+  readonly command?: string;
+}
+
+/** What a `@ConsoleAction()` method receives. */
+export interface ConsoleActionCall<
+  Row = undefined,
+  Input = Readonly<Record<string, FieldValue>>,
+> extends ConsoleContext {
+  /** The row, as `list()` has just returned it. `undefined` for a page action. */
+  readonly row: Row;
+  /** The values of the declared fields, each of its declared type. */
+  readonly input: Input;
+}
+
+/** What the decorators record. `parsePage` validates it at startup. */
+export interface DeclaredPage {
+  readonly title: unknown;
+  readonly options: unknown;
+}
+
+export interface DeclaredAction {
+  readonly method: string;
+  readonly label: unknown;
+  readonly options: unknown;
+}
+
+const PAGE = Symbol.for('@microcluster/console:page');
+const ACTIONS = Symbol.for('@microcluster/console:actions');
+
+/**
+ * Shows the rows of a provider's `list()` method as a page of the console.
+ *
+ * @example
+ * \@ConsolePage('Volumes')
+ * export class VolumesPage {
+ *   list() {
+ *     return [{ id: 1, name: 'backups' }];
+ *   }
+ * }
+ */
+export function ConsolePage(
+  title: string,
+  options: ConsolePageOptions = {},
+): (target: abstract new (...args: never[]) => ConsolePageProvider) => void {
+  return (target) =>
+    Reflect.defineMetadata(PAGE, { title, options } satisfies DeclaredPage, target);
+}
+
+/**
+ * Adds a button to a `@ConsolePage()`. The method can return a sentence for the user. The user also sees the message of
+ * an `HttpException` that it throws.
+ */
+export function ConsoleAction<Row = never>(
+  label: string,
+  options: ConsoleActionOptions<Row> = {},
+): <Method extends (call: ConsoleActionCall<never, never>) => unknown>(
+  target: object,
+  key: string,
+  descriptor: TypedPropertyDescriptor<Method>,
+) => void {
+  return (target, method) => {
+    const others = declaredActionsOf(target).filter((action) => action.method !== method);
+    Reflect.defineMetadata(ACTIONS, [...others, { method, label, options }], target);
+  };
+}
+
+export function declaredPageOf(provider: object): DeclaredPage | undefined {
+  const type: unknown = provider.constructor;
+  return typeof type === 'function' ? Reflect.getMetadata(PAGE, type) : undefined;
+}
+
+/** Includes inherited actions. */
+export function declaredActionsOf(provider: object): readonly DeclaredAction[] {
+  return Reflect.getMetadata(ACTIONS, provider) ?? [];
+}

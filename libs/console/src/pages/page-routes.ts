@@ -1,0 +1,172 @@
+/** The routes of the application's pages. They check the scopes, limit the time, and decide what an error reveals. */
+import { timeLimit } from '@microcluster/dqlite/time-limit';
+import { untilAbort } from '@microcluster/dqlite/until-abort';
+import {
+  describeError,
+  isMicroclusterError,
+  ManagementRoute,
+  MicroclusterError,
+  type ManagementRequest,
+} from '@microcluster/nest';
+import {
+  BadRequestException,
+  ForbiddenException,
+  HttpException,
+  Inject,
+  Injectable,
+  Logger,
+  NotFoundException,
+  ServiceUnavailableException,
+} from '@nestjs/common';
+import { z } from 'zod';
+import { MAX_KEY_LENGTH, type ApplicationPage } from './application-page.js';
+import { shorten } from './cells.js';
+import type { ConsoleContext } from './decorators.js';
+import { parseInput } from './input.js';
+import { PageRegistry } from './page-registry.js';
+import type { ActionResult, PageSummary, PageTable, RowDetails } from './pages.types.js';
+
+/** The injection token of {@link PageTimeouts}. */
+export const PAGE_TIMEOUTS = Symbol('page-timeouts');
+
+export interface PageTimeouts {
+  readonly readMs: number;
+  readonly actionMs: number;
+}
+
+const MAX_MESSAGE_LENGTH = 1_000;
+
+const viewSchema = z.object({
+  search: z.string().trim().max(200).default(''),
+  offset: z.coerce.number().int().min(0).default(0),
+});
+const keySchema = z.string().max(MAX_KEY_LENGTH);
+const detailsSchema = viewSchema.extend({ key: keySchema });
+const actionSchema = viewSchema.extend({
+  key: keySchema.optional(),
+  input: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).default({}),
+});
+
+@Injectable()
+export class PageRoutes {
+  private readonly logger = new Logger('ConsolePages');
+
+  constructor(
+    private readonly pages: PageRegistry,
+    @Inject(PAGE_TIMEOUTS) private readonly timeouts: PageTimeouts,
+  ) {}
+
+  @ManagementRoute('GET', 'console/pages', { scope: 'authenticated', needsDatabase: false })
+  list({ hasScope }: ManagementRequest): PageSummary[] {
+    return this.pages.all
+      .map(({ declaration }) => declaration)
+      .filter(({ scope }) => hasScope(scope))
+      .map(({ id, title, description }) => ({ id, title, description }));
+  }
+
+  @ManagementRoute('GET', 'console/pages/{page}', { scope: 'authenticated' })
+  table(request: ManagementRequest): Promise<PageTable> {
+    const page = this.pageOf(request);
+    const view = parse(viewSchema, Object.fromEntries(request.query));
+    return this.read(page, request, (context) => page.table(view, context));
+  }
+
+  @ManagementRoute('GET', 'console/pages/{page}/details', { scope: 'authenticated' })
+  details(request: ManagementRequest): Promise<RowDetails> {
+    const page = this.pageOf(request);
+    const { key, ...view } = parse(detailsSchema, Object.fromEntries(request.query));
+    return this.read(page, request, (context) => page.details(key, view, context));
+  }
+
+  /** The audit entry has the row's key, but not the input, which may be secret. */
+  @ManagementRoute('POST', 'console/pages/{page}/actions/{action}', {
+    scope: 'authenticated',
+    audit: 'page.run',
+  })
+  async run(request: ManagementRequest): Promise<ActionResult> {
+    const { params, actor } = request;
+    const { key, input: given, ...view } = parse(actionSchema, request.body ?? {});
+    request.audit({ action: `page.${params['page']}.${params['action']}`, target: key ?? '' });
+    const page = this.pageOf(request);
+    const action = page.declaration.actions.find(({ id }) => id === params['action']);
+    if (action === undefined) throw new NotFoundException('The page has no such action');
+    request.requireScope(action.scope);
+    if ((action.on === 'row') !== (key !== undefined)) {
+      throw new BadRequestException('A row action needs a key, and a page action takes none');
+    }
+    const input = parseInput(action.fields, given);
+    const row =
+      key === undefined
+        ? undefined
+        : await this.read(page, request, (context) => page.rowFor(action, key, view, context));
+
+    // Closing the tab does not abort an action, which would leave it half done.
+    const { actionMs } = this.timeouts;
+    const signal = timeLimit(actionMs);
+    const result = page.run(action, { row, input, actor, signal });
+    if (await this.settles(page, result, signal)) return result;
+    const reason = `"${action.label}" did not finish within ${actionMs / 1_000} s, and may still be running`;
+    throw new MicroclusterError('FAILED', { reason }, { reason: 'OUTCOME_UNKNOWN' });
+  }
+
+  private pageOf({ params, requireScope }: ManagementRequest): ApplicationPage {
+    const page = this.pages.get(params['page'] ?? '');
+    requireScope(page.declaration.scope);
+    return page;
+  }
+
+  private async read<T>(
+    page: ApplicationPage,
+    request: ManagementRequest,
+    work: (context: ConsoleContext) => Promise<T>,
+  ): Promise<T> {
+    const { readMs } = this.timeouts;
+    const signal = AbortSignal.any([request.signal, timeLimit(readMs)]);
+    const result = work({ actor: request.actor, signal });
+    if (await this.settles(page, result, signal)) return result;
+    throw new ServiceUnavailableException(
+      `The application did not return the data within ${readMs / 1_000} s`,
+    );
+  }
+
+  /** Resolves with `false` if the signal aborts first. */
+  private async settles(
+    page: ApplicationPage,
+    work: Promise<unknown>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    try {
+      return await untilAbort(work, signal);
+    } catch (error) {
+      if (signal.aborted) return false;
+      throw this.forUser(page, error);
+    }
+  }
+
+  /** The message of an unexpected error can contain paths or data that the user must not see. */
+  private forUser({ declaration }: ApplicationPage, error: unknown): unknown {
+    const { status, text, reason } = describeError(error);
+    if (reason === 'OUTCOME_UNKNOWN') return error;
+    if (error instanceof HttpException) {
+      const message = shorten(text, MAX_MESSAGE_LENGTH);
+      // A 401 means that the console's own credential has ended.
+      if (status === 401) return new ForbiddenException(message);
+      return message === text ? error : new HttpException(message, status);
+    }
+    if (isMicroclusterError(error) || status === 503) return error;
+    this.logger.error(
+      `The page "${declaration.id}" failed: ${String(error)}`,
+      error instanceof Error ? error.stack : undefined,
+    );
+    return new MicroclusterError('FAILED', {
+      reason: 'The application reported an error; see the log of this member for details',
+    });
+  }
+}
+
+function parse<T>(schema: z.ZodType<T>, value: unknown): T {
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const [{ path = [], message = '' } = {}] = result.error.issues;
+  throw new BadRequestException(`Invalid ${shorten(path.join('.'), 100) || 'request'}: ${message}`);
+}

@@ -1,0 +1,24 @@
+/** Serves the pages that the application declares with `@ConsolePage()`. */
+import { MicroclusterModule } from '@microcluster/nest';
+import { Module } from '@nestjs/common';
+import { DiscoveryModule } from '@nestjs/core';
+import { DEFAULT_SCOPE } from './declaration.js';
+import { PageRegistry } from './page-registry.js';
+import { PAGE_TIMEOUTS, PageRoutes, type PageTimeouts } from './page-routes.js';
+
+const TIMEOUTS: PageTimeouts = { readMs: 10_000, actionMs: 60_000 };
+
+@Module({
+  imports: [
+    DiscoveryModule,
+    MicroclusterModule.forManagement({
+      scopes: {
+        [DEFAULT_SCOPE]: {
+          description: "Use the application's pages and actions that declare no scope of their own",
+        },
+      },
+    }),
+  ],
+  providers: [PageRegistry, PageRoutes, { provide: PAGE_TIMEOUTS, useValue: TIMEOUTS }],
+})
+export class PagesModule {}

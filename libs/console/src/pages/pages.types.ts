@@ -1,0 +1,89 @@
+/** The responses under `/core/features/console/pages`. The UI imports this file, so it has only types. */
+
+/** An item of `GET console/pages`. */
+export interface PageSummary {
+  readonly id: string;
+  readonly title: string;
+  readonly description: string | null;
+}
+
+export type ColumnType = 'text' | 'number' | 'bytes' | 'time' | 'status';
+
+/** The color of a status badge. */
+export type StatusTone = 'good' | 'info' | 'warning' | 'critical' | 'neutral';
+
+/** A time is an RFC 3339 string. A value that does not fit the type of its column is text. */
+export type Cell = string | number | boolean | null;
+
+export interface PageColumn {
+  readonly name: string;
+  readonly label: string;
+  readonly type: ColumnType;
+  readonly tones: Readonly<Record<string, StatusTone>>;
+}
+
+export interface PageRow {
+  /** `null` if the page has neither row actions nor `details()`, and the row has no key. */
+  readonly key: string | null;
+  /** Parallel to the columns. */
+  readonly cells: readonly Cell[];
+  /** The IDs of the row actions whose condition the row meets. */
+  readonly actions: readonly string[];
+}
+
+export type FieldType = 'text' | 'password' | 'number' | 'checkbox' | 'select';
+export type FieldValue = string | number | boolean;
+
+export interface PageField {
+  readonly name: string;
+  readonly label: string;
+  readonly type: FieldType;
+  readonly choices: readonly string[];
+  readonly required: boolean;
+  readonly default: FieldValue | null;
+  readonly hint: string | null;
+}
+
+export interface PageAction {
+  readonly id: string;
+  readonly label: string;
+  readonly on: 'row' | 'page';
+  readonly scope: string;
+  readonly confirm: string | null;
+  readonly danger: boolean;
+  readonly fields: readonly PageField[];
+  /** Has `{name}` for a field, or for the row's key. */
+  readonly command: string | null;
+}
+
+/** Response of `GET console/pages/{id}?search=&offset=`. */
+export interface PageTable extends PageSummary {
+  /** The name of the property that `PageRow.key` holds. */
+  readonly key: string;
+  readonly columns: readonly PageColumn[];
+  readonly rows: readonly PageRow[];
+  /** The number of rows that match the search. */
+  readonly total: number;
+  readonly offset: number;
+  readonly limit: number;
+  readonly actions: readonly PageAction[];
+}
+
+/** Response of `GET console/pages/{id}/details?key=&search=&offset=`. */
+export interface RowDetails {
+  readonly columns: readonly PageColumn[];
+  readonly cells: readonly Cell[];
+}
+
+/** Body of `POST console/pages/{id}/actions/{action}`. `search` and `offset` say where the row was listed. */
+export interface ActionRequest {
+  readonly key?: string;
+  readonly search?: string;
+  readonly offset?: number;
+  readonly input?: Readonly<Record<string, FieldValue>>;
+}
+
+/** Its response. */
+export interface ActionResult {
+  readonly message: string | null;
+}

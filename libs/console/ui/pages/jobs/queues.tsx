@@ -1,0 +1,75 @@
+/** The queues, with the number of their jobs in each state. */
+import { ListTodo } from 'lucide-preact';
+import type { JSX } from 'preact';
+import { Badge } from '../../components/badge.js';
+import { Panel } from '../../components/panel.js';
+import { Empty, Loaded } from '../../components/states.js';
+import { Table, type Column } from '../../components/table.js';
+import { capitalize, formatDuration, formatNumber } from '../../format.js';
+import { CommandButton, useRows } from './commands.js';
+import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
+import { JOB_STATES, QueueJobs, type Queue } from './queue-jobs.js';
+
+const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
+  title: capitalize(state),
+  kind: 'number',
+  render: (queue) =>
+    state === 'failed' && queue.failed > 0 ? (
+      <Badge tone="critical">{formatNumber(queue.failed)}</Badge>
+    ) : (
+      formatNumber(queue[state])
+    ),
+}));
+
+export function Queues(props: { readonly name: string | undefined }): JSX.Element {
+  const queues = useRows<Queue>(['queue', 'list']);
+  const selected = selectedOf(queues.data, props.name);
+  const columns: Column<Queue>[] = [
+    {
+      title: 'Name',
+      render: ({ name, longestWaitMs }) => (
+        <>
+          <NameLink tab="queues" name={name} selected={selected?.name} />
+          {longestWaitMs >= 1_000 && <small>Longest wait: {formatDuration(longestWaitMs)}</small>}
+        </>
+      ),
+    },
+    { title: 'State', render: ({ paused }) => <State value={paused ? 'paused' : 'active'} /> },
+    ...COUNT_COLUMNS,
+    ...actionsColumn<Queue>(({ name, paused }) =>
+      paused ? (
+        <CommandButton verb="Resume" subject={name} words={['queue', 'resume', name]}>
+          The members start waiting jobs again.
+        </CommandButton>
+      ) : (
+        <CommandButton verb="Pause" subject={name} words={['queue', 'pause', name]}>
+          No member starts a job of this queue until you resume it. Running jobs finish, and the
+          application can still add jobs.
+        </CommandButton>
+      ),
+    ),
+  ];
+  const empty = (
+    <Empty icon={ListTodo} title="No queues">
+      A queue appears when the application has a handler or a job for it.
+    </Empty>
+  );
+  return (
+    <>
+      <Panel title="Queues" description="The stored jobs of each queue, by state.">
+        <Loaded resource={queues}>
+          {(rows) => (
+            <Table
+              label="Queues"
+              columns={columns}
+              rows={rows}
+              rowKey={({ name }) => name}
+              empty={empty}
+            />
+          )}
+        </Loaded>
+      </Panel>
+      {selected !== undefined && <QueueJobs key={selected.name} queue={selected} />}
+    </>
+  );
+}
