@@ -1,4 +1,5 @@
 /** The current session. Polling it detects both its end and the loss of the serving member. */
+import type { Login, Session, SessionRevocation } from '@microcluster/nest/client';
 import { batch, computed, effect, signal } from '@preact/signals';
 import { ApiError, messageOf, request, token } from './client.js';
 import { refreshResources, Resource } from './resource.js';
@@ -7,20 +8,13 @@ const CURRENT = 'core/1.0/sessions/current';
 const CHECK_INTERVAL_MS = 3_000;
 const CHECK_TIMEOUT_MS = 6_000;
 
-export interface Session {
-  readonly id: string | null;
-  readonly name: string;
-  readonly kind: string;
-  readonly scopes: readonly string[];
-  readonly member: string;
-  readonly expires_at: string | null;
-}
-
 /** Why the last session ended, for the login page. */
 export const logoutNotice = signal<string | undefined>(undefined);
 
 /** Its data is `null` if the user is not logged in. */
-export const sessionCheck = new Resource(checkSession, { everyMs: CHECK_INTERVAL_MS });
+export const sessionCheck: Resource<Session | null> = new Resource(checkSession, {
+  everyMs: CHECK_INTERVAL_MS,
+});
 
 export const session = computed(() => sessionCheck.data ?? undefined);
 
@@ -46,7 +40,7 @@ export function watchSession(): () => void {
 
 /** Exchanges a single-use code for a session. */
 export async function logIn(code: string): Promise<void> {
-  const created = await request<{ token: string; session: Session }>('POST', 'core/1.0/sessions', {
+  const created = await request<Login>('POST', 'core/1.0/sessions', {
     body: { code },
   });
   batch(() => {
@@ -59,7 +53,7 @@ export async function logIn(code: string): Promise<void> {
 /** The browser discards the token even if the member cannot revoke it. */
 export async function logOut(): Promise<void> {
   try {
-    const { replicated } = await request<{ replicated: boolean }>('DELETE', CURRENT, {
+    const { replicated } = await request<SessionRevocation>('DELETE', CURRENT, {
       timeoutMs: 10_000,
     });
     logoutNotice.value = replicated
@@ -74,6 +68,8 @@ export async function logOut(): Promise<void> {
 
 async function checkSession(signal: AbortSignal): Promise<Session | null> {
   const sent = token.current.peek();
+  // The login page sends no requests until a tab has a token.
+  if (sent === undefined && sessionCheck.data === null) return null;
   try {
     return await request<Session>('GET', CURRENT, { signal, timeoutMs: CHECK_TIMEOUT_MS });
   } catch (error) {

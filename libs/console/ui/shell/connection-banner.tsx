@@ -1,22 +1,17 @@
 /** Says that the serving member does not respond, and links to the other members. */
+import type { HandOver, Session } from '@microcluster/nest/client';
 import type { JSX } from 'preact';
 import { request } from '../api/client.js';
 import { clockOffsetMs, now } from '../api/clock.js';
 import { useOverview } from '../api/overview.js';
 import { useLoader } from '../api/resource.js';
-import { isDisconnected, sessionCheck, type Session } from '../api/session.js';
+import { isDisconnected, sessionCheck } from '../api/session.js';
 import { Notice } from '../components/notice.js';
 import { formatTime } from '../format.js';
 
 /** Well below the lifetime of a hand-over link. */
 const RENEW_MS = 30_000;
 const MAX_LINKS = 4;
-
-interface HandOver {
-  readonly member: string;
-  readonly url: string;
-  readonly expires_at: string;
-}
 
 /** The browser cannot switch members by itself, because the user may have to accept another certificate. */
 export function ConnectionBanner({ session }: { readonly session: Session }): JSX.Element | null {

@@ -1,10 +1,11 @@
 /** The frame around every page. */
+import type { Session } from '@microcluster/nest/client';
 import { FileQuestionMark } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { followEvents } from '../api/event-stream.js';
 import { OverviewContext, useOverviewLoader } from '../api/overview.js';
-import { can, isDisconnected, type Session } from '../api/session.js';
+import { can, isDisconnected } from '../api/session.js';
 import { DialogHost } from '../components/dialog.js';
 import { ErrorBoundary, Page } from '../components/panel.js';
 import { Empty, Loading } from '../components/states.js';

@@ -1,9 +1,10 @@
 /** The navigation and the account. On a phone, they are behind a menu button. */
+import type { Session } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import { LogOut, Menu, Moon, Sun, X } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { useOverview } from '../api/overview.js';
-import { logOut, type Session } from '../api/session.js';
+import { logOut } from '../api/session.js';
 import { Button } from '../components/button.js';
 import { Brand } from './brand.js';
 import type { Destination } from './navigation.js';

@@ -1,4 +1,5 @@
 /** The credentials of scripts. */
+import type { ApiToken, CreatedApiToken } from '@microcluster/nest/client';
 import { KeyRound } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
@@ -14,16 +15,6 @@ import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { Scopes, useGrant } from './scopes.js';
-
-interface ApiToken {
-  readonly id: string;
-  readonly name: string;
-  readonly scopes: readonly string[];
-  readonly created_at: string;
-  readonly created_by: string;
-  readonly expires_at: string | null;
-  readonly last_used_at: string | null;
-}
 
 const COLUMNS: readonly Column<ApiToken>[] = [
   {
@@ -89,7 +80,7 @@ function CreateDialog(): JSX.Element {
       command={microctl('api-tokens', 'create', name || 'NAME', '--scopes', scopes.join(','))}
       run={async () => {
         const body = { name, scopes };
-        const { token } = await request<{ token: string }>('POST', 'core/1.0/api-tokens', { body });
+        const { token } = await request<CreatedApiToken>('POST', 'core/1.0/api-tokens', { body });
         return (
           <Dialog title={`API token ${name}`}>
             <Notice tone="warning">Copy the token now. It is shown only once.</Notice>

@@ -1,9 +1,10 @@
 /** The people who are logged in, and new login links. */
+import type { LoginLink, Session, SessionRevocation } from '@microcluster/nest/client';
 import { Link } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { path, request } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
-import { session, type Session } from '../../api/session.js';
+import { session } from '../../api/session.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Badge } from '../../components/badge.js';
 import { Copyable } from '../../components/command.js';
@@ -14,12 +15,6 @@ import { Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { microctl } from '../../format.js';
 import { Scopes, useGrant } from './scopes.js';
-
-interface LoginLink {
-  readonly url: string;
-  readonly expires_at: string;
-  readonly fingerprint: string | null;
-}
 
 const COLUMNS: readonly Column<Session>[] = [
   {
@@ -109,7 +104,7 @@ function RevokeDialog({ id, name }: { readonly id: string; readonly name: string
       command={microctl('sessions', 'revoke', id)}
       run={async () => {
         const target = path`core/1.0/sessions/${id}`;
-        const { replicated } = await request<{ replicated: boolean }>('DELETE', target);
+        const { replicated } = await request<SessionRevocation>('DELETE', target);
         return replicated
           ? `Revoked the session of ${name}.`
           : `Revoked the session of ${name} on the reachable members. The others learn of it when they reconnect.`;

@@ -1,4 +1,5 @@
 /** The changes that people and scripts have made, newest first. */
+import type { AuditEntry, AuditPage } from '@microcluster/nest/client';
 import { useSignal } from '@preact/signals';
 import { ScrollText } from 'lucide-preact';
 import type { JSX } from 'preact';
@@ -15,25 +16,6 @@ import { capitalize, microctl } from '../../format.js';
 
 const PAGE_SIZE = 50;
 
-interface AuditEntry {
-  readonly id: string;
-  readonly time: string;
-  readonly member: string;
-  readonly actor: string;
-  readonly kind: string;
-  readonly source: string;
-  readonly action: string;
-  readonly target: string;
-  readonly outcome: 'succeeded' | 'failed' | 'denied' | 'unknown';
-  readonly detail: string;
-}
-
-interface AuditPage {
-  readonly entries: readonly AuditEntry[];
-  readonly next: string | null;
-  readonly complete: boolean;
-}
-
 const TONES: Readonly<Record<AuditEntry['outcome'], Tone>> = {
   succeeded: 'good',
   failed: 'critical',
@@ -47,7 +29,7 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
     title: 'Actor',
     render: ({ actor, kind, source }) => (
       <>
-        {actor} <small>{[kind, source].filter(Boolean).join(' · ')}</small>
+        {actor} <small>{[kind, source].filter((text) => text && text !== actor).join(' · ')}</small>
       </>
     ),
   },
@@ -94,7 +76,7 @@ export function AuditLog(): JSX.Element {
     <Panel title="Audit log" description="Every change, on all members." actions={search}>
       {page.data?.complete === false && (
         <Notice tone="warning">
-          Entries may be missing, because part of the cluster is not available.
+          The database is not available, so these are only this member's recent entries.
         </Notice>
       )}
       <Loaded resource={page}>
