@@ -90,6 +90,7 @@ export type { ManagementFile } from './http/routing/management-dispatch.js';
 export { ManagementServer } from './http/servers/management-server.js';
 export { ScopeCatalog, type Preset, type ScopeDeclaration } from './protocol/scopes.js';
 export type { ManagementOptions } from './settings/management-settings.js';
+export { LocalFiles } from './operations/extensions/local-files.js';
 export { HookRunner } from './cluster/hooks/hook-runner.js';
 export type * from './cluster/hooks/lifecycle-hooks.js';
 export {

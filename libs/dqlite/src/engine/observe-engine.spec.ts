@@ -37,6 +37,17 @@ it('reports a transaction once, regardless of its statements', async () => {
   expect(kinds()).toEqual(['transaction committed']);
 });
 
+it('tells a transaction that writes from one that only reads', async () => {
+  const connection = await engine.acquire({ write: true });
+  for (const sql of ['INSERT INTO t VALUES (4)', 'SELECT id FROM t']) {
+    await connection.begin('immediate');
+    await connection.run(sql);
+    await connection.commit();
+  }
+  await connection.release();
+  expect(observed.map(({ writes }) => writes)).toEqual([true, false]);
+});
+
 it('includes the wait for the write lock in the duration', async () => {
   const first = await engine.acquire({ write: true });
   await first.begin('immediate');

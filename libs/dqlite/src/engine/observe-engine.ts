@@ -22,6 +22,8 @@ export interface ObservedTransaction {
   readonly kind: 'read' | 'write' | 'transaction';
   /** `failed` means that BEGIN, COMMIT or the single statement failed. */
   readonly outcome: 'committed' | 'rolled-back' | 'failed';
+  /** Whether it has run a statement that writes. An explicit transaction may only read. */
+  readonly writes: boolean;
   /** Includes retries and the wait for a connection or for other writers. */
   readonly durationMs: number;
 }
@@ -62,6 +64,7 @@ class ObservedEngine extends ForwardingEngine {
 class ObservedConnection extends ForwardingConnection {
   /** When the open transaction began. */
   private beganAt: number | undefined;
+  private hasWritten = false;
 
   /** @param requestedAt when the connection was requested; the duration of its first transaction starts then */
   constructor(
@@ -80,7 +83,9 @@ class ObservedConnection extends ForwardingConnection {
     const isAutocommit = !this.inTransaction;
     this.requestedAt = undefined;
     const result = super.run(sql, parameters, options);
-    return isAutocommit ? timed(this.observe, sql, result) : result;
+    if (isAutocommit) return timed(this.observe, sql, result);
+    this.hasWritten ||= writes(sql);
+    return result;
   }
 
   override stream(
@@ -89,12 +94,14 @@ class ObservedConnection extends ForwardingConnection {
     options?: SqlCallOptions,
   ): AsyncIterable<SqlRow> {
     this.requestedAt = undefined;
+    this.hasWritten ||= writes(sql);
     return super.stream(sql, parameters, options);
   }
 
   override async begin(mode: TransactionMode, options?: SqlCallOptions): Promise<void> {
     const startedAt = this.requestedAt ?? performance.now();
     this.requestedAt = undefined;
+    if (!this.inTransaction) this.hasWritten = false;
     try {
       await super.begin(mode, options);
     } catch (error) {
@@ -137,7 +144,8 @@ class ObservedConnection extends ForwardingConnection {
   }
 
   private report(outcome: ObservedTransaction['outcome'], since: number): void {
-    this.observe({ kind: 'transaction', outcome, durationMs: performance.now() - since });
+    const durationMs = performance.now() - since;
+    this.observe({ kind: 'transaction', outcome, writes: this.hasWritten, durationMs });
   }
 }
 
@@ -148,8 +156,9 @@ async function timed(
 ): Promise<SqlResult> {
   const startedAt = performance.now();
   const report = (outcome: 'committed' | 'failed'): void => {
-    const kind = classify(sql).writes ? 'write' : 'read';
-    observe({ kind, outcome, durationMs: performance.now() - startedAt });
+    const isWrite = writes(sql);
+    const durationMs = performance.now() - startedAt;
+    observe({ kind: isWrite ? 'write' : 'read', outcome, writes: isWrite, durationMs });
   };
   try {
     const result = await running;
@@ -158,5 +167,14 @@ async function timed(
   } catch (error) {
     report('failed');
     throw error;
+  }
+}
+
+function writes(sql: string): boolean {
+  try {
+    return classify(sql).writes;
+  } catch {
+    // The engine rejects the statement, and the caller gets that error.
+    return false;
   }
 }

@@ -132,7 +132,7 @@ export class BackupEndpoints {
   private async restoreFile(file: string, signal: AbortSignal): Promise<unknown> {
     const { schema } = this;
     const { header, tables, rows } = await restoreBackup(
-      this.runtime.opened.sql,
+      this.runtime.observedSql,
       file,
       'The backup',
       { ...schema.versions, features: schema.featureVersions },

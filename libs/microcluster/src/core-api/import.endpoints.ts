@@ -64,7 +64,7 @@ export class ImportEndpoints {
   async sql(request: CoreRequest): Promise<ImportedSql> {
     const transaction = request.query.get('transaction') === '1';
     return this.withUpload(request, [{ suffix: '', bytes: Infinity }], (file, run) =>
-      importSql(this.runtime.opened.sql, file, { ...run, transaction }),
+      importSql(this.runtime.observedSql, file, { ...run, transaction }),
     );
   }
 
@@ -95,7 +95,7 @@ export class ImportEndpoints {
       bytes: parameter(query, name, z.int().min(0)) ?? (suffix === '' ? Infinity : 0),
     }));
     const imported = await this.withUpload(request, parts, (file, run) =>
-      importDatabase(this.runtime.opened.sql, file, { ...run, replace, exclude }),
+      importDatabase(this.runtime.observedSql, file, { ...run, replace, exclude }),
     );
     const { tables, rows } = imported;
     this.args.logger.log({ event: 'database-imported', tables, rows });

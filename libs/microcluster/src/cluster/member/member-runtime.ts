@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { timeLimit } from '@microcluster/dqlite/time-limit';
 import type { LoggerService } from '@nestjs/common';
-import type { DqliteDataSource, TunnelTrust } from '@microcluster/dqlite';
+import type { DqliteDataSource, SqlEngine, TunnelTrust } from '@microcluster/dqlite';
 import type { ApplicationDataSource } from '../../database/application/application-data-source.js';
 import type { EngineRound, OpenEngine, OpenPlan } from '../../database/engine/engine-runtime.js';
 import type { EngineSlot } from '../../database/engine/engine-slot.js';
@@ -59,6 +59,11 @@ export class MemberRuntime {
       throw new MicroclusterError('NOT_INITIALISED', {}, { reason: 'NOT_IN_CLUSTER' });
     }
     return this.engine;
+  }
+
+  /** The engine whose transactions the metrics count. @throws MicroclusterError `NOT_INITIALISED` until it is ready */
+  get observedSql(): SqlEngine {
+    return this.deps.slot.current();
   }
 
   /** Calls `listener` when the cluster has removed this member from the Raft configuration. */

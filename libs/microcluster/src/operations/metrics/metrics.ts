@@ -1,4 +1,5 @@
 /** The daemon's metrics. Two histograms are updated as events happen, and everything else is read at scrape time. */
+import type { TransactionObserver } from '@microcluster/dqlite/internal';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { createInstruments } from './instruments.js';
 import { requestObserver, transactionObserver } from './observers.js';
@@ -12,8 +13,14 @@ export class Metrics {
   private readonly instruments = createInstruments(this.registry);
   /** Records a finished request. */
   readonly observeRequest = requestObserver(this.instruments.requestDuration);
+  private readonly recordTransaction = transactionObserver(this.instruments.transactionDuration);
   /** Records a finished transaction. */
-  readonly observeTransaction = transactionObserver(this.instruments.transactionDuration);
+  readonly observeTransaction: TransactionObserver = (transaction) => {
+    this.recordTransaction(transaction);
+    if (!transaction.writes || transaction.outcome !== 'committed') return;
+    for (const listener of this.writeListeners) callSafely(listener, transaction.durationMs);
+  };
+  private readonly writeListeners = new Set<(durationMs: number) => void>();
   private running: Promise<string> | undefined;
   private hasDefaults = false;
 
@@ -26,6 +33,17 @@ export class Metrics {
   /** The `Content-Type` of {@link text}. */
   get contentType(): string {
     return this.registry.contentType;
+  }
+
+  /**
+   * Calls `listener` with the duration of each write that this member commits: a single statement, or a transaction
+   * with at least one write. It runs before the caller gets its result, so it must be fast. Its errors are ignored.
+   *
+   * @returns a function that unsubscribes
+   */
+  onWrite(listener: (durationMs: number) => void): () => void {
+    this.writeListeners.add(listener);
+    return () => void this.writeListeners.delete(listener);
   }
 
   /** All metrics in the Prometheus text format. Concurrent calls share one collection. */
@@ -58,5 +76,13 @@ export class Metrics {
       collectDefaultMetrics({ register: this.registry });
     }
     updateInstruments(this.instruments, await this.snapshot());
+  }
+}
+
+function callSafely(listener: (durationMs: number) => void, durationMs: number): void {
+  try {
+    listener(durationMs);
+  } catch {
+    // The write is committed, and its caller must not be told otherwise.
   }
 }
