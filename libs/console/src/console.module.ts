@@ -4,6 +4,9 @@ import { Module, type DynamicModule } from '@nestjs/common';
 import { BRANDING, parseConsoleOptions, type ConsoleOptions } from './console-options.js';
 import { DataRoutes } from './data/data.routes.js';
 import { ConsoleFiles } from './files/console-files.js';
+import { HistoryFiles } from './history/history-files.js';
+import { HistoryRecorder } from './history/history-recorder.js';
+import { HistoryRoutes } from './history/history.routes.js';
 import { PagesModule } from './pages/pages.module.js';
 
 @Module({})
@@ -20,7 +23,14 @@ export class ConsoleModule {
     return {
       module: ConsoleModule,
       imports: [MicroclusterModule.forManagement(management), PagesModule],
-      providers: [{ provide: BRANDING, useValue: branding }, ConsoleFiles, DataRoutes],
+      providers: [
+        { provide: BRANDING, useValue: branding },
+        ConsoleFiles,
+        DataRoutes,
+        HistoryFiles,
+        HistoryRecorder,
+        HistoryRoutes,
+      ],
     };
   }
 }

@@ -88,7 +88,7 @@ export class SqlEndpoints {
     const writes = readOnly ? undefined : summarizeWrites(text);
     audit(writes === undefined ? false : { detail: writes });
     rejectClusterTableChanges(text);
-    const { sql } = this.runtime.opened;
+    const sql = this.runtime.observedSql;
     const options = {
       transaction: query.get('transaction') === '1',
       readOnly,

@@ -1,7 +1,11 @@
 /** Files that a library keeps on one member, outside the database. */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { removeFileDurably, removeTemporaryFiles, writeFileAtomic } from '@microcluster/dqlite/internal/atomic-file';
+import {
+  removeFileDurably,
+  removeTemporaryFiles,
+  writeFileAtomic,
+} from '@microcluster/dqlite/internal/atomic-file';
 import { Injectable } from '@nestjs/common';
 import { DaemonState } from '../../cluster/member/daemon-state.js';
 import { isPresent, readIfPresent } from '../../state/file-presence.js';
