@@ -1,6 +1,7 @@
-/** Changes of the membership and failures of members, as the console shows them. The tests run in order. */
+/** Changes of the membership and failures of members, as the console shows them. */
 import type { Locator, Page } from 'playwright-core';
-import { expect } from 'vitest';
+import { beforeEach, expect } from 'vitest';
+import type { ConsoleCluster } from './support/cluster.js';
 import { it, visit } from './support/harness.js';
 import { headline, loaded } from './support/pages.js';
 
@@ -15,6 +16,8 @@ async function expectUsable(page: Page): Promise<void> {
   await expect.soft(page).toFitPhone();
 }
 
+beforeEach<{ cluster: ConsoleCluster }>(({ cluster }) => cluster.restore());
+
 it('shows a member die and return', async ({ cluster, page, logIn }) => {
   await logIn();
   await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
@@ -28,7 +31,7 @@ it('shows a member die and return', async ({ cluster, page, logIn }) => {
     .filter({ hasText: 'c3' });
 
   await cluster.member(3).kill();
-  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+  await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
   await expect(tile).toShow('Offline');
   await expect(problem.first()).toShow('Started');
   await expectUsable(page);
@@ -119,7 +122,7 @@ it('keeps the last state when the serving member dies, and continues on another'
   await page.getByRole('link', { name: 'Continue on c2' }).click();
   await page.getByRole('button', { name: 'Log in' }).click();
   await expect(page.getByRole('banner')).toShow(/erin\s*on c2/);
-  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+  await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
 });
 
 it('logs in with two of three members down, and recovers with the quorum', async ({
@@ -139,5 +142,5 @@ it('logs in with two of three members down, and recovers with the quorum', async
 
   await cluster.member(2).start();
   await visit(page, 'Overview');
-  await expect(headline(page)).toShow('2 of 3 members online. None can fail.');
+  await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
 });

@@ -265,7 +265,7 @@ export class Daemon {
     return `--- log of ${this.name}\n${text.trimEnd().split('\n').slice(-lines).join('\n')}`;
   }
 
-  private isRunning(): boolean {
+  isRunning(): boolean {
     return this.child?.exitCode === null && this.child.signalCode === null;
   }
 

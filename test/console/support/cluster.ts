@@ -67,6 +67,13 @@ export class ConsoleCluster implements AsyncDisposable {
     );
   }
 
+  /** Starts the members that an earlier test has stopped. */
+  async restore(): Promise<void> {
+    const stopped = this.members.filter((member) => !member.isRunning());
+    await Promise.all(stopped.map((member) => member.start()));
+    await this.settled();
+  }
+
   /** The URL of a member's console. It ends with a slash. */
   urlOf(member: Daemon): string {
     return `https://${this.addresses.get(member)}/`;
