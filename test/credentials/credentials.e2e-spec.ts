@@ -71,8 +71,9 @@ describe('sessions', () => {
   it('redeems a link once, through any member, and every member accepts the session', async () => {
     const link = await c1.link('night shift', ['viewer']);
     const attempts = await Promise.all([c2, c3, c2].map((via) => via.redeem(` ${link}\n`)));
-    const [success, ...failures] = attempts.toSorted((a, b) => a.status - b.status);
-    const { token, session } = metadataOf<Login>(success!);
+    const failures = attempts.filter(({ status }) => status !== 200);
+    expect(failures).toHaveLength(2);
+    const { token, session } = attempts.map(({ metadata }) => metadata).find(Boolean) as Login;
     expect(session).toMatchObject({ name: 'night shift', member: 'c1', kind: 'session' });
     expect(session.scopes).toEqual(['status', 'jobs:read']);
     for (const { error } of failures) expect(error).toMatch(/already used.*microctl console/);

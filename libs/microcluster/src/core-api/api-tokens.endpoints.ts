@@ -62,8 +62,13 @@ export class ApiTokensEndpoints {
     doc: { summary: 'Revoke an API token' },
   })
   revoke({ params, audit }: CoreRequest): Promise<void> {
-    const name = auditable(params['name'] ?? '');
-    audit({ target: name });
+    const name = params['name'] ?? '';
+    audit({ target: auditable(name) });
+    if (auditable(name) !== name) {
+      const reason =
+        "Pass the token's name, not the token; find it with `microctl api-tokens list`";
+      throw new MicroclusterError('BAD_REQUEST', { reason });
+    }
     return this.tokens.revoke(name);
   }
 

@@ -1,5 +1,5 @@
 /** Login links, sessions and hand-overs (protocol.md, "Credentials"). They all work without the database. */
-import { performance, sleep } from '@microcluster/dqlite/internal/timers';
+import { performance } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { isMicroclusterError, MicroclusterError } from '../errors/microcluster-error.js';
@@ -34,9 +34,6 @@ import { parseValue } from '../protocol/parse-body.js';
 import { AUTHENTICATED, PUBLIC, ScopeCatalog } from '../protocol/scopes.js';
 import { formatTime } from '../protocol/time.js';
 import { MemberIdentity } from '../state/member-identity.js';
-
-/** The delay of a failed login after too many others, in milliseconds. */
-const FAILURE_DELAY_MS = 1_000;
 
 @Injectable()
 export class SessionsEndpoints {
@@ -173,12 +170,9 @@ export class SessionsEndpoints {
   private async countFailure(request: CoreRequest, method: string): Promise<void> {
     if (request.actor.kind !== 'anonymous') return;
     const { source } = request;
-    const verdict = this.failures.add(source, performance.now());
-    if (verdict.action === 'delay') {
-      await sleep(FAILURE_DELAY_MS, undefined, { signal: request.signal }).catch(() => undefined);
-      return;
-    }
-    const omitted = verdict.omitted > 0 ? `; ${verdict.omitted} earlier failures not recorded` : '';
+    const count = this.failures.add(source, performance.now());
+    if (count === undefined) return;
+    const omitted = count > 0 ? `; ${count} earlier failures not recorded` : '';
     await this.authorizer.record({
       actor: request.actor,
       action: 'session.login',

@@ -18,8 +18,14 @@ const scopes = z
   .min(1, 'must name at least one scope or preset, such as "viewer"')
   .max(64, 'must have at most 64 entries');
 
+/** An unknown field is rejected, because it could be a misspelled limit. */
+function onlyFields<Shape extends z.ZodRawShape>(shape: Shape) {
+  const error = `must be an object with only the fields ${Object.keys(shape).join(', ')}`;
+  return z.strictObject(shape, { error });
+}
+
 /** Body of `POST /core/control/login-links`. */
-export const loginLinkRequestSchema = z.strictObject({
+export const loginLinkRequestSchema = onlyFields({
   /** The name under which the session appears in lists and in the audit log. */
   name: text
     .trim()
@@ -69,14 +75,14 @@ export type SessionRevocation = z.output<typeof sessionRevocationSchema>;
 export const handOverSchema = z.object({ member: z.string(), url: z.string(), expires_at: time });
 export type HandOver = z.output<typeof handOverSchema>;
 
-/** Body of `POST /core/1.0/api-tokens`. A misspelled field is rejected, because it could be the expiry. */
-export const apiTokenRequestSchema = z.strictObject({
+/** Body of `POST /core/1.0/api-tokens`. */
+export const apiTokenRequestSchema = onlyFields({
   name: text.regex(
     /^[A-Za-z0-9][\w.-]{0,63}$/,
     'must have 1 to 64 letters, digits, dots, hyphens or underscores, and start with a letter or a digit',
   ),
   scopes,
-  /** With 0, the token never expires. Default: 90 days, or until the caller's own credential expires. */
+  /** With 0, the token never expires. Default: until the caller's own credential expires, if it does. */
   expires_in_seconds: z
     .int({ error: 'must be a whole number of seconds' })
     .min(0, 'must not be negative')
@@ -100,7 +106,7 @@ export type ApiToken = z.output<typeof apiTokenSchema>;
 export const createdApiTokenSchema = apiTokenSchema.extend({
   /** The secret. No later response contains it. */
   token: z.string(),
-  /** Set if the default lifetime was shortened to that of the caller's credential. Show it to the user. */
+  /** Set if the token expires only because the caller's credential does. Show it to the user. */
   warning: z.string().nullable(),
 });
 export type CreatedApiToken = z.output<typeof createdApiTokenSchema>;

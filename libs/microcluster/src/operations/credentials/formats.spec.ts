@@ -46,5 +46,6 @@ it("leaves other Authorization headers to the application's hook", () => {
 });
 
 it('hides a secret that was given as a name', () => {
-  expect([link, 'nightly'].map(auditable)).toEqual(['(a secret)', 'nightly']);
+  const names = [link, newApiToken(newId()), 'mcapi_ci'].map(auditable);
+  expect(names).toEqual(['(a secret)', '(a secret)', 'mcapi_ci']);
 });

@@ -69,5 +69,7 @@ export function bearerToken(authorization: string | undefined): string | undefin
 
 /** Keeps a secret out of the audit log if an operator has passed it in place of a name or an ID. */
 export function auditable(text: string): string {
-  return Object.values(PREFIXES).some((prefix) => text.includes(prefix)) ? '(a secret)' : text;
+  const hasPrefix = Object.values(PREFIXES).some((prefix) => text.includes(prefix));
+  // A name can have a prefix too, but not the random part of a secret.
+  return hasPrefix && /\.[\w-]{43}|[0-9a-f]{64}/.test(text) ? '(a secret)' : text;
 }
