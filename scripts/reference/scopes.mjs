@@ -10,11 +10,18 @@ export async function scopesPage(root) {
   const { CORE_ENDPOINTS } = await load('core-api/core-endpoints.js');
   const { metricsRoute } = await load('core-api/metrics.endpoints.js');
   const { coreRoutesOf } = await load('http/core-routes/core-route.js');
+  const { managementRoute } = await load('core-api/extension.endpoints.js');
+  const { extensionsOf } = await load('operations/extensions/decorators.js');
+  const { ConsoleModule } = await import(join(root, 'libs/console/dist/index.js'));
   const scopes = new ScopeCatalog().all;
   const order = ['public', 'authenticated', ...scopes.map(({ name }) => name)];
   const routes = [
     ...CORE_ENDPOINTS.flatMap(({ prototype }) => coreRoutesOf(Object.create(prototype))),
     metricsRoute(undefined, { coreApi: false }),
+    ...classesOf(ConsoleModule.forRoot())
+      .flatMap(({ prototype }) => extensionsOf(prototype))
+      .filter(({ kind }) => kind === 'management-route')
+      .map((route) => ({ ...managementRoute(route), doc: { summary: 'Only with the console' } })),
   ]
     .filter(({ scope }) => scope !== undefined)
     .toSorted(
@@ -42,7 +49,7 @@ ${table(
 
 ## Routes
 
-A \`public\` route needs no credential, and an \`authenticated\` route accepts any valid one. A command, a repair and a download ticket also require the scope of their action. Every other route of [the Core API](protocol.md#endpoints) responds with 404. Libraries, such as the console, add routes under \`/core/features/\`.
+A \`public\` route needs no credential, and an \`authenticated\` route accepts any valid one. A command, a repair, an application's page and a download ticket also require the scope of their action. Every other route of [the Core API](protocol.md#endpoints) responds with 404. Other libraries can add routes under \`/core/features/\`.
 
 ${table(
   ['Request', 'Scope', 'Action in the audit log', 'Purpose'],
@@ -54,4 +61,13 @@ ${table(
   ]),
 )}
 `;
+}
+
+/** The provider classes of a module and of its imports. */
+function classesOf(module) {
+  const listed = (key) => module[key] ?? Reflect.getMetadata(key, module) ?? [];
+  return [
+    ...listed('providers').filter((provider) => typeof provider === 'function'),
+    ...listed('imports').flatMap(classesOf),
+  ];
 }

@@ -22,7 +22,11 @@ afterAll(async () => {
 
 it('forwards a request with its actor and scopes, and without its credential', async () => {
   const forward = (token: string, query = '') =>
-    first.call(`/core/features/volumes/v1?target=n2${query}`, { method: 'POST', token, headers: { cookie: 'a=b' } });
+    first.call(`/core/features/volumes/v1?target=n2${query}`, {
+      method: 'POST',
+      token,
+      headers: { cookie: 'a=b' },
+    });
   const operator = await first.logIn('remote', 'operator');
   const { metadata } = JSON.parse((await forward(operator)).text);
   expect(metadata).toMatchObject({ member: 'n2', actor: 'remote' });
@@ -38,13 +42,19 @@ it("presents the vendor's certificate on all members, and the machine's own afte
   const second = cluster.member(2);
   const own = second.get(ManagementServer).fingerprint;
   const { certificate, privateKey } = await generateKeyPair({ commonName: 'vendor.example.com' });
-  await first.local('PUT', '/core/1.0/cluster/certificates/management', { cert: certificate, key: privateKey });
+  await first.local('PUT', '/core/1.0/cluster/certificates/management', {
+    cert: certificate,
+    key: privateKey,
+  });
   const client = await ManagementClient.of(second.app, certificate);
   expect((await client.call('/core/1.0/livez')).status).toBe(200);
   expect(await client.local('GET', '/core/internal/report')).toMatchObject({
     management_url: client.url,
     certificates: expect.arrayContaining([
-      expect.objectContaining({ name: 'management', fingerprint: second.get(ManagementServer).fingerprint }),
+      expect.objectContaining({
+        name: 'management',
+        fingerprint: second.get(ManagementServer).fingerprint,
+      }),
     ]),
   });
 
@@ -52,6 +62,8 @@ it("presents the vendor's certificate on all members, and the machine's own afte
   expect((await client.call('/core/1.0/cluster/n2', { method: 'DELETE', token })).status).toBe(200);
   await expect.poll(() => second.get(ManagementServer).fingerprint).toBe(own);
   expect((await client.call('/core/1.0', { token })).status).toBe(401);
-  await expect(readFile(join(second.stateDir, 'certificates/management.key'))).rejects.toThrow('ENOENT');
+  await expect(readFile(join(second.stateDir, 'certificates/management.key'))).rejects.toThrow(
+    'ENOENT',
+  );
   client.close();
 });

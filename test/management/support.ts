@@ -58,7 +58,11 @@ class Volumes {
     return name === undefined || grant === undefined ? undefined : { name, scopes: [grant] };
   }
 
-  @ManagementRoute('POST', 'volumes/{name}', { scope: 'volumes:write', audit: 'volume.change', proxyTarget: true })
+  @ManagementRoute('POST', 'volumes/{name}', {
+    scope: 'volumes:write',
+    audit: 'volume.change',
+    proxyTarget: true,
+  })
   change({ actor, headers, query, requireScope }: ManagementRequest): object {
     if (query.has('sql')) requireScope('sql');
     return { member: this.cluster.name, actor: actor.name, headers: Object.keys(headers) };
@@ -119,12 +123,20 @@ export class ManagementClient {
   /** @param ca Default: the member's generated certificate */
   static async of(app: INestApplication, ca?: string): Promise<ManagementClient> {
     const file = join(app.get(ClusterState).paths.root, 'management.crt');
-    const agent = new Agent({ keepAlive: true, servername: '', ca: ca ?? (await readFile(file)) });
+    const agent = new Agent({
+      keepAlive: true,
+      maxSockets: 8,
+      servername: '',
+      ca: ca ?? (await readFile(file)),
+    });
     return new ManagementClient(app, app.get(ManagementServer).url ?? '', agent);
   }
 
   /** Resolves as soon as the response's headers have arrived. */
-  async open(path: string, { method = 'GET', token, headers, body = '' }: Call = {}): Promise<IncomingMessage> {
+  async open(
+    path: string,
+    { method = 'GET', token, headers, body = '' }: Call = {},
+  ): Promise<IncomingMessage> {
     const sent = request(this.url, {
       agent: this.agent,
       method,
@@ -156,7 +168,10 @@ export class ManagementClient {
   /** Logs in with a login link, and returns the session's token. */
   async logIn(name: string, ...scopes: string[]): Promise<string> {
     const { code } = await this.local('POST', '/core/control/login-links', { name, scopes });
-    const response = await this.call('/core/1.0/sessions', { method: 'POST', body: JSON.stringify({ code }) });
+    const response = await this.call('/core/1.0/sessions', {
+      method: 'POST',
+      body: JSON.stringify({ code }),
+    });
     return JSON.parse(response.text).metadata.token;
   }
 

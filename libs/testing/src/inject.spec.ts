@@ -95,7 +95,7 @@ describe('inject', () => {
 
   it('rejects an unknown listener, and a peer on the control socket', async () => {
     await expect(inject(app, { listener: 'aditional-api', url: '/' })).rejects.toThrow(
-      'The application has no listener "aditional-api"; it has unix, core, pre-init, additional-api',
+      'The application has no listener "aditional-api"; it has unix, core, pre-init, core:management, additional-api',
     );
     await expect(inject(app, { peer: 'trusted', url: '/' })).rejects.toThrow(
       'The control socket does not identify its callers',

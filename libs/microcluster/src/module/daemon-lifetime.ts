@@ -36,7 +36,11 @@ export class DaemonLifetime
 
   async onApplicationBootstrap(): Promise<void> {
     // First, so that an operator can see why a member is not starting.
-    await this.management.open();
+    await this.management.open().catch(async (error: unknown) => {
+      await this.daemon.stop({ handover: false });
+      await this.daemon.release();
+      throw error;
+    });
     await this.daemon.start();
     this.formation?.start();
   }

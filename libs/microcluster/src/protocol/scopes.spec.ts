@@ -11,13 +11,25 @@ const catalog = new ScopeCatalog(VOLUMES);
 describe('presets', () => {
   it('include the scopes of weaker presets, and declared scopes', () => {
     expect(catalog.expand(['viewer'])).toEqual(['status', 'jobs:read', 'volumes:read']);
-    expect(catalog.expand(['operator'])).toEqual(['status', 'jobs:read', 'leader', 'jobs:write', 'volumes:read']);
-    expect(catalog.expand(['admin'])).toEqual([...Object.keys(BUILT_IN_SCOPES), ...Object.keys(VOLUMES)]);
+    expect(catalog.expand(['operator'])).toEqual([
+      'status',
+      'jobs:read',
+      'leader',
+      'jobs:write',
+      'volumes:read',
+    ]);
+    expect(catalog.expand(['admin'])).toEqual([
+      ...Object.keys(BUILT_IN_SCOPES),
+      ...Object.keys(VOLUMES),
+    ]);
   });
 
-  it.each(['unknown', 'admin', 'public', 'constructor', ''])('never allow %j, which is no scope', (scope) => {
-    expect(catalog.allows(['admin', scope], scope)).toBe(false);
-  });
+  it.each(['unknown', 'admin', 'public', 'constructor', ''])(
+    'never allow %j, which is no scope',
+    (scope) => {
+      expect(catalog.allows(['admin', scope], scope)).toBe(false);
+    },
+  );
 });
 
 describe('covers', () => {
@@ -31,7 +43,9 @@ describe('covers', () => {
   it('never lets a credential issue more than it has, even after a release adds scopes', () => {
     const added = PRESETS.map((preset) => ({ [`new:${preset}`]: { description: 'New', preset } }));
     const later = new ScopeCatalog(VOLUMES, ...added);
-    const grants = fc.subarray([...PRESETS, ...later.all.map(({ name }) => name)], { maxLength: 3 });
+    const grants = fc.subarray([...PRESETS, ...later.all.map(({ name }) => name)], {
+      maxLength: 3,
+    });
     fc.assert(
       fc.property(grants, grants, (held, requested) => {
         if (!catalog.covers(held, requested)) return;
@@ -53,9 +67,14 @@ describe('typed grants', () => {
 });
 
 describe('declarations', () => {
-  it.each(['admin', 'public', 'authenticated', 'Volumes', 'a,b', 'a b', ''])('reject the name %j', (name) => {
-    expect(() => new ScopeCatalog({ [name]: { description: 'x' } })).toThrow('cannot be the name of a scope');
-  });
+  it.each(['admin', 'public', 'authenticated', 'Volumes', 'a,b', 'a b', ''])(
+    'reject the name %j',
+    (name) => {
+      expect(() => new ScopeCatalog({ [name]: { description: 'x' } })).toThrow(
+        'cannot be the name of a scope',
+      );
+    },
+  );
 
   it('may be repeated, but cannot move a scope to a weaker preset', () => {
     expect(new ScopeCatalog(VOLUMES, VOLUMES).all).toEqual(catalog.all);

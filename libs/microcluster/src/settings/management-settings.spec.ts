@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { parseManagement, parseManagementDefaults, resolveManagement } from './management-settings.js';
+import {
+  parseManagement,
+  parseManagementDefaults,
+  resolveManagement,
+} from './management-settings.js';
 import { allInterfaces } from './member-addresses.js';
 
 describe('the address', () => {
@@ -15,10 +19,14 @@ describe('the address', () => {
     expect(parseManagement({ address }).address).toEqual({ bind, tls });
   });
 
-  it.each(['8444', '10.0.0.1', 'n1.example.com:8444', ':65536', 'ftp://127.0.0.1:1', 'https://127.0.0.1:1/x'])(
-    'rejects %j',
-    (address) => expect(() => parseManagement({ address })).toThrow('use ip:port'),
-  );
+  it.each([
+    '8444',
+    '10.0.0.1',
+    'n1.example.com:8444',
+    ':65536',
+    'ftp://127.0.0.1:1',
+    'https://127.0.0.1:1/x',
+  ])('rejects %j', (address) => expect(() => parseManagement({ address })).toThrow('use ip:port'));
 
   it.each(['http://0.0.0.0:8444', 'http://10.0.0.1:8444', 'http://[::]:8444'])(
     'rejects plain HTTP at %s',
@@ -38,14 +46,22 @@ describe('the URL and the host names', () => {
     });
   });
 
-  it.each(['example.com', 'example.com:8444', 'https://u:secret@example.com', 'https://example.com/?a', 'https://example.com/#a'])(
-    'rejects the URL %j without quoting it',
-    (url) => expect(() => parseManagement({ url })).toThrow(/^The management URL is invalid(?!.*secret)/),
+  it.each([
+    'example.com',
+    'example.com:8444',
+    'https://u:secret@example.com',
+    'https://example.com/?a',
+    'https://example.com/#a',
+  ])('rejects the URL %j without quoting it', (url) =>
+    expect(() => parseManagement({ url })).toThrow(/^The management URL is invalid(?!.*secret)/),
   );
 
-  it.each(['https://example.com', 'example.com:8444', '*.example.com', 'a b', 'fe80::1%eth0'])('rejects the name %j', (name) => {
-    expect(() => parseManagement({ hostNames: [name] })).toThrow('is not a host name');
-  });
+  it.each(['https://example.com', 'example.com:8444', '*.example.com', 'a b', 'fe80::1%eth0'])(
+    'rejects the name %j',
+    (name) => {
+      expect(() => parseManagement({ hostNames: [name] })).toThrow('is not a host name');
+    },
+  );
 });
 
 describe('precedence', () => {
@@ -69,6 +85,8 @@ describe('precedence', () => {
   it('requires a decision if two libraries disagree', () => {
     const both = [library, parseManagementDefaults({ address: '127.0.0.1:4' })];
     expect(() => resolveManagement(parseManagement(), both)).toThrow('set management.address');
-    expect(resolveManagement(parseManagement({}, environment), both).address?.bind).toBe('127.0.0.1:2');
+    expect(resolveManagement(parseManagement({}, environment), both).address?.bind).toBe(
+      '127.0.0.1:2',
+    );
   });
 });

@@ -181,7 +181,15 @@ describe('decorated methods', () => {
       {
         name: 'audit',
         description: 'Read the audit log',
-        commands: [{ usage: 'show <id> [field]', description: 'Show an entry', columns: ['id'] }],
+        commands: [
+          {
+            usage: 'show <id> [field]',
+            description: 'Show an entry',
+            columns: ['id'],
+            scope: 'commands',
+            read_only: false,
+          },
+        ],
       },
     ]);
     const call = { args: ['7'], options: { all: true } };

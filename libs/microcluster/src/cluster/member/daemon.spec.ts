@@ -132,6 +132,7 @@ describe('a member that stops', () => {
       'transfer roles, work continues',
       'drain the network for 30000 ms, work continues',
       'wait 30000 ms for unix, work continues',
+      'wait 30000 ms for core:management, work continues',
       'close the database, work aborted',
     ]);
   });
@@ -143,6 +144,7 @@ describe('a member that stops', () => {
       'transfer roles, work aborted',
       'drain the network for 0 ms, work aborted',
       'wait 0 ms for unix, work aborted',
+      'wait 0 ms for core:management, work aborted',
       'close the database, work aborted',
     ]);
   });

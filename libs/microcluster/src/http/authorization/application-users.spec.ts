@@ -16,11 +16,22 @@ function authenticate(authenticators: Authenticator[], error = vi.fn<() => void>
     recheckMs: 1,
   });
   const query = new URLSearchParams();
-  return users.authenticate({ method: 'GET', path: '/', query, headers: {}, source: '', scope: 'status', closed: closed.signal });
+  return users.authenticate({
+    method: 'GET',
+    path: '/',
+    query,
+    headers: {},
+    source: '',
+    scope: 'status',
+    closed: closed.signal,
+  });
 }
 
 it('uses the first user, and only its name and scopes', async () => {
-  const found = await authenticate([async () => undefined, async () => ({ ...USER, kind: 'local', id: 'x' })]);
+  const found = await authenticate([
+    async () => undefined,
+    async () => ({ ...USER, kind: 'local', id: 'x' }),
+  ]);
   expect(found?.actor).toEqual({ ...USER, kind: 'application' });
 });
 
@@ -35,7 +46,9 @@ it.each<[string, Authenticator]>([
   ['returns its scopes as a string', async () => ({ name: 'tester', scopes: 'not-admin' })],
 ])('rejects the request and logs the cause if an authenticator %s', async (_, broken) => {
   const error = vi.fn<() => void>();
-  await expect(authenticate([broken, async () => USER], error)).rejects.toMatchObject({ code: 'AUTHENTICATOR_FAILED' });
+  await expect(authenticate([broken, async () => USER], error)).rejects.toMatchObject({
+    code: 'AUTHENTICATOR_FAILED',
+  });
   expect(error).toHaveBeenCalledOnce();
 });
 

@@ -29,5 +29,7 @@ it.each([
   [{ origin: 'https://n1:3000' }, true],
   [{ origin: 'null' }, true],
 ])('a request with %j is cross-origin: %s', (headers, expected) => {
-  expect(isCrossOrigin({ host: 'n1:8444', ...headers }, 'https://proxy.test/cluster/')).toBe(expected);
+  expect(isCrossOrigin({ host: 'n1:8444', ...headers }, 'https://proxy.test/cluster/')).toBe(
+    expected,
+  );
 });

@@ -20,6 +20,8 @@ it('counts an IPv6 /64 as one source', () => {
 
 it('counts the sources beyond its capacity together', () => {
   const attempts = new FailedAttempts();
-  const counts = Array.from({ length: 300 }, (_, at) => attempts.add(`10.0.${at >> 8}.${at & 255}`, 0));
+  const counts = Array.from({ length: 300 }, (_, at) =>
+    attempts.add(`10.0.${at >> 8}.${at & 255}`, 0),
+  );
   expect(counts.at(-1)).toBe(44);
 });

@@ -23,7 +23,10 @@ const timeout = new DOMException('secret', 'TimeoutError');
 it.each<[RequestResult, string]>([
   [OK, 'succeeded'],
   [{ status: 503 }, 'failed'],
-  [{ error: new MicroclusterError('SCOPE_MISSING', { scope: 'sql' }), handler: 'not-run' }, 'denied'],
+  [
+    { error: new MicroclusterError('SCOPE_MISSING', { scope: 'sql' }), handler: 'not-run' },
+    'denied',
+  ],
   [{ error: new Error('near "secret": syntax error'), handler: 'failed' }, 'failed'],
   [{ error: new Error('secret'), handler: 'aborted' }, 'unknown'],
   [{ error: timeout, handler: 'failed' }, 'unknown'],

@@ -28,7 +28,8 @@ export class RequestAccess {
   private caller = UNIDENTIFIED;
   private readonly audit: RequestAudit;
   private readonly aborted = new AbortController();
-  private isManagement = false;
+  /** Aborts when the response has ended. Only a request on the management server has one. */
+  private closing: AbortController | undefined;
   private hasReachedHandler = false;
   private isRecorded = false;
   /** Replaces the entry that was written when the handler began. */
@@ -42,6 +43,7 @@ export class RequestAccess {
   ) {
     this.audit = new RequestAudit(route, params);
     response.once('close', () => {
+      this.closing?.abort();
       if (response.writableFinished) return;
       this.aborted.abort(new Error('The client disconnected before it received the response'));
     });
@@ -53,18 +55,16 @@ export class RequestAccess {
    * @throws MicroclusterError 401 or 403
    */
   async authorize(request: IncomingMessage, target: RequestTarget): Promise<void> {
-    const { authorizer, route, response } = this;
+    const { authorizer, route } = this;
     if (authorizer === undefined || route.scope === undefined) {
       throw new MicroclusterError('NOT_FOUND', {});
     }
-    this.isManagement = true;
-    const closing = new AbortController();
-    const { signal: closed } = closing;
-    response.once('close', () => closing.abort());
+    this.closing = new AbortController();
+    const { signal: closed } = this.closing;
     this.caller = await authorizer.authenticate(request, target, route.scope, closed);
     closed.throwIfAborted();
     this.requireScope(route.scope);
-    if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, response);
+    if (route.scope !== PUBLIC) listenerOf(request)?.onAuthorized?.(request, closed);
     const { ended } = this.caller;
     if (ended?.aborted) throw credentialEnded();
     const end = (): void => this.endCredential(closed);
@@ -80,7 +80,8 @@ export class RequestAccess {
   adopt(request: IncomingMessage, context: RequestContext): void {
     this.caller = callerOnClusterListener(request, context);
     const { scope } = this.route;
-    if (scope !== undefined && context.peer !== undefined) this.requireScope(scope);
+    const isForwarded = context.peer !== undefined && this.caller.actor.kind !== 'member';
+    if (scope !== undefined && isForwarded) this.requireScope(scope);
   }
 
   /** @throws if the credential has ended while the body was read */
@@ -139,7 +140,7 @@ export class RequestAccess {
 
   /** Whether the client is unauthenticated on the management server, and must not see the message of a defect. */
   get isUnauthenticated(): boolean {
-    return this.isManagement && this.caller.actor.kind === 'anonymous';
+    return this.closing !== undefined && this.caller.actor.kind === 'anonymous';
   }
 
   private entry(result: RequestResult): AuditRecord | undefined {

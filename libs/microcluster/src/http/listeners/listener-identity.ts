@@ -1,5 +1,5 @@
 /** Records which listener received a connection or an injected request. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Actor } from '../authorization/actor.js';
 import { UNIX_LISTENER } from '../access/listener-names.js';
@@ -23,7 +23,7 @@ export interface ListenerIdentity {
   /** Replaces authentication for one request that is injected into the management server. */
   readonly assumedActor?: Actor;
   /** Lifts the limits for unauthenticated clients from one request to the management server. */
-  readonly onAuthorized?: (request: IncomingMessage, response: ServerResponse) => void;
+  readonly onAuthorized?: (request: IncomingMessage, until: AbortSignal) => void;
 }
 
 /** The caller that a test simulates. */

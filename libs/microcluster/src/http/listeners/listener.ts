@@ -1,5 +1,5 @@
 /** One listener. It accepts connections, passes them to its HTTP server, and closes them gracefully. */
-import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { inRootContext } from '@microcluster/dqlite/internal/root-context';
@@ -67,7 +67,7 @@ export class Listener {
       isTls: keyPair !== undefined,
       draining: this.draining.signal,
       isPublic,
-      ...(isManagement && { onAuthorized: (request, response) => this.exempt(request, response) }),
+      ...(isManagement && { onAuthorized: (request, until) => this.exempt(request, until) }),
     };
     // The HTTP server starts an interval that checks the timeouts of its connections.
     this.http = inRootContext(() =>
@@ -201,10 +201,10 @@ export class Listener {
     };
   }
 
-  private exempt(request: IncomingMessage, response: ServerResponse): void {
+  private exempt(request: IncomingMessage, until: AbortSignal): void {
     this.deadlines?.authorize(request);
     const raw = this.connections.socketOf(request);
-    if (raw !== undefined) this.untrusted.exemptDuring(raw, response);
+    if (raw !== undefined) this.untrusted.exempt(raw, until);
   }
 
   private recordActivity(raw: Socket | undefined): void {

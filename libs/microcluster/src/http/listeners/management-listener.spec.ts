@@ -16,7 +16,8 @@ let clients: Socket[];
 
 /** Authorizes the path `/authorized`, and responds once the body is complete. */
 function dispatch(request: IncomingMessage, response: ServerResponse): void {
-  if (request.url === '/authorized') listenerOf(request)?.onAuthorized?.(request, response);
+  if (request.url === '/authorized')
+    listenerOf(request)?.onAuthorized?.(request, new AbortController().signal);
   request.on('end', () => response.end('done'));
   received.push(request);
 }

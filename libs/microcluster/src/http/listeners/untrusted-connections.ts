@@ -1,5 +1,4 @@
 /** Limits the memory and file descriptors that clients other than members can use on a listener. */
-import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
 /**
@@ -12,6 +11,7 @@ import type { Socket } from 'node:net';
  */
 export class UntrustedConnections {
   private readonly leastRecentFirst = new Set<Socket>();
+  private exemptCount = 0;
 
   /** @param limit the maximum number of connections, at least 1 */
   constructor(private readonly limit: number) {}
@@ -28,10 +28,12 @@ export class UntrustedConnections {
     });
   }
 
-  /** Exempts a socket from the limit while it carries the response to an authorized request. */
-  exemptDuring(raw: Socket, response: ServerResponse): void {
-    if (!this.leastRecentFirst.delete(raw)) return;
-    response.once('close', () => {
+  /** Exempts a socket from the limit while it carries an authorized request. As many can be exempt as tracked. */
+  exempt(raw: Socket, until: AbortSignal): void {
+    if (this.exemptCount >= this.limit || !this.leastRecentFirst.delete(raw)) return;
+    this.exemptCount += 1;
+    until.addEventListener('abort', () => {
+      this.exemptCount -= 1;
       if (!raw.destroyed) this.track(raw);
     });
   }

@@ -13,7 +13,8 @@ const NAMES = ['console.example.com', '10.9.8.7', 'fd00::7'];
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS);
 
 let state: { path: string; certificatesPath: string };
-const load = async (names = NAMES, days = 0) => (await managementKeyPair(state, names, inDays(days))).certificate;
+const load = async (names = NAMES, days = 0) =>
+  (await managementKeyPair(state, names, inDays(days))).certificate;
 
 beforeEach(async () => {
   const path = await mkdtemp(join(tmpdir(), 'management-'));
@@ -28,7 +29,9 @@ it('generates a certificate for the names, for at most 825 days, that no joining
   expect(certificate.checkHost('console.example.com')).toBeDefined();
   expect(certificate.checkHost('localhost')).toBeDefined();
   expect(certificate.checkIP('10.9.8.7')).toBeDefined();
-  expect(Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)).toBeLessThan(825 * DAY_MS);
+  expect(Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)).toBeLessThan(
+    825 * DAY_MS,
+  );
   expect(await loadAdditionalKeyPairs(state.certificatesPath)).toEqual(new Map());
 });
 

@@ -65,7 +65,9 @@ export const MANAGEMENT_PROVIDERS: Provider[] = [
       const settings = resolveManagement(management, declaredManagement(modules));
       const server = new ManagementServer({ settings, state, identity, listeners, logger });
       // A bootstrap, a join and a reset change the member's address and the contents of `certificates/`.
-      if (server.isEnabled) life.onTransition(() => void server.refreshCertificate());
+      life.onTransition(({ name }) => {
+        if (name === 'ready' || name === 'not-initialised') void server.refreshCertificate();
+      });
       return server;
     },
   },
