@@ -78,7 +78,9 @@ describe('declarations', () => {
 
   it('may be repeated, but cannot move a scope to a weaker preset', () => {
     expect(new ScopeCatalog(VOLUMES, VOLUMES).all).toEqual(catalog.all);
-    const weaker = { sql: { ...BUILT_IN_SCOPES['sql']!, preset: 'viewer' } } as const;
+    const weaker = {
+      sql: { description: BUILT_IN_SCOPES['sql']?.description ?? '', preset: 'viewer' },
+    } as const;
     expect(() => new ScopeCatalog(weaker)).toThrow('"sql" is already declared');
   });
 });

@@ -161,7 +161,7 @@ function parseUrl(text: string): string {
 
 function parseHostName(text: string): string {
   const name = text.trim().toLowerCase().replace(/\.$/, '');
-  if (HOST_NAME.test(name) || Address.tryParse(`[${name}]:1`) !== undefined) return name;
+  if (HOST_NAME.test(name) || Address.tryParse(`[${name}]:1`)?.zone === '') return name;
   throw new InvalidValueError(
     `${quoted(text)} is not a host name of the management server; use a name without a scheme or port, such as ` +
       'console.example.com',

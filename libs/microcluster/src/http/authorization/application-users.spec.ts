@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { UnauthorizedException } from '@nestjs/common';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import { ApplicationUsers, type Authenticator } from './application-users.js';
 
 const USER = { name: 'tester', scopes: ['viewer'] };
@@ -57,7 +57,8 @@ it.each([undefined, { ...USER, scopes: [] }, { ...USER, name: 'other' }])(
   async (later) => {
     const answers = [USER, USER, USER, later];
     const found = await authenticate([async () => answers.shift()]);
-    await once(found!.ended, 'abort');
+    assert(found);
+    await once(found.ended, 'abort');
     expect(answers).toEqual([]);
   },
 );

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, assert, beforeEach, expect, it, vi } from 'vitest';
 import { Address } from '../../protocol/address.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { listenerOf } from './listener-identity.js';
@@ -36,7 +36,8 @@ async function upload(path: string) {
   const count = received.length;
   client.write(`POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n`);
   while (received.length === count) await new Promise(setImmediate);
-  const request = received[count]!;
+  const request = received[count];
+  assert(request);
   const send = async () => {
     client.write('x');
     await once(request, 'data');

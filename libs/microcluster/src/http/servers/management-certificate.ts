@@ -6,7 +6,12 @@ import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { ownIps } from '../../protocol/member-address.js';
 import { generateKeyPair, type KeyPair } from '../../state/certificates/generate.js';
 import { describeIncompletePair } from '../../state/certificates/incomplete-pair.js';
-import { expiryOf, isWithinValidity, subjectOf } from '../../state/certificates/inspect.js';
+import {
+  dnsNamesOf,
+  expiryOf,
+  isWithinValidity,
+  subjectOf,
+} from '../../state/certificates/inspect.js';
 import { loadKeyPair, writeKeyPair } from '../../state/certificates/key-pair-files.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 
@@ -51,11 +56,11 @@ export async function managementKeyPair(
  * A new certificate invalidates browsers' exceptions and scripts' fingerprints. A name that is no longer needed, or a
  * new IP address that is not among `names`, therefore causes no renewal.
  */
-export function needsRenewal(certificate: string, names: readonly string[], now: Date): boolean {
+function needsRenewal(certificate: string, names: readonly string[], now: Date): boolean {
   if (!subjectOf(certificate).includes(`O=${ORGANIZATION}`)) return false;
   const parsed = new X509Certificate(certificate);
   const lacks = (name: string): boolean =>
-    (isIP(name) === 0 ? parsed.checkHost(name) : parsed.checkIP(name)) === undefined;
+    isIP(name) === 0 ? !dnsNamesOf(certificate).includes(name) : parsed.checkIP(name) === undefined;
   const expiresSoon = expiryOf(certificate).getTime() - now.getTime() < RENEW_BEFORE_MS;
   return expiresSoon || !isWithinValidity(certificate, now) || names.some(lacks);
 }

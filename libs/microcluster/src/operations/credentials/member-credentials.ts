@@ -1,5 +1,6 @@
 /** Authenticates requests by session, API token or ticket, and ends the open requests of a credential that has ended. */
 import { clearInterval, setInterval } from '@microcluster/dqlite/internal/timers';
+import { timeLimit } from '@microcluster/dqlite/time-limit';
 import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type {
   Authentication,
@@ -14,6 +15,8 @@ import { TICKET_PARAMETER, type Tickets } from './tickets.js';
 
 /** How often the credentials of open requests are checked, in milliseconds. A revocation is checked at once. */
 const CHECK_INTERVAL_MS = 1_000;
+/** The ticket of an application's user cannot be verified again, so its request must not last indefinitely. */
+const UNVERIFIED_TICKET_MS = 3_600_000;
 
 export interface MemberCredentialsDeps {
   readonly sessions: Pick<Sessions, 'verify'>;
@@ -39,7 +42,7 @@ export class MemberCredentials implements Credentials {
     if (!ticket?.startsWith(PREFIXES.ticket)) return undefined;
     const holder = await this.deps.tickets.redeem(ticket, request);
     if ('token' in holder) return this.byToken(holder.token, request);
-    return { actor: { kind: 'application', ...holder }, ended: new AbortController().signal };
+    return { actor: { kind: 'application', ...holder }, ended: timeLimit(UNVERIFIED_TICKET_MS) };
   }
 
   private async byToken(token: string, request: CredentialRequest): Promise<Authentication> {
