@@ -1,9 +1,11 @@
-/** Changes of the membership and failures of members, as the console shows them. */
+/** The cases that stop members or change the membership. They share one cluster. */
+import { join } from 'node:path';
+import { readLogHistory } from '@microcluster/dqlite/internal';
 import type { Locator, Page } from 'playwright-core';
 import { beforeEach, expect } from 'vitest';
 import type { ConsoleCluster } from './support/cluster.js';
 import { it, visit } from './support/harness.js';
-import { headline, loaded } from './support/pages.js';
+import { everyPage, headline, loaded } from './support/pages.js';
 
 function rowOf(page: Page, name: string): Locator {
   const rows = page.getByRole('table', { name: 'Members' }).getByRole('row');
@@ -40,7 +42,7 @@ it('shows a member die and return', async ({ cluster, page, logIn }) => {
   await expect(headline(page)).toShow('3 of 3 members online. One more can fail.');
   await expect(tile).toShow('Online');
   await visit(page, 'Events');
-  await expect(page.getByRole('region', { name: 'Timeline' })).toShow(/c3 is .*online/);
+  await expect(page.getByRole('region', { name: 'Timeline' })).toShow('c3 is online again');
 });
 
 it('transfers leadership, and records who did', async ({ cluster, page, logIn }) => {
@@ -143,4 +145,36 @@ it('logs in with two of three members down, and recovers with the quorum', async
   await cluster.member(2).start();
   await visit(page, 'Overview');
   await expect(headline(page)).toShow('2 of 3 members online. The next failure stops the cluster.');
+});
+
+// This test comes last, because it leaves the members without heartbeats.
+it('causes no commits on any page', async ({ cluster, page, logIn }) => {
+  const member = cluster.member(2);
+  const count = (rows: string): Promise<string> =>
+    member.control('sql', `SELECT 'count=' || count(*) FROM ${rows}`);
+  await page.clock.install();
+  await logIn({ member, name: 'frank' });
+  // The login's audit entry, each run of the example's scheduled job and each heartbeat are commits.
+  await member.control('jobs', 'pause', 'summarize');
+  await expect.poll(() => count("core_audit_log WHERE actor = 'frank'")).toContain('count=1');
+  await expect.poll(() => count("core_audit_log WHERE action LIKE '%pause%'")).toContain('count=1');
+  await expect.poll(() => count('cluster_leases')).toContain('count=0');
+  await Promise.all(cluster.members.map((daemon) => daemon.kill()));
+  for (const daemon of cluster.members) daemon.nextArguments.push('--heartbeat', '1h');
+  await cluster.restore();
+
+  const log = join((await cluster.leader()).stateDir, 'database');
+  const lastIndex = async (): Promise<bigint> => (await readLogHistory(log)).position.index;
+  const before = await lastIndex();
+  await page.reload();
+  for await (const name of everyPage(page)) {
+    // Every timer of the page fires, so all its data is loaded again.
+    const refreshed = page.waitForResponse(/hand-overs$/);
+    await page.clock.fastForward('01:00');
+    await refreshed;
+    expect(await lastIndex(), name).toBe(before);
+  }
+
+  await member.request('POST', '/1.0/items', { name: 'a commit' });
+  expect(await lastIndex()).toBe(before + 1n);
 });

@@ -42,8 +42,8 @@ describe('The console', () => {
     const tabs = [page];
     while (tabs.length < 8) tabs.push(await profile.newPage());
     for (const tab of tabs) {
-      await tab.goto(`${proxy.url}#/members`);
-      await expect(tab.getByRole('table', { name: 'Members' })).toShow('c3');
+      await tab.goto(`${proxy.url}#/events`);
+      await expect(tab.getByRole('region', { name: 'Timeline' })).toShow('c3 joined the cluster');
     }
     await expect.poll(() => proxy.streams).toHaveLength(1);
 
@@ -51,9 +51,13 @@ describe('The console', () => {
     const [first] = proxy.streams;
     await tabs.shift()?.close();
     await expect.poll(() => proxy.streams.filter((it) => it !== first)).toHaveLength(1);
-    await cluster.member(2).issueToken('for-all-tabs');
+    const leader = await cluster.leader();
+    const next = leader.name === 'c2' ? 'c3' : 'c2';
+    await leader.control('cluster', 'transfer-leadership', next);
     for (const tab of tabs) {
-      await expect(tab.getByRole('table', { name: 'Join tokens' })).toShow('for-all-tabs');
+      await expect(tab.getByRole('region', { name: 'Timeline' })).toShow(
+        `${next} became the leader`,
+      );
     }
   });
 

@@ -1,7 +1,7 @@
 /** Real members that serve the console over TLS, and their login links. */
 import { freeAddress } from '@microcluster/dqlite/free-address';
 import { TestCluster } from '../../support/cluster.js';
-import type { Daemon, DaemonOptions } from '../../support/daemon.js';
+import type { Daemon } from '../../support/daemon.js';
 
 export interface LoginOptions {
   /** The name in the audit log. Default: `alice`. */
@@ -23,8 +23,8 @@ export class ConsoleCluster implements AsyncDisposable {
     this.spare = daemons.member(4);
   }
 
-  static async form(settings: Pick<DaemonOptions, 'heartbeat'> = {}): Promise<ConsoleCluster> {
-    const daemons = await TestCluster.prepare(4, { ...settings, args: ['--services'] });
+  static async form(): Promise<ConsoleCluster> {
+    const daemons = await TestCluster.prepare(4, { args: ['--services'] });
     const addresses = new Map<Daemon, string>();
     for (const daemon of daemons.members) {
       const address = await freeAddress();
