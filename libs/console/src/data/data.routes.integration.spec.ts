@@ -38,6 +38,8 @@ const SCHEMA = [
   'CREATE INDEX by_folded ON large (folded COLLATE NOCASE)',
   `${numbers(10_001)} INSERT INTO large (id, indexed) SELECT i, -i FROM n`,
   `${numbers(120)} INSERT INTO other SELECT i, i % 2, 'same' FROM n`,
+  `CREATE TABLE wide (${Array.from({ length: 400 }, (_, at) => `column_${at} DEFAULT ${at}`).join()})`,
+  'INSERT INTO wide DEFAULT VALUES',
   'CREATE VIEW plain_view AS SELECT a FROM other',
   'CREATE VIEW broken AS SELECT * FROM dropped',
   `CREATE VIEW endless AS ${numbers(-1)} SELECT max(i) FROM n`,
@@ -68,6 +70,7 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
       { name: 'large', type: 'table' },
       { name: 'other', type: 'table' },
       { name: 'search', type: 'virtual' },
+      { name: 'wide', type: 'table' },
     ]);
     expect(tables).toContainEqual({ name: 'plain_view', type: 'view' });
   });
@@ -153,6 +156,10 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
     }
 
     expect(new Set(seen).size).toBe(120);
+  });
+
+  it('read a table with 400 columns', async () => {
+    expect(column(await get('rows', { table: 'wide' }), 399)).toEqual(['399']);
   });
 
   it('page through a view', async () => {

@@ -14,6 +14,8 @@ export interface ResourceOptions {
   readonly everyMs?: number;
   /** Also load it after each cluster event. */
   readonly onEvents?: boolean;
+  /** Whether a failed load is repeated without a click. Disable it for an expensive request. Default `true`. */
+  readonly retries?: boolean;
 }
 
 export type Load<T> = (signal: AbortSignal) => Promise<T>;
@@ -85,9 +87,9 @@ export class Resource<T> {
       this.#refresh = new AbortController();
       const woken = AbortSignal.any([stopped, this.#refresh.signal]);
       const isLoaded = await this.#loadOnce(stopped);
-      const { everyMs = never } = this.options;
+      const { everyMs = never, retries = true } = this.options;
       await Promise.all([
-        delay(isLoaded ? everyMs : Math.min(everyMs, RETRY_MS), woken),
+        delay(isLoaded || !retries ? everyMs : Math.min(everyMs, RETRY_MS), woken),
         delay(MIN_PAUSE_MS, stopped),
       ]);
     }

@@ -15,6 +15,8 @@ import { rowButtonColumn } from './row-button.js';
 import { commandOf, type SqlRun } from './run-sql.js';
 import { RowValues, valueColumn } from './value.js';
 
+const CHANGES_ROWS = /^(?:INSERT|REPLACE|UPDATE|DELETE|WITH)\b/i;
+
 export function SqlResults({ run }: { readonly run: SqlRun | undefined }): JSX.Element {
   return (
     <Panel title="Results">
@@ -101,7 +103,8 @@ function Result(props: { readonly label: string; readonly result: StatementPrevi
   );
 }
 
-function summaryOf({ columns, rows, truncated, rows_affected }: StatementPreview): string {
+function summaryOf({ sql, columns, rows, truncated, rows_affected }: StatementPreview): string {
+  if (columns === null && !CHANGES_ROWS.test(sql)) return 'Done';
   if (columns === null || rows_affected > 0) return `${count(rows_affected, 'row')} changed`;
   return `${truncated ? 'First ' : ''}${count(rows.length, 'row')}`;
 }

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { ChevronLeft, ChevronRight, RefreshCw } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import type { RowDetail, TablePage, TableRow } from '../../../src/data/data.types.js';
 import { useResource } from '../../api/resource.js';
 import { Button } from '../../components/button.js';
@@ -13,6 +13,9 @@ import { Table, type Column } from '../../components/table.js';
 import { formatNumber, microctl } from '../../format.js';
 import { rowButtonColumn } from './row-button.js';
 import { RowValues, valueColumn } from './value.js';
+
+/** A view that has timed out would otherwise keep the database busy for as long as the page is open. */
+const READ = { retries: false };
 
 interface Position {
   readonly table: string;
@@ -30,7 +33,7 @@ function target(route: string, query: Position | { table: string; key: string })
 
 export function TableRows({ table }: { readonly table: string }): JSX.Element {
   const position = useSignal<Position>({ table, offset: 0 });
-  const resource = useResource<TablePage>(target('rows', position.value));
+  const resource = useResource<TablePage>(target('rows', position.value), READ);
   // The previous page remains while the next one loads, so that its buttons keep the keyboard focus.
   const shown = useRef({ resource, position: position.value });
   if (resource.data !== undefined || resource.error !== undefined) {
@@ -62,6 +65,10 @@ interface RowsProps {
 function Rows(props: RowsProps): JSX.Element {
   const { page, position } = props;
   const { table } = position;
+  const grid = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    grid.current?.querySelector('.table')?.scrollTo({ top: 0 });
+  }, [position]);
   const rows = page.rows.map((row, at): Row => ({ ...row, position: page.offset + at }));
   const open = rowButtonColumn<Row>(({ key, position: offset }, title) => (
     <RowDialog
@@ -74,7 +81,7 @@ function Rows(props: RowsProps): JSX.Element {
     ...(sortable && { sort: sortBy(name, props) }),
   }));
   return (
-    <div class="data-grid">
+    <div class="data-grid" ref={grid}>
       <Table
         label={`Rows of ${table}`}
         scrolls
@@ -137,7 +144,7 @@ function Pager({ page, position, onMove, onRefresh }: RowsProps): JSX.Element {
 }
 
 function RowDialog(props: { readonly title: string; readonly target: string }): JSX.Element {
-  const row = useResource<RowDetail>(props.target);
+  const row = useResource<RowDetail>(props.target, READ);
   return (
     <Dialog title={props.title} wide>
       <Loaded resource={row}>{(detail) => <RowValues {...detail} />}</Loaded>

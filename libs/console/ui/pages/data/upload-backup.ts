@@ -2,8 +2,6 @@
 import { ApiError, authorizationHeaders, errorOfResponse } from '../../api/client.js';
 import { sessionEnded, sessionState } from './session-state.js';
 
-const REQUEST_TIMEOUT = 408;
-
 export type Restore =
   | {
       readonly state: 'running';
@@ -68,10 +66,6 @@ function errorOf(request: XMLHttpRequest, isCanceled: boolean): ApiError {
   const { status } = request;
   if (status === 0) {
     return new ApiError(isCanceled ? 'You canceled the restore' : 'The connection was lost', 0);
-  }
-  if (status === REQUEST_TIMEOUT) {
-    const advice = 'Copy the file to a member, and run microctl restore there';
-    return new ApiError(`The upload took too long. ${advice}`, status);
   }
   const reason = request.getResponseHeader('X-Microcluster-Reason');
   return errorOfResponse(status, request.responseText, reason);

@@ -71,6 +71,13 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
     expect(results[2]).toMatchObject({ truncated: true, rows: [] });
   });
 
+  it('have fewer rows if they are wide', async () => {
+    const list = Array.from({ length: 200 }, (_, at) => `i AS a${at}`).join();
+    const [result] = await run(`${ENDLESS} SELECT ${list} FROM n`);
+
+    expect(result).toMatchObject({ columns: { length: 200 }, rows: { length: 25 } });
+  });
+
   it('have the columns of an empty result, and of duplicate names', async () => {
     const [empty, twice] = await run(
       `SELECT name AS "a ""b""?" FROM t WHERE 0; SELECT 1 AS x, 2 AS x`,
@@ -97,7 +104,7 @@ describe.each(ENGINES)('previews on $name', (engineCase) => {
   });
 
   it.each([
-    ['SELECT * FROM', /incomplete input/],
+    ['SELECT * FROM', /query: incomplete input \(statement 1 of 1\)$/],
     ['SELECT 1) UNION SELECT (2', /near "\)": syntax error/],
     ['-- nothing', /no statement/],
     ['SELECT 1;'.repeat(101), /limit is 100/],

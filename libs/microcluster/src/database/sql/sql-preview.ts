@@ -1,6 +1,8 @@
 /** Runs the statements of `POST /core/control/sql?preview=1` (protocol.md, "SQL"). */
+import { isDqliteError } from '@microcluster/dqlite';
 import { performance } from '@microcluster/dqlite/internal/timers';
 import { InvalidValueError } from '../../errors/invalid-value-error.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
 import type { SqlPreview, StatementPreview, ValuePreview } from '../../protocol/sql-preview.js';
 import type { AnyConnection, CallOptions, ConnectionSource } from './any-connection.js';
 import { withBatch, type SqlBatchOptions } from './sql-batch.js';
@@ -54,7 +56,7 @@ export async function previewSqlBatch(
       const startedAt = performance.now();
       const { rows: found, ...result } =
         (await batch.runWith(statement, position, (connection) =>
-          preview(connection, statement, { signal }),
+          preview(connection, statement, { signal }).catch(rethrowPlainly),
         )) ?? NO_RESULT;
       const rows = found
         .slice(0, rowLimit(result.columns ?? []))
@@ -69,6 +71,12 @@ export async function previewSqlBatch(
     }
     return { results };
   });
+}
+
+/** Keeps only SQLite's own message of an error in a statement. */
+function rethrowPlainly(cause: unknown): never {
+  if (!isDqliteError(cause, 'SQL') || cause.serverMessage === undefined) throw cause;
+  throw new MicroclusterError('BAD_REQUEST', { reason: cause.serverMessage }, { cause });
 }
 
 function rowLimit(columns: readonly string[]): number {
