@@ -197,7 +197,7 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
 
   it('cancel the query of an endless view when the client leaves', async () => {
     await expect(get('rows', { table: 'endless' }, AbortSignal.timeout(100))).rejects.toThrow(
-      /abort|cancel|timed out|within 5 s/i,
+      /abort|cancel|timed out/i,
     );
 
     expect(await get('tables')).not.toEqual([]);

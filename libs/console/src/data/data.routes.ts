@@ -83,7 +83,7 @@ function explain(error: unknown): unknown {
   const cause = error instanceof Error && 'driverError' in error ? error.driverError : error;
   if (isDqliteError(cause, 'TIMEOUT')) {
     return new ServiceUnavailableException(
-      `The database did not return the rows within ${DEADLINE_MS / 1000} s, so the query was canceled`,
+      `The query was canceled after ${DEADLINE_MS / 1000} s. Either it is too slow, or the cluster has no leader`,
       { cause },
     );
   }
