@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import type { SqlExecutor } from '../../settings/schema-update.js';
 
-const time = z.coerce.number();
+/** Up to the year 9999, so that every value can be formatted. */
+const time = z.coerce.number().min(0).max(253_402_300_799_000);
 
 export const apiTokenRecordSchema = z.object({
   id: z.string(),
