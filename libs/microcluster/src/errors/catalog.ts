@@ -114,7 +114,7 @@ export const MICROCLUSTER_ERRORS = {
   MANAGEMENT_LISTEN_FAILED: entry(
     500,
     'Failed to open the management server at "{address}": {reason}',
-    'correct that, or choose another address with the option management.address or --management-address',
+    'choose another address with the option management.address or --management-address',
   ),
   // Placing controllers on listeners
   CONTROLLER_UNPLACED: entry(

@@ -1,8 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { DQLITE_ALPN } from '@microcluster/dqlite/internal';
 import { afterEach, assert, beforeEach, expect, it, vi } from 'vitest';
 import { Address } from '../../protocol/address.js';
+import { generateKeyPair } from '../../state/certificates/generate.js';
 import { MANAGEMENT_LISTENER } from '../access/listener-names.js';
 import { listenerOf } from './listener-identity.js';
 import { DEFAULT_LISTENER_LIMITS } from './listener-limits.js';
@@ -85,4 +88,22 @@ it('closes the oldest unauthorized connection at the limit, but never an authori
   const uploads = [await upload('/authorized')];
   for (let count = 0; count < 3; count += 1) uploads.push(await upload('/public'));
   expect(uploads.map(({ socket }) => socket.destroyed)).toEqual([false, true, false, false]);
+});
+
+it('requests no client certificate, and passes no connection to the database', async () => {
+  const keyPair = await generateKeyPair();
+  await listeners.close(MANAGEMENT_LISTENER);
+  listeners.onDqliteSocket((socket) => socket.destroy());
+  await listeners.openManagement({ address: '127.0.0.1:0', keyPair });
+  const client = connectTls({
+    socket: await open(),
+    rejectUnauthorized: false,
+    cert: keyPair.certificate,
+    key: keyPair.privateKey,
+    ALPNProtocols: [DQLITE_ALPN, 'http/1.1'],
+  });
+  await once(client, 'secureConnect');
+  client.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
+  while (received.length === 0) await new Promise(setImmediate);
+  expect(received.map(({ socket }) => (socket as TLSSocket).getPeerCertificate())).toEqual([{}]);
 });

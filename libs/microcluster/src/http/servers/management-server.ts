@@ -92,15 +92,15 @@ export class ManagementServer {
   /**
    * Starts listening, if the server is enabled. The daemon closes the listener together with the control socket.
    *
-   * @throws MicroclusterError `MANAGEMENT_LISTEN_FAILED`
+   * @throws MicroclusterError `INVALID_KEY_PAIR` or `MANAGEMENT_LISTEN_FAILED`
    * @internal
    */
   async open(): Promise<void> {
     const { settings, listeners, logger } = this.deps;
     if (settings.address === undefined) return;
     const { bind: address, tls } = settings.address;
+    const keyPair = tls ? await this.loadKeyPair(address) : undefined;
     try {
-      const keyPair = tls ? await this.loadKeyPair(address) : undefined;
       await listeners.openManagement({ address, ...(keyPair && { keyPair }) });
       this.keyPair = keyPair;
     } catch (cause) {
