@@ -1,7 +1,8 @@
-/** A fake daemon on a Unix socket, for tests of the CLI's output. */
+/** A fake daemon on a Unix socket or a loopback port, for tests of the CLI's output. */
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo, ListenOptions } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -27,6 +28,23 @@ export async function fakeDaemon(
   ...replies: readonly Reply[]
 ): Promise<{ stateDir: string; requests: RecordedRequest[] }> {
   const stateDir = await mkdtemp(join(tmpdir(), 'microctl-'));
+  onTestFinished(() => rm(stateDir, { recursive: true, force: true }));
+  const { requests } = await serve({ path: join(stateDir, 'control.socket') }, replies);
+  return { stateDir, requests };
+}
+
+/** Like {@link fakeDaemon}, for `--url`. */
+export async function fakeManagementServer(
+  ...replies: readonly Reply[]
+): Promise<{ url: string; requests: RecordedRequest[] }> {
+  const { server, requests } = await serve({ host: '127.0.0.1', port: 0 }, replies);
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests };
+}
+
+async function serve(
+  where: ListenOptions,
+  replies: readonly Reply[],
+): Promise<{ server: Server; requests: RecordedRequest[] }> {
   const requests: RecordedRequest[] = [];
   const left = [...replies];
   const server = createServer(async (request, response) => {
@@ -64,12 +82,11 @@ export async function fakeDaemon(
       }),
     );
   });
-  server.listen(join(stateDir, 'control.socket'));
+  server.listen(where);
   await once(server, 'listening');
-  onTestFinished(async () => {
+  onTestFinished(() => {
     server.closeAllConnections();
     server.close();
-    await rm(stateDir, { recursive: true, force: true });
   });
-  return { stateDir, requests };
+  return { server, requests };
 }

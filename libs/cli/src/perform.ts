@@ -66,7 +66,7 @@ export class CommandRun {
       if (!timeout.signal.aborted) {
         if (settings.remote === undefined) throw error;
         const { withRemoteHint } = await import('./remote-hint.js');
-        throw withRemoteHint(error);
+        throw withRemoteHint(error, settings.remote.url);
       }
       if (onTimeout === 'fail') throw timeout.failure(error);
     } finally {

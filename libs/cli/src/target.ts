@@ -70,6 +70,7 @@ export class TargetResolver {
     if (stateDir) return { stateDir };
     if (url) return { url };
     const { STATE_DIR, MICROCLUSTER_URL } = this.environment;
+    if (stateDir === '' && MICROCLUSTER_URL) throw new Error('The value of --state-dir is empty');
     if (STATE_DIR && MICROCLUSTER_URL) {
       throw new Error(
         'Both STATE_DIR and MICROCLUSTER_URL are set: unset one, or choose with --state-dir or --url',

@@ -1,7 +1,7 @@
 /** The calls that work the same over the control socket and over a management server. */
 import path from 'node:path';
-import type { RequestOptions } from './client/exchange.js';
-import type { MicroclusterClient } from './client/microcluster-client.js';
+import type { HttpMethod, RequestOptions } from './client/exchange.js';
+import type { BodyOptions, MicroclusterClient } from './client/microcluster-client.js';
 import { untilReady, type WaitOptions } from './client/until-ready.js';
 import type { RestoredBackup, RestoreOptions } from './operations/backup/backup-client.js';
 import type { BackupHeader } from './operations/backup/backup-format.js';
@@ -14,7 +14,16 @@ import type { RemovalPlan } from './operations/doctor/removal-plan.js';
 import type { ImportDatabaseOptions, ImportSqlOptions } from './operations/import/import-client.js';
 import type { ImportedDatabase, ImportedSql } from './operations/import/import-protocol.js';
 import type { DaemonBackupSettings } from './protocol/backup-status.js';
+import type { AuditPage } from './protocol/audit.js';
+import type {
+  ApiToken,
+  CreatedApiToken,
+  LoginLink,
+  Session,
+  SessionRevocation,
+} from './protocol/credentials.js';
 import { durationFromMilliseconds } from './protocol/duration.js';
+import type { Overview } from './protocol/overview.js';
 import type {
   ClusterMember,
   Server,
@@ -238,6 +247,79 @@ export abstract class MicroclusterControl<TFix = unknown> {
     });
   }
 
+  /** Returns the members, the quorum and the problems, as the console shows them. It works without a quorum. */
+  overview(options?: CallOptions): Promise<Overview> {
+    return this.call('GET', '/core/1.0/overview', options);
+  }
+
+  /**
+   * Issues a single-use link that logs `name` in to the console. It works without a quorum.
+   *
+   * @param scopes scopes and presets, such as `['viewer']`
+   */
+  newLoginLink(name: string, scopes: readonly string[], options?: CallOptions): Promise<LoginLink> {
+    return this.call('POST', '/core/control/login-links', { ...options, body: { name, scopes } });
+  }
+
+  /**
+   * Creates an API token. Only this result contains its secret.
+   *
+   * @param options.expireAfterMs the token's lifetime. Default: unlimited, or that of the caller's own token.
+   */
+  newApiToken(
+    name: string,
+    scopes: readonly string[],
+    options: CallOptions & { readonly expireAfterMs?: number } = {},
+  ): Promise<CreatedApiToken> {
+    const { expireAfterMs, ...call } = options;
+    const lifetime = expireAfterMs !== undefined && {
+      expires_in_seconds: Math.ceil(expireAfterMs / 1_000),
+    };
+    return this.call('POST', '/core/1.0/api-tokens', {
+      ...call,
+      body: { name, scopes, ...lifetime },
+    });
+  }
+
+  listApiTokens(options?: CallOptions): Promise<ApiToken[]> {
+    return this.call('GET', '/core/1.0/api-tokens', options);
+  }
+
+  /** @throws MicroclusterClientError 404 if there is no such token */
+  async revokeApiToken(name: string, options?: CallOptions): Promise<void> {
+    await this.call('DELETE', `/core/1.0/api-tokens/${encodeURIComponent(name)}`, options);
+  }
+
+  /** Lists the console's sessions. */
+  listSessions(options?: CallOptions): Promise<Session[]> {
+    return this.call('GET', '/core/1.0/sessions', options);
+  }
+
+  revokeSession(id: string, options?: CallOptions): Promise<SessionRevocation> {
+    return this.call('DELETE', `/core/1.0/sessions/${encodeURIComponent(id)}`, options);
+  }
+
+  /**
+   * Returns a page of the audit log, newest entry first.
+   *
+   * @param options.before the `next` of the previous page
+   */
+  auditLog(
+    options: CallOptions & {
+      readonly limit?: number;
+      readonly before?: string;
+      readonly actor?: string;
+    } = {},
+  ): Promise<AuditPage> {
+    const { limit, before, actor, ...call } = options;
+    const query = {
+      ...(limit !== undefined && { limit: String(limit) }),
+      ...(before !== undefined && { before }),
+      ...(actor !== undefined && { actor }),
+    };
+    return this.call('GET', '/core/1.0/audit', { ...call, query });
+  }
+
   /** Compares the state of all members and reports problems, as `microctl doctor` does. */
   abstract diagnose(options?: CollectOptions): Promise<Diagnosis<TFix>>;
 
@@ -255,6 +337,11 @@ export abstract class MicroclusterControl<TFix = unknown> {
     } finally {
       await client.close();
     }
+  }
+
+  /** Calls an endpoint that only Nest members have. Its response is plain JSON of a type that the daemon shares. */
+  protected async call<T>(method: HttpMethod, path: string, options?: BodyOptions): Promise<T> {
+    return (await this.withClient((client) => client.request(method, path, options))) as T;
   }
 
   protected abstract createClient(): MicroclusterClient;

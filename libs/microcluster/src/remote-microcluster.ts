@@ -1,6 +1,5 @@
 /** A client for the management server of one member. `microctl --url` is built on it. */
 import { endpointOf } from './client/client-target.js';
-import type { RequestOptions } from './client/exchange.js';
 import type { ManagementTarget } from './client/management-endpoint.js';
 import { MicroclusterClient } from './client/microcluster-client.js';
 import type { WaitOptions } from './client/until-ready.js';
@@ -39,8 +38,8 @@ export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
   }
 
   /** Makes the member compare the state of all members, and returns the problems that it found. */
-  async diagnose(options: CollectOptions = {}): Promise<Diagnosis<ProblemFix>> {
-    const report = await this.#get<DoctorReport>('/core/1.0/doctor', options);
+  async diagnose({ signal }: CollectOptions = {}): Promise<Diagnosis<ProblemFix>> {
+    const report = await this.call<DoctorReport>('GET', '/core/1.0/doctor', signal && { signal });
     return {
       findings: report.problems.map(({ severity, check, member, problem, repair, fix }) => ({
         severity,
@@ -50,7 +49,7 @@ export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
         repair,
         ...(fix !== null && { fix }),
       })),
-      members: report.engines.length,
+      members: report.members,
       engines: report.engines,
     };
   }
@@ -58,20 +57,16 @@ export class RemoteMicrocluster extends MicroclusterControl<ProblemFix> {
   /** Makes the member apply the fix of a finding. The token needs the fix's `scope`. */
   async repair({ id }: ProblemFix, options?: CallOptions): Promise<void> {
     const path = `/core/1.0/doctor/repairs/${encodeURIComponent(id)}`;
-    await this.withClient((client) => client.request('POST', path, options));
+    await this.call('POST', path, options);
   }
 
-  planRemoval(name: string, options: CollectOptions = {}): Promise<MemberRemovalPlan> {
-    return this.#get(`/core/1.0/cluster/${encodeURIComponent(name)}/removal-plan`, options);
+  planRemoval(name: string, { signal }: CollectOptions = {}): Promise<MemberRemovalPlan> {
+    const path = `/core/1.0/cluster/${encodeURIComponent(name)}/removal-plan`;
+    return this.call('GET', path, signal && { signal });
   }
 
   protected createClient(): MicroclusterClient {
     return new MicroclusterClient(this.#target);
-  }
-
-  async #get<T>(path: string, { signal }: RequestOptions): Promise<T> {
-    const options = signal === undefined ? {} : { signal };
-    return (await this.withClient((client) => client.request('GET', path, options))) as T;
   }
 }
 

@@ -56,7 +56,7 @@ describe('api-tokens create', () => {
 
   it.each([
     [[], undefined],
-    [['-e', '0'], undefined],
+    [['-e', '0'], 0],
     [['-e', '90d'], 7_776_000],
     [['-e', '1ms'], 1],
   ])('prints only the token, and converts the lifetime %j', async (flags, seconds) => {
@@ -78,7 +78,7 @@ describe('sessions revoke', () => {
       code: 0,
       requests: [['DELETE', '/core/1.0/sessions/a%2Fb', undefined]],
       out: '',
-      err: expect.stringContaining('no quorum'),
+      err: expect.stringContaining('cut off'),
     });
   });
 });

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import type { Settings } from '../settings.js';
-import { NOT_REPLICATED, parseScopes, revocationSchema, timeCell } from './access.js';
+import { parseScopes, recordPath, timeCell } from './access.js';
 import { parseLifetime } from './tokens.js';
 
 const PATH = '/core/1.0/api-tokens';
@@ -29,24 +29,27 @@ export interface CreateApiTokenOptions {
 export async function createApiToken(
   settings: Settings,
   name: string,
-  { scopes, expireAfter = '0' }: CreateApiTokenOptions,
+  { scopes, expireAfter }: CreateApiTokenOptions,
 ): Promise<void> {
-  // Round up, because 0 would mean that the token never expires.
-  const seconds =
-    (parseLifetime(expireAfter) + NANOSECONDS_PER_SECOND - 1n) / NANOSECONDS_PER_SECOND;
   const body = {
     name,
     scopes: parseScopes(scopes),
-    ...(seconds > 0n && { expires_in_seconds: Number(seconds) }),
+    ...(expireAfter !== undefined && { expires_in_seconds: lifetimeSeconds(expireAfter) }),
   };
   const response = await withCurrentDaemon(settings, (daemon) =>
     daemon.request('POST', PATH, { body }),
   );
-  const schema = apiTokenSchema.extend({ token: z.string() });
-  const { token, expires_at } = parseResponse(schema, 'the new API token', response);
+  const schema = apiTokenSchema.extend({ token: z.string(), warning: z.string().nullish() });
+  const { token, expires_at, warning } = parseResponse(schema, 'the new API token', response);
   const expiry = expires_at === null ? 'never expires' : `expires at ${timeCell(expires_at)}`;
   settings.terminal.out(`${visible(token)}\n`);
+  if (warning) settings.terminal.err(`Warning: ${visible(warning)}\n`);
   settings.terminal.err(`The token ${expiry}. Store it now, because it cannot be shown again.\n`);
+}
+
+/** Rounds up, because 0 means that the token never expires. */
+function lifetimeSeconds(text: string): number {
+  return Number((parseLifetime(text) + NANOSECONDS_PER_SECOND - 1n) / NANOSECONDS_PER_SECOND);
 }
 
 export async function listApiTokens(settings: Settings, format: string): Promise<void> {
@@ -71,9 +74,5 @@ export async function listApiTokens(settings: Settings, format: string): Promise
 
 /** Prints nothing on success. */
 export async function revokeApiToken(settings: Settings, name: string): Promise<void> {
-  const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('DELETE', `${PATH}/${encodeURIComponent(name)}`),
-  );
-  const revocation = parseResponse(revocationSchema, 'the revocation', response);
-  if (revocation?.replicated === false) settings.terminal.err(NOT_REPLICATED);
+  await withCurrentDaemon(settings, (daemon) => daemon.request('DELETE', recordPath(PATH, name)));
 }

@@ -4,7 +4,7 @@ import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
 import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
-import { NOT_REPLICATED, revocationSchema, timeCell } from './access.js';
+import { recordPath, timeCell } from './access.js';
 
 const PATH = '/core/1.0/sessions';
 /** The width of the SCOPES column in tables, in characters. An administrator has more than ten scopes. */
@@ -17,6 +17,10 @@ const sessionSchema = z.object({
   member: z.string().nullable(),
   expires_at: z.string().nullable(),
 });
+const revocationSchema = z.object({ replicated: z.boolean() });
+
+const NOT_REPLICATED =
+  'Warning: the database is unavailable. The session has ended on this member, but a member that is cut off accepts it until it reconnects\n';
 
 export async function listSessions(settings: Settings, format: string): Promise<void> {
   assertFormat(format);
@@ -40,8 +44,8 @@ export async function listSessions(settings: Settings, format: string): Promise<
 /** Prints nothing on success. */
 export async function revokeSession(settings: Settings, id: string): Promise<void> {
   const response = await withCurrentDaemon(settings, (daemon) =>
-    daemon.request('DELETE', `${PATH}/${encodeURIComponent(id)}`),
+    daemon.request('DELETE', recordPath(PATH, id)),
   );
-  const revocation = parseResponse(revocationSchema, 'the revocation', response);
-  if (revocation?.replicated === false) settings.terminal.err(NOT_REPLICATED);
+  const { replicated } = parseResponse(revocationSchema, 'the revocation', response);
+  if (!replicated) settings.terminal.err(NOT_REPLICATED);
 }

@@ -28,7 +28,7 @@ export function defineApiTokens(program: Command, { name, perform }: Definitions
   const tokens = groupOf(program.command('api-tokens').description('Manage API tokens'));
   leaf(tokens, 'create <name>', 'Create an API token for a script, and print it', '30s')
     .requiredOption('--scopes <scopes>', SCOPES)
-    .option('-e, --expire-after <duration>', 'lifetime, such as 90d (default: it never expires)')
+    .option('-e, --expire-after <duration>', 'lifetime, such as 90d (default: unlimited)')
     .addHelpText(
       'after',
       '\nThe token is shown only once. Example:\n' +

@@ -31,11 +31,12 @@ export async function defineLibraryCommands(
   if (!targets.isGiven(flags) || wantsVersion || (name !== undefined && isDefined(name))) return;
 
   const { listLibraryCommands } = await import('../commands/libraries.js');
-  const isRemote = targets.isRemote(flags);
-  const helpTimeoutMs = isRemote ? REMOTE_HELP_TIMEOUT_MS : HELP_TIMEOUT_MS;
-  const timeoutMs = name === undefined ? helpTimeoutMs : COMMAND_TIMEOUT_MS;
+  let url: string | undefined;
   try {
     const target = await targets.resolve(flags, 'daemon');
+    url = target.remote?.url;
+    const helpTimeoutMs = url === undefined ? HELP_TIMEOUT_MS : REMOTE_HELP_TIMEOUT_MS;
+    const timeoutMs = name === undefined ? helpTimeoutMs : COMMAND_TIMEOUT_MS;
     const groups = await listLibraryCommands({
       ...target,
       timeoutMs,
@@ -47,10 +48,10 @@ export async function defineLibraryCommands(
       if (!isDefined(group.name)) defineGroup(program, definitions, group);
   } catch (error) {
     signal.throwIfAborted();
-    if (isRemote && name !== undefined) {
+    if (targets.isRemote(flags) && name !== undefined) {
       // A rejected token or certificate is more likely than a misspelled command.
       const { withRemoteHint } = await import('../remote-hint.js');
-      throw withRemoteHint(error);
+      throw withRemoteHint(error, url ?? '');
     }
     program.addHelpText(
       'after',

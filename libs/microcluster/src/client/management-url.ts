@@ -37,9 +37,11 @@ export function parseManagementUrl(text: string): ManagementUrl {
     );
   }
   const typed = text.trim();
-  const absolute = /^[a-z]+:?\/\//i.test(typed) ? typed : `https://${typed}`;
+  // A misspelled scheme or a path must not be taken for a host name.
+  const isBare = !/^(?:https?(?![\w.-])|\w+:\/\/|\/)/i.test(typed);
+  const absolute = isBare ? `https://${typed}` : typed;
   const url = URL.canParse(absolute) ? new URL(absolute) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol) || /["'\s]/.test(typed)) {
+  if (url === undefined || !/^https?:\/\/[^"'\s]+$/i.test(absolute)) {
     throw new InvalidValueError(`Invalid URL ${quoted(text)}: write it like https://10.0.0.1:8444`);
   }
   const hasTls = url.protocol === 'https:';

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
@@ -11,6 +11,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { zeroTime } from '../protocol/time.js';
 import { generateKeyPair, type KeyPair } from '../state/certificates/generate.js';
 import { certificateDer } from '../state/certificates/inspect.js';
+import { signedByCa } from './ca.fixture.js';
 import { fetchPeerCertificate } from './fetch-certificate.js';
 import { MicroclusterClient } from './microcluster-client.js';
 import {
@@ -303,7 +304,7 @@ describe('a call to a member', () => {
   });
 
   it('pins a CA-signed certificate, and rejects others from the same CA', async () => {
-    const signed = await signedByCa(['leaf-a', 'leaf-b']);
+    const signed = await signedByCa(directory, ['leaf-a', 'leaf-b']);
     const { client } = await remote(signed['leaf-a']);
     await expect(client.ready()).resolves.toBeUndefined();
     const other = await remote(signed['leaf-b'], signed['leaf-a']?.certificate);
@@ -588,28 +589,3 @@ describe('the entry point of the client', () => {
     expect([...packages]).toEqual(['node']);
   });
 });
-
-/** Uses openssl to generate a CA and leaf key pairs that it has signed. */
-async function signedByCa(names: string[]): Promise<Record<string, KeyPair>> {
-  const run = promisify(execFile);
-  const file = (name: string) => path.join(directory, name);
-  const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-384', '-nodes'];
-  const issue = async (name: string, extra: string[]) => {
-    const out = ['-keyout', file(`${name}.key`), '-out', file(`${name}.crt`)];
-    await run('openssl', ['req', '-x509', ...curve, ...out, '-subj', `/CN=${name}`, ...extra]);
-    const [certificate, privateKey] = await Promise.all([
-      readFile(file(`${name}.crt`), 'utf8'),
-      readFile(file(`${name}.key`), 'utf8'),
-    ]);
-    return [name, { certificate, privateKey }] as const;
-  };
-  const ca = await issue('ca', []);
-  await writeFile(file('empty.cnf'), '');
-  const leaves: (readonly [string, KeyPair])[] = [];
-  for (const name of names) {
-    const signer = ['-CA', file('ca.crt'), '-CAkey', file('ca.key')];
-    const names = ['-addext', `subjectAltName=DNS:${name}`, '-addext', 'basicConstraints=CA:FALSE'];
-    leaves.push(await issue(name, [...signer, ...names]));
-  }
-  return Object.fromEntries([ca, ...leaves]);
-}
