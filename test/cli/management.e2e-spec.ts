@@ -41,7 +41,6 @@ beforeAll(async () => {
   await cluster.settled();
 
   const link = await first.tryControl('console');
-  expect(link.out).toMatch(new RegExp(`^${url}/#code=\\S+\\n$`));
   fingerprint = /\b[0-9a-f]{64}\b/.exec(link.err)?.[0] ?? '';
   await writeFile(
     file('admin'),
@@ -92,10 +91,11 @@ describe('microctl --url', () => {
     expect(await admin('api-tokens', 'list', '-f', 'csv')).toMatch(/^admin,admin,[^\n]*\n$/);
   });
 
-  it('lists and revokes a session', async () => {
+  it('prints a login link, and lists and revokes its session', async () => {
     const local = new Microcluster(cluster.member(1).stateDir);
-    const { code } = await local.newLoginLink('ops', ['viewer']);
-    await cluster.member(1).request('POST', '/core/1.0/sessions', { code });
+    const link = await admin('console', '--name', 'ops', '--scopes', 'viewer');
+    expect(link).toMatch(new RegExp(`^${url}/#code=\\S+\\n$`));
+    await cluster.member(1).request('POST', '/core/1.0/sessions', { code: link });
     const [name, id = ''] = (await admin('sessions', 'list', '-f', 'csv')).split(',');
     expect(name).toBe('ops');
     await admin('sessions', 'revoke', id);
