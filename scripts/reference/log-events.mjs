@@ -19,10 +19,34 @@ export const WARNING_EVENTS = {
     description: 'A Nest lifecycle hook or a `databaseOpen` hook failed.',
     hint: 'Fix the hook that the line names. The next start calls it again.',
   },
+  'audit-entry-dropped': {
+    description:
+      '1,000 audit entries with one outcome are waiting for the database, so the oldest was dropped.',
+    hint: "Restore the quorum. The entry's ID finds it in this member's log.",
+  },
   'audit-failed': {
     description:
       'A change could not be written to the audit log. The line names its actor, action and outcome.',
     hint: 'Fix the cause that the line names, such as a full disk.',
+  },
+  'audit-file-failed': {
+    description:
+      '`audit.json` could not be written. Entries that are not yet in the database do not survive a restart.',
+    hint: 'Fix the cause that the line names, such as a full disk.',
+  },
+  'audit-file-unreadable': {
+    description: '`audit.json` was corrupt, and was deleted.',
+    hint: "Check the disk. Entries that had not reached the database remain only in this member's log.",
+  },
+  'audit-read-failed': {
+    description:
+      "The audit log could not be read from the database, so the response has only this member's recent entries.",
+    hint: 'Run `microctl doctor`.',
+  },
+  'audit-store-failed': {
+    description:
+      'Audit entries could not be written to the database. The member keeps them, and retries every 5 s.',
+    hint: 'Run `microctl doctor`.',
   },
   'authentication-failed': {
     description:

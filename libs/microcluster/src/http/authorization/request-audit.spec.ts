@@ -29,6 +29,11 @@ it.each<[RequestResult, string]>([
   ],
   [{ error: new Error('near "secret": syntax error'), handler: 'failed' }, 'failed'],
   [{ error: new Error('secret'), handler: 'aborted' }, 'unknown'],
+  [{ error: new MicroclusterError('REPAIR_NOT_OFFERED', {}), handler: 'aborted' }, 'failed'],
+  [
+    { error: new MicroclusterError('UNAUTHENTICATED', { reason: '' }), handler: 'aborted' },
+    'unknown',
+  ],
   [{ error: timeout, handler: 'failed' }, 'unknown'],
   [{ error: timeout, handler: 'not-run' }, 'failed'],
 ])('maps %j to the outcome %s, without the message', (result, outcome) => {

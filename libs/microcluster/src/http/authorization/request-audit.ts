@@ -60,9 +60,10 @@ function outcomeOf(result: RequestResult): { outcome: AuditOutcome; code?: strin
   }
   const { status, reason, code = `HTTP ${status}` } = describeError(result.error);
   if (code === 'SCOPE_MISSING') return { outcome: 'denied', code };
-  // A handler that was interrupted may have made a part of its change.
+  // A handler that was interrupted may have made a part of its change. A rejection is definite, or any caller could add
+  // unknown outcomes by disconnecting. The exception is 401, with which an ended credential interrupts a handler.
   const isUnknown =
-    result.handler === 'aborted' ||
+    (result.handler === 'aborted' && (status >= 500 || status === 401)) ||
     (result.handler === 'failed' && (INTERRUPTED.has(code) || reason === 'OUTCOME_UNKNOWN'));
   return { outcome: isUnknown ? 'unknown' : 'failed', code: reason ?? code };
 }

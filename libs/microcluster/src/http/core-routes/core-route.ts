@@ -26,7 +26,7 @@ export interface RequestAuthorization {
   readonly hasScope: (scope: string) => boolean;
   /** @throws MicroclusterError `SCOPE_MISSING` (403) unless the actor has the scope */
   readonly requireScope: (scope: string) => void;
-  /** Refines the request's entry in the audit log, or drops it with `false`. */
+  /** Refines the request's entry in the audit log, or drops it with `false`, which works only before the handler first waits. */
   readonly audit: (details: AuditDetails | false) => void;
 }
 

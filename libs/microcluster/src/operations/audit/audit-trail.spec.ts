@@ -145,8 +145,10 @@ describe('AuditTrail', () => {
     const before = { commits: database.commits, events: events.length };
 
     await Promise.all(Array.from({ length: 500 }, denied));
-    await trail.begin(change({ outcome: 'unknown' }))(change({ outcome: 'failed' }));
     expect({ commits: database.commits, events: events.length }).toEqual(before);
+    await trail.begin(change({ outcome: 'unknown' }))(change({ outcome: 'failed' }));
+    expect(events.at(-1)).toMatchObject({ event: 'audit', outcome: 'failed' });
+    expect(database.commits).toBe(before.commits);
 
     await trail.begin(change({ outcome: 'unknown' }))(change({ action: 'finished' }));
     await trail.record(change({ outcome: 'denied' }, 'bob'));
@@ -165,6 +167,22 @@ describe('AuditTrail', () => {
       { actor: 'bob', outcome: 'denied' },
       { action: 'finished', outcome: 'succeeded' },
     ]);
+  });
+
+  it('applies the limit to attempts that run at the same time', async () => {
+    const { trail, stored, delivered } = await member();
+    const running = Array.from({ length: 3 * MAX_ATTEMPTS }, () =>
+      trail.begin(change({ outcome: 'unknown' })),
+    );
+    await delivered();
+    expect(await stored()).toHaveLength(MAX_ATTEMPTS);
+
+    await Promise.all(running.map((finish) => finish(change({ outcome: 'failed' }))));
+    await delivered();
+
+    expect((await stored()).map(({ outcome }) => outcome)).toEqual(
+      Array.from({ length: MAX_ATTEMPTS }, () => 'failed'),
+    );
   });
 
   it('limits each outcome separately in the table', async () => {

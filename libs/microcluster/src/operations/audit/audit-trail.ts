@@ -6,12 +6,12 @@ import type { BeforeApplicationShutdown, LoggerService } from '@nestjs/common';
 import type { AuditQuery } from '../../database/tables/audit-table.js';
 import type { AuditLog, AuditRecord } from '../../http/authorization/audit-log.js';
 import type { AuditEntry, AuditPage } from '../../protocol/audit.js';
-import { AttemptLimit } from './attempt-limit.js';
+import { AttemptLimit, MAX_ATTEMPTS } from './attempt-limit.js';
 import { idOf, pageOf, toEntry, type EntryFields } from './entries.js';
-import type { LocalEntries } from './local-entries.js';
+import type { EntryState, LocalEntries } from './local-entries.js';
 
 /** The period of the limit on failed and denied attempts. */
-export const PERIOD_MS = 10 * 60_000;
+const PERIOD_MS = 10 * 60_000;
 const RETRY_MS = 5_000;
 const BATCH_SIZE = 100;
 
@@ -30,11 +30,13 @@ export interface AuditTrailDeps {
 export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
   private readonly attempts = new AttemptLimit();
   private readonly processId = randomBytes(4).toString('hex');
+  /** Only the first of consecutive failures is logged. */
+  private readonly hasFailed = { read: false, store: false };
   private count = 0;
+  private running = 0;
   private period: NodeJS.Timeout | undefined;
   private retry: NodeJS.Timeout | undefined;
   private isDelivering = false;
-  private isFailing = false;
   private isClosed = false;
 
   constructor(private readonly deps: AuditTrailDeps) {}
@@ -42,18 +44,25 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
   begin(record: AuditRecord): (result: AuditRecord) => Promise<void> {
     const started = this.stamp(record);
     // An attempt that may end up only being counted must cause no commit, but must still leave a trace after a crash.
-    const isHeld = this.attempts.isReachedBy(record.actor);
-    if (isHeld) {
-      this.deps.local.put(started, 'held');
-      void this.deps.local.save();
-    } else {
-      void this.write('audit-started', started);
-    }
-    return (result) => this.finish(toEntry(result, started), { mayOmit: isHeld });
+    // Running attempts are not counted yet, so they have a limit of their own.
+    const isHeld = this.running >= MAX_ATTEMPTS || this.attempts.isReachedBy(record.actor);
+    this.running += 1;
+    this.log('audit-started', started);
+    void this.keep(started, isHeld ? 'held' : 'pending');
+    return (result) => {
+      const entry = toEntry(result, started);
+      this.running -= 1;
+      // A change that fails may have taken effect in part, so no limit keeps it out of the log.
+      this.log('audit', entry);
+      if (this.admit(entry, { mayOmit: isHeld })) return this.keep(entry, 'pending');
+      this.deps.local.remove(entry.id);
+      return this.deps.local.save();
+    };
   }
 
-  record(record: AuditRecord): Promise<void> {
-    return this.finish(this.stamp(record), { mayOmit: true });
+  async record(record: AuditRecord): Promise<void> {
+    const entry = this.stamp(record);
+    if (this.admit(entry, { mayOmit: true })) await this.write(entry);
   }
 
   /** Causes no commit. */
@@ -62,8 +71,9 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
     // An entry can be stored while the table is read, and would then be in neither list.
     const unstored = local.in('pending', 'held');
     const stored = await this.deps.list({ ...query, limit: query.limit + 1 }).catch((error) => {
-      this.deps.logger.warn({ event: 'audit-read-failed', error });
+      if (!this.hasFailed.read) this.deps.logger.warn({ event: 'audit-read-failed', error });
     });
+    this.hasFailed.read = stored === undefined;
     const entries = [...(stored ?? local.in('stored')), ...unstored];
     return { ...pageOf(entries, query), complete: stored !== undefined };
   }
@@ -83,18 +93,14 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
     await this.deps.local.save();
   }
 
-  private async finish(entry: AuditEntry, { mayOmit }: { mayOmit: boolean }): Promise<void> {
-    if (entry.outcome === 'failed' || entry.outcome === 'denied') {
-      const actor = { name: entry.actor, kind: entry.kind };
-      const isOmitted = mayOmit && this.attempts.isReachedBy(actor);
-      this.attempts.count(actor, isOmitted ? entry.outcome : 'recorded');
-      this.period ??= setTimeout(() => this.endPeriod(), PERIOD_MS).unref();
-      if (isOmitted) {
-        this.deps.local.remove(entry.id);
-        return this.deps.local.save();
-      }
-    }
-    return this.write('audit', entry);
+  /** Counts a failed or denied attempt. Returns whether the entry is to be stored. */
+  private admit(entry: AuditEntry, { mayOmit }: { mayOmit: boolean }): boolean {
+    if (entry.outcome !== 'failed' && entry.outcome !== 'denied') return true;
+    const actor = { name: entry.actor, kind: entry.kind };
+    const isOmitted = mayOmit && this.attempts.isReachedBy(actor);
+    this.attempts.count(actor, isOmitted ? entry.outcome : 'recorded');
+    this.period ??= setTimeout(() => this.endPeriod(), PERIOD_MS).unref();
+    return !isOmitted;
   }
 
   private endPeriod(): void {
@@ -107,15 +113,23 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
         outcome: denied > 0 ? 'denied' : 'failed',
         detail: `Further attempts without an entry: ${failed} failed, ${denied} denied`,
       });
-      void this.write('audit', summary);
+      void this.write(summary);
     }
   }
 
-  private write(event: 'audit' | 'audit-started', entry: AuditEntry): Promise<void> {
+  private write(entry: AuditEntry): Promise<void> {
+    this.log('audit', entry);
+    return this.keep(entry, 'pending');
+  }
+
+  private log(event: 'audit' | 'audit-started', entry: AuditEntry): void {
     const { time: _time, member: _member, ...fields } = entry;
     const present = Object.entries(fields).filter(([, value]) => value !== null);
     this.deps.logger.log({ event, ...Object.fromEntries(present) });
-    this.deps.local.put(entry, 'pending');
+  }
+
+  private keep(entry: AuditEntry, state: EntryState): Promise<void> {
+    this.deps.local.put(entry, state);
     this.deliver();
     return this.deps.local.save();
   }
@@ -128,14 +142,14 @@ export class AuditTrail implements AuditLog, BeforeApplicationShutdown {
         const batch = local.in('pending').slice(0, BATCH_SIZE);
         if (batch.length === 0) return;
         await this.deps.store(batch);
-        this.isFailing = false;
+        this.hasFailed.store = false;
         local.markStored(batch);
         if (!this.isClosed) void local.save();
       }
     } catch (error) {
       if (this.isClosed) return;
-      if (!this.isFailing) logger.warn({ event: 'audit-store-failed', error });
-      this.isFailing = true;
+      if (!this.hasFailed.store) logger.warn({ event: 'audit-store-failed', error });
+      this.hasFailed.store = true;
       this.retry = setTimeout(() => {
         this.retry = undefined;
         this.deliver();
