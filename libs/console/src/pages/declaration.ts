@@ -1,4 +1,5 @@
 /** Validates what the decorators of one class declare. */
+import { ConfigurationError } from '@microcluster/nest';
 import { z } from 'zod';
 import { labelOf, MAX_COLUMNS, type Column } from './cells.js';
 import { declaredActionsOf, type DeclaredAction, type DeclaredPage } from './decorators.js';
@@ -103,7 +104,7 @@ const actionSchema = z.strictObject({
   command: sentence,
 });
 
-/** @throws TypeError that names the class and the mistake */
+/** @throws ConfigurationError that names the class and the mistake */
 export function parsePage(provider: object, declared: DeclaredPage): PageDeclaration {
   const className = provider.constructor.name;
   const where = `@ConsolePage() on ${className}`;
@@ -187,6 +188,6 @@ function parse<T>(schema: z.ZodType<T>, value: unknown, where: string, what: str
   throw mistake(where, problems.join('; '));
 }
 
-export function mistake(where: string, problem: string): TypeError {
-  return new TypeError(`Invalid ${where}: ${problem}`);
+export function mistake(where: string, problem: string): ConfigurationError {
+  return new ConfigurationError(`Invalid ${where}: ${problem}`);
 }

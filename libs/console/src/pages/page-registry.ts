@@ -15,7 +15,7 @@ export class PageRegistry implements OnModuleInit {
     private readonly scopes: ScopeCatalog,
   ) {}
 
-  /** @throws TypeError if a declaration has a mistake */
+  /** @throws ConfigurationError if a declaration has a mistake */
   onModuleInit(): void {
     // `useExisting` gives one instance several wrappers.
     const seen = new Set<object>();

@@ -18,6 +18,8 @@ import { RowDialog } from './row-dialog.js';
 import './application.css';
 
 const REFRESH_MS = 5_000;
+/** Text with more characters may break within a word. */
+const LONG_CELL = 40;
 
 export function ApplicationPage({ page }: { readonly page: PageSummary }): JSX.Element {
   const view = useSignal<View>({ search: '', offset: 0 });
@@ -73,10 +75,12 @@ function Rows({ listing }: { readonly listing: Listing }): JSX.Element {
     ...((column.type === 'number' || column.type === 'bytes') && { kind: 'number' }),
     render: ({ key, cells }) => {
       const value = <CellValue column={column} cell={cells[index] ?? null} />;
-      if (index > 0 || key === null) return <span class="application-cell">{value}</span>;
+      const isLong = String(cells[index]).length > LONG_CELL;
+      const classes = isLong ? 'application-cell long' : 'application-cell';
+      if (index > 0 || key === null) return <span class={classes}>{value}</span>;
       const open = (): void => openDialog(<RowDialog listing={listing} rowKey={key} />);
       return (
-        <button type="button" class="link application-cell" aria-haspopup="dialog" onClick={open}>
+        <button type="button" class={`link ${classes}`} aria-haspopup="dialog" onClick={open}>
           {value}
         </button>
       );

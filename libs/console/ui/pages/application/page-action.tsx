@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import type { FieldValue, PageAction, PageField, PageRow } from '../../../src/pages/pages.types.js';
 import { ActionButton, ActionDialog } from '../../components/action.js';
 import { Field } from '../../components/field.js';
-import { shellWord } from '../../format.js';
+import { fillCommand } from './fill-command.js';
 import { runAction, type Listing } from './requests.js';
 
 const MAX_NAME_LENGTH = 60;
@@ -34,10 +34,10 @@ function PageActionDialog(props: Props): JSX.Element {
   const { listing, action, row } = props;
   const key = row?.key ?? undefined;
   const input = useSignal(new Map(action.fields.map((field) => [field.name, initialOf(field)])));
-  const command = action.command?.replaceAll(/\{(\w+)\}/g, (_placeholder, name: string) => {
-    const value = String(input.value.get(name) ?? key ?? '');
-    return value === '' ? name.toUpperCase() : shellWord(value);
-  });
+  const command =
+    action.command === null
+      ? undefined
+      : fillCommand(action.command, (name) => String(input.value.get(name) ?? key ?? ''));
   const run = async (): Promise<string> => {
     const { message } = await runAction(listing, action.id, {
       ...(key !== undefined && { key }),
