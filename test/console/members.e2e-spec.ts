@@ -175,6 +175,13 @@ it('causes no commits on any page', async ({ cluster, page, logIn }) => {
     expect(await lastIndex(), name).toBe(before);
   }
 
+  await visit(page, 'Data');
+  await page.getByRole('link', { name: 'SQL', exact: true }).click();
+  await page.getByRole('textbox').fill('SELECT 1; CREATE TABLE unconfirmed (a)');
+  await page.keyboard.press('Control+Enter');
+  await expect(page.getByRole('dialog')).toShow('Change the database?');
+  expect(await lastIndex(), 'an unconfirmed write').toBe(before);
+
   await member.request('POST', '/1.0/items', { name: 'a commit' });
   expect(await lastIndex()).toBe(before + 1n);
 });

@@ -141,6 +141,8 @@ describe('Data', () => {
     await expect(page).toBeAccessible();
     await expect(page).toFitPhone();
 
+    expect(await member.log(Infinity)).not.toContain('MaxListenersExceededWarning');
+
     const bytes = await readFile(file);
     for (const text of [secret, 'not-in-backups', 'PRIVATE KEY']) {
       expect(bytes.includes(text), text).toBe(false);
