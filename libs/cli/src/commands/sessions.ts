@@ -2,18 +2,15 @@
 import { z } from 'zod';
 import { parseResponse, withCurrentDaemon } from '../connection.js';
 import { assertFormat, render } from '../output/render.js';
-import { wrap } from '../output/wrap.js';
 import type { Settings } from '../settings.js';
 import { recordPath, timeCell } from './access.js';
 
 const PATH = '/core/1.0/sessions';
-/** The width of the SCOPES column in tables, in characters. An administrator has more than ten scopes. */
-const SCOPES_WIDTH = 48;
 
 const sessionSchema = z.object({
   id: z.string(),
   name: z.string(),
-  scopes: z.array(z.string()),
+  granted: z.array(z.string()),
   member: z.string().nullable(),
   expires_at: z.string().nullable(),
 });
@@ -29,10 +26,10 @@ export async function listSessions(settings: Settings, format: string): Promise<
   settings.terminal.out(
     await render(format, {
       header: ['NAME', 'ID', 'SCOPES', 'MEMBER', 'EXPIRES AT'],
-      rows: sessions.map(({ id, name, scopes, member, expires_at }) => [
+      rows: sessions.map(({ id, name, granted, member, expires_at }) => [
         name,
         id,
-        format === 'table' ? wrap(scopes.join(', '), SCOPES_WIDTH) : scopes.join(','),
+        granted.join(','),
         member ?? '',
         timeCell(expires_at),
       ]),

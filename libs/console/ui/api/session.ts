@@ -7,6 +7,8 @@ import { refreshResources, Resource } from './resource.js';
 const CURRENT = 'core/1.0/sessions/current';
 const CHECK_INTERVAL_MS = 3_000;
 const CHECK_TIMEOUT_MS = 6_000;
+/** The statuses for an invalid credential. The member sends 429 after many of them from one address. */
+const REJECTED = [401, 429];
 
 /** Why the last session ended, for the login page. */
 export const logoutNotice = signal<string | undefined>(undefined);
@@ -73,7 +75,7 @@ async function checkSession(signal: AbortSignal): Promise<Session | null> {
   try {
     return await request<Session>('GET', CURRENT, { signal, timeoutMs: CHECK_TIMEOUT_MS });
   } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 401) throw error;
+    if (!(error instanceof ApiError) || !REJECTED.includes(error.status)) throw error;
     if (sent !== undefined && sent === token.current.peek()) {
       logoutNotice.value = messageOf(error);
       token.set(undefined);

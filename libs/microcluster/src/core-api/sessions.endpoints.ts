@@ -161,6 +161,7 @@ export class SessionsEndpoints {
       name,
       kind,
       scopes: this.scopes.expand(scopes),
+      granted: [...scopes],
       member,
       expires_at: expiresAt === undefined ? null : formatTime(expiresAt),
     };

@@ -56,6 +56,8 @@ export const sessionSchema = z.object({
   kind: z.enum(['session', 'api-token', 'application', 'local', 'member', 'anonymous']),
   /** Presets are expanded. */
   scopes: z.array(z.string()),
+  /** The scopes and presets as they were granted. */
+  granted: z.array(z.string()),
   /** The member that signed the session. For other callers, the member that responds. */
   member: z.string(),
   expires_at: time.nullable(),

@@ -4,7 +4,6 @@ import type { JSX } from 'preact';
 import { Badge } from '../../components/badge.js';
 import { Field } from '../../components/field.js';
 
-const MAX_SHOWN = 4;
 const PRESETS = {
   viewer: 'Reads the status, events and jobs, but no application data.',
   operator: 'Also transfers leadership, runs and pauses jobs, and breaks locks.',
@@ -12,17 +11,11 @@ const PRESETS = {
 };
 
 export function Scopes({ scopes }: { readonly scopes: readonly string[] }): JSX.Element {
-  const hidden = scopes.slice(MAX_SHOWN);
   return (
     <div class="actions">
-      {scopes.slice(0, MAX_SHOWN).map((scope) => (
+      {scopes.map((scope) => (
         <Badge key={scope}>{scope}</Badge>
       ))}
-      {hidden.length > 0 && (
-        <span class="muted" title={hidden.join(', ')}>
-          and {hidden.length} more
-        </span>
-      )}
     </div>
   );
 }

@@ -25,7 +25,7 @@ const COLUMNS: readonly Column<Session>[] = [
       </>
     ),
   },
-  { title: 'Scopes', render: ({ scopes }) => <Scopes scopes={scopes} /> },
+  { title: 'Scopes', render: ({ granted }) => <Scopes scopes={granted} /> },
   { title: 'Issued by', render: ({ member }) => member },
   { title: 'Expires', render: ({ expires_at: time }) => time !== null && <Time value={time} /> },
   {

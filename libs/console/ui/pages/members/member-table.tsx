@@ -70,10 +70,10 @@ export function MemberTable({ overview }: { readonly overview: Overview }): JSX.
 
 function Versions({ member }: { readonly member: OverviewMember }): JSX.Element {
   const { version, schema_version: schema, engine } = member;
-  const details = [schema === null ? null : `Schema ${schema}`, engine];
   return (
     <>
-      {version ?? <Missing />} <small>{details.filter((text) => text !== null).join(' · ')}</small>
+      {version ?? <Missing />} {schema !== null && <span class="muted">schema {schema}</span>}{' '}
+      <small>{engine}</small>
     </>
   );
 }

@@ -38,7 +38,7 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
       </div>
       <div>
         <strong>{withCommandName(problem.problem)}</strong>
-        <p>{withCommandName(problem.repair)}</p>
+        <Repair text={problem.repair} />
         <small class="muted">
           {member === '' ? 'Cluster' : member} · Started <Time value={since} />, on{' '}
           <Time value={since} absolute />
@@ -50,6 +50,14 @@ function Row({ problem }: { readonly problem: Problem }): JSX.Element {
         </ActionButton>
       )}
     </li>
+  );
+}
+
+/** Sets the commands in the doctor's advice as code. */
+function Repair({ text }: { readonly text: string }): JSX.Element {
+  const parts = text.split(/(microctl .*?)(?=[.,;] | \(|$)/).map(withCommandName);
+  return (
+    <p>{parts.map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}</p>
   );
 }
 
