@@ -1,6 +1,6 @@
 /** This member's log and its copies of the other members' logs. It does no I/O. */
 import { z } from 'zod';
-import { bucketOf } from './latencies.js';
+import { Histogram } from './latencies.js';
 import {
   excerptSchema,
   hourOf,
@@ -9,6 +9,7 @@ import {
   slotAt,
   SLOTS_PER_DAY,
   SLOTS_PER_HOUR,
+  SLOTS_PER_MINUTE,
   type Sample,
 } from './sample-log.js';
 import type { Timeline } from './timeline.js';
@@ -34,7 +35,7 @@ export class HistoryBuffer {
   readonly changedHours = new Set<number>();
   /** The slot that is being measured. */
   private slot: number;
-  private readonly latencies = new Map<number, number>();
+  private readonly latencies = new Histogram();
   private probe = NO_PROBE;
 
   /** @param saved what an earlier process has stored */
@@ -62,8 +63,7 @@ export class HistoryBuffer {
   /** Runs for every write, so it must stay cheap. */
   recordWrite(durationMs: number): void {
     this.advance();
-    const bucket = bucketOf(durationMs);
-    this.latencies.set(bucket, (this.latencies.get(bucket) ?? 0) + 1);
+    this.latencies.record(durationMs);
   }
 
   recordProbe(members: readonly string[], unavailable: readonly string[]): void {
@@ -120,15 +120,16 @@ export class HistoryBuffer {
   private closeSlotsBefore(end: number): void {
     // After a pause of the process, the skipped slots have no writes and no probe.
     for (let slot = Math.max(this.slot, end - SLOTS_PER_DAY); slot < end; slot += 1) {
-      this.own.append(slot, { slots: 1, latencies: [...this.latencies], ...this.probe });
+      this.own.append(slot, { slots: 1, latencies: this.latencies.take(), ...this.probe });
       this.changedHours.add(hourOf(slot));
-      this.latencies.clear();
       this.probe = NO_PROBE;
     }
     // The file of the hour whose slots expire now shrinks to its minutes.
     if (hourOf(end) > hourOf(this.slot)) this.changedHours.add(hourOf(end) - 2);
+    const isNewMinute =
+      Math.floor(end / SLOTS_PER_MINUTE) > Math.floor(this.slot / SLOTS_PER_MINUTE);
     this.slot = end;
-    this.prune();
+    if (isNewMinute) this.prune();
   }
 
   private prune(): void {

@@ -36,6 +36,8 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   private lastSlot: number | undefined;
   /** After a crash, the other members have samples of this member that it had not saved. They are newer than this slot. */
   private recoverAfter: number | undefined;
+  /** The merged series since the latest round, which all open consoles share. */
+  private readonly merged = new Map<HistoryRange, History>();
   private isSaveFailing = false;
 
   constructor(
@@ -72,10 +74,17 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
   close(): void {
     this.stopCounting?.();
     this.saved = [];
+    this.merged.clear();
     this.buffer = this.lastSlot = this.recoverAfter = undefined;
   }
 
   history(range: HistoryRange): History {
+    const history = this.merged.get(range) ?? this.merge(range);
+    if (this.lastSlot !== undefined) this.merged.set(range, history);
+    return history;
+  }
+
+  private merge(range: HistoryRange): History {
     const buffer = this.isMember ? this.open() : undefined;
     const timeline = buffer?.timeline ?? new Timeline();
     const input = {
@@ -118,15 +127,17 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
         continue;
       }
       const buffer = this.open();
+      const slot = buffer.advance();
       await this.copyFromRelay(buffer, await this.probe(buffer), round);
       if (buffer !== this.buffer) continue;
+      this.lastSlot = slot - 1;
+      this.merged.clear();
       if (round % SLOTS_PER_MINUTE === 0) await this.save(buffer);
     }
   }
 
   /** Copies each member's own samples, which also shows whether it is available. @returns the members that are */
   private async probe(buffer: HistoryBuffer): Promise<string[]> {
-    const slot = buffer.advance();
     const signal = this.requestSignal();
     const answers = await this.cluster.askOthers((client, { name }) => {
       const positions = new Map([[name, buffer.logs.get(name)?.last ?? 0]]);
@@ -138,7 +149,6 @@ export class HistoryRecorder implements OnModuleInit, OnApplicationShutdown {
     const others = answers.map(({ member }) => member.name);
     const failed = answers.flatMap((answer) => ('error' in answer ? [answer.member.name] : []));
     buffer.recordProbe([self, ...others], databaseStatus.open ? failed : [self, ...failed]);
-    this.lastSlot = slot - 1;
     return others.filter((name) => !failed.includes(name));
   }
 

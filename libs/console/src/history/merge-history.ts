@@ -1,6 +1,6 @@
 /** Merges the members' logs into the series of the charts. Pure. */
 import type { History, HistoryRange } from './history.types.js';
-import { addCounts, countOf, percentile } from './latencies.js';
+import { countOf, Histogram } from './latencies.js';
 import { SLOT_MS, SLOTS_PER_MINUTE, type Sample, type SampleLog } from './sample-log.js';
 
 const SLOT_SECONDS = SLOT_MS / 1_000;
@@ -51,8 +51,8 @@ export function mergeHistory(input: HistoryInput, range: HistoryRange): History 
     step_seconds: step * SLOT_SECONDS,
     times: starts.map((slot) => (slot - aheadSlots) * SLOT_SECONDS),
     writes_per_second: totals.map((total) => round(total?.rate)),
-    latency_p50_ms: totals.map((total) => round(total && percentile(total.latencies, 0.5))),
-    latency_p99_ms: totals.map((total) => round(total && percentile(total.latencies, 0.99))),
+    latency_p50_ms: totals.map((total) => round(total?.latencies.percentile(0.5))),
+    latency_p99_ms: totals.map((total) => round(total?.latencies.percentile(0.99))),
     members: input.members
       .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
       .map((name) => ({
@@ -82,7 +82,13 @@ function samplesByPeriod(
 /** A member is available if any other member reaches it. Its own probes count only if no other member has any. */
 function evidenceOf(samples: ReadonlyMap<string, Sample>): Period {
   const byOthers = new Map<string, { probes: number; available: number }>();
+  // Most members report the same. Two of each kind are enough, because each of them covers the other one.
+  const kinds = new Map<string, number>();
   for (const [observer, sample] of samples) {
+    const kind = `${sample.members.length} ${sample.probes} ${sample.failures.join()}`;
+    const earlier = kinds.get(kind) ?? 0;
+    if (earlier === 2) continue;
+    kinds.set(kind, earlier + 1);
     for (const name of sample.members) {
       if (name === observer) continue;
       const seen = byOthers.get(name) ?? { probes: 0, available: 0 };
@@ -109,9 +115,8 @@ function successesOf({ probes, failures }: Sample, name: string): number {
 }
 
 function availabilityOf(periods: readonly Period[], name: string): number | null {
-  const evidence = periods.flatMap((period) => period.get(name) ?? []);
-  const probes = sum(evidence, (each) => each.probes);
-  return probes === 0 ? null : sum(evidence, (each) => each.available) / probes;
+  const probes = sum(periods, (period) => period.get(name)?.probes ?? 0);
+  return probes === 0 ? null : sum(periods, (period) => period.get(name)?.available ?? 0) / probes;
 }
 
 /**
@@ -119,31 +124,35 @@ function availabilityOf(periods: readonly Period[], name: string): number | null
  * writes. An available one has writes that are unknown, and its other slots stand in for a small part of a step.
  */
 function totalOf(periods: readonly Period[], logged: ReadonlySet<string>) {
-  const usable = periods
-    .map((period) => new Map([...period].filter(([name]) => logged.has(name))))
-    .filter(isFromMajority);
-  if (usable.length === 0) return undefined;
-  const activeSlots = ({ own, available }: Evidence) => Math.max(own?.slots ?? 0, available);
-  let writes = 0;
-  for (const name of logged) {
-    const evidence = usable.flatMap((period) => period.get(name) ?? []);
-    const active = sum(evidence, activeSlots);
-    if (active === 0) continue;
-    const measured = sum(evidence, ({ own }) => own?.slots ?? 0);
-    if (2 * measured <= active) return undefined;
-    writes += (sum(evidence, ({ own }) => countOf(own?.latencies ?? [])) * active) / measured;
+  const members = new Map<string, { active: number; measured: number; writes: number }>();
+  const latencies = new Histogram();
+  let slots = 0;
+  for (const period of periods) {
+    const counted = [...period].filter(([name]) => logged.has(name));
+    if (!isFromMajority(counted.map(([, evidence]) => evidence))) continue;
+    let longest = 0;
+    for (const [name, { own, available }] of counted) {
+      const member = members.get(name) ?? { active: 0, measured: 0, writes: 0 };
+      const active = Math.max(own?.slots ?? 0, available);
+      member.active += active;
+      member.measured += own?.slots ?? 0;
+      member.writes += countOf(own?.latencies ?? []);
+      members.set(name, member);
+      latencies.add(own?.latencies ?? []);
+      longest = Math.max(longest, active);
+    }
+    slots += longest;
   }
-  const slots = sum(usable, (period) => Math.max(...[...period.values()].map(activeSlots)));
-  const latencies = addCounts(
-    usable.flatMap((period) => [...period.values()].map(({ own }) => own?.latencies ?? [])),
-  );
-  return { rate: writes / (slots * SLOT_SECONDS), latencies };
+  const running = [...members.values()].filter(({ active }) => active > 0);
+  if (slots === 0 || running.some(({ active, measured }) => 2 * measured <= active))
+    return undefined;
+  const total = sum(running, ({ writes, active, measured }) => (writes * active) / measured);
+  return { rate: total / (slots * SLOT_SECONDS), latencies };
 }
 
 /** If most members are missing, they may be running on the other side of a partition. */
-function isFromMajority(period: Period): boolean {
-  const measured = [...period.values()].filter(({ own }) => own !== undefined).length;
-  return measured > 0 && 2 * measured >= period.size;
+function isFromMajority(members: readonly Evidence[]): boolean {
+  return 2 * members.filter(({ own }) => own !== undefined).length >= members.length;
 }
 
 function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {

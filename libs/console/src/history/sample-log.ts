@@ -1,6 +1,6 @@
 /** One member's measurements. Only that member adds to its log, and the other members keep copies. */
 import { z } from 'zod';
-import { addCounts, type Latencies } from './latencies.js';
+import { Histogram, type Latencies } from './latencies.js';
 
 /** Time is counted in slots of this length, on the timeline of the log's member. */
 export const SLOT_MS = 5_000;
@@ -25,10 +25,10 @@ const samplesSchema = z.array(
   z.tuple([
     z.int(),
     count,
-    z.array(z.tuple([count, count])),
+    z.array(count).readonly(),
     count,
     count,
-    z.array(z.tuple([z.string(), count])),
+    z.array(z.tuple([z.string(), count]).readonly()).readonly(),
   ]),
 );
 
@@ -38,7 +38,7 @@ export const excerptSchema = z.object({
   /** The sender's timeline minus the timeline of the log's member. */
   offset_ms: z.number(),
   /** The distinct values of `members`, to which samples refer by index. */
-  lists: z.array(z.array(z.string())),
+  lists: z.array(z.array(z.string()).readonly()),
   slots: samplesSchema,
   minutes: samplesSchema,
 });
@@ -51,6 +51,8 @@ export class SampleLog {
   readonly minutes = new Map<number, Sample>();
   /** The local timeline minus the timeline of the log's member. */
   offsetMs = 0;
+  /** The newest slot, or 0 if the log has had no samples. */
+  last = 0;
   /** The latest list of members. Samples share it, because it rarely changes. */
   private members: readonly string[] = [];
 
@@ -61,23 +63,22 @@ export class SampleLog {
     return Math.round(this.offsetMs / SLOT_MS);
   }
 
-  /** The newest slot, or 0 if the log is empty. */
-  get last(): number {
-    return Math.max(0, ...this.slots.keys(), ...this.minutes.keys());
-  }
-
   /** Adds a slot that the log's member has just measured. */
   append(slot: number, sample: Sample): void {
     this.slots.set(slot, { ...sample, members: this.shared(sample.members) });
+    this.last = slot;
     const start = slot - (slot % SLOTS_PER_MINUTE);
     const earlier = this.minutes.get(start);
     const parts = earlier === undefined ? [sample] : [earlier, sample];
     this.minutes.set(start, {
       slots: (earlier?.slots ?? 0) + sample.slots,
-      latencies: addCounts(parts.map(({ latencies }) => latencies)),
+      latencies: new Histogram()
+        .add(earlier?.latencies ?? [])
+        .add(sample.latencies)
+        .take(),
       probes: (earlier?.probes ?? 0) + sample.probes,
       members: this.shared([...new Set(parts.flatMap(({ members }) => members))]),
-      failures: addCounts(parts.map(({ failures }) => failures)),
+      failures: sumByName(parts.flatMap(({ failures }) => failures)),
     });
   }
 
@@ -90,14 +91,13 @@ export class SampleLog {
         if (slot + length <= first || slot > last) continue;
         const list = lists.get(members) ?? lists.size;
         lists.set(members, list);
-        encoded.push([slot, slots, copy(latencies), probes, list, copy(failures)]);
+        encoded.push([slot, slots, latencies, probes, list, failures]);
       }
       return encoded;
     };
     const slots = encode(this.slots, 1);
     const minutes = encode(this.minutes, SLOTS_PER_MINUTE);
-    const names = [...lists.keys()].map((list) => [...list]);
-    return { name: this.name, offset_ms: this.offsetMs, lists: names, slots, minutes };
+    return { name: this.name, offset_ms: this.offsetMs, lists: [...lists.keys()], slots, minutes };
   }
 
   /** Adds the samples of another copy. Idempotent. @returns the slots of the samples that were new */
@@ -109,6 +109,7 @@ export class SampleLog {
         // A minute grows until it is complete.
         if (slots <= (this[tier].get(slot)?.slots ?? 0)) continue;
         this[tier].set(slot, { slots, latencies, probes, members: lists[list] ?? [], failures });
+        this.last = Math.max(this.last, slot);
         added.push(slot);
       }
     }
@@ -127,6 +128,7 @@ export class SampleLog {
         if (local < oldest[tier] || local > now + SLOTS_PER_MINUTE) this[tier].delete(slot);
       }
     }
+    this.last = Math.max(0, ...this.slots.keys(), ...this.minutes.keys());
   }
 
   private shared(members: readonly string[]): readonly string[] {
@@ -143,6 +145,8 @@ export function hourOf(slot: number): number {
   return Math.floor(slot / SLOTS_PER_HOUR);
 }
 
-function copy<Key>(pairs: readonly (readonly [Key, number])[]): [Key, number][] {
-  return pairs.map(([key, value]) => [key, value]);
+function sumByName(failures: Sample['failures']): Sample['failures'] {
+  const sums = new Map<string, number>();
+  for (const [name, failed] of failures) sums.set(name, (sums.get(name) ?? 0) + failed);
+  return [...sums];
 }

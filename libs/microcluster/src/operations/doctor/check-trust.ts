@@ -12,10 +12,11 @@ export function checkTrust(facts: Facts): Finding[] {
   const { table } = facts;
   // An empty table is reported elsewhere. Comparing against it would flag every trust store entry.
   if (table === undefined || table.length === 0) return insecurePaths(facts);
+  const rows = table.map((row) => ({ ...row, fingerprint: fingerprint(row) }));
   const stores = reportersOf(facts)
     .filter(({ report }) => report.engine !== '')
     .flatMap((reporter) => [
-      ...table.flatMap((row) => rowAgainstStore(facts, reporter, row)),
+      ...rows.flatMap((row) => rowAgainstStore(facts, reporter, row)),
       ...unknownTrustEntries(facts, reporter, table),
     ]);
   return [...insecurePaths(facts), ...stores];
@@ -34,7 +35,11 @@ function insecurePaths({ self, insecurePaths: insecure }: Facts): Finding[] {
   }));
 }
 
-function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Finding[] {
+function rowAgainstStore(
+  facts: Facts,
+  at: Reporter,
+  row: ClusterMember & { readonly fingerprint: string },
+): Finding[] {
   const entry = at.report.trusted.find(({ name }) => name === row.name);
   const finding = { check: 'trust', member: at.name } as const;
   const fixCommand = `Run: ${microctl(facts, 'doctor --fix')}`;
@@ -59,7 +64,7 @@ function rowAgainstStore(facts: Facts, at: Reporter, row: ClusterMember): Findin
     ...(sameAddress(entry.address, row.address)
       ? []
       : [`address ${entry.address} instead of ${row.address}`]),
-    ...(entry.fingerprint === fingerprint(row) ? [] : ['a different certificate']),
+    ...(entry.fingerprint === row.fingerprint ? [] : ['a different certificate']),
   ];
   if (differences.length === 0) return [];
   return [
