@@ -19,6 +19,7 @@ export class BusFindings {
         // All members would report one that is down.
         scope: 'cluster',
         problem: `Messages from ${this.cluster.name} do not reach ${unreachableMembers.join(', ')}, so ${consequence}`,
+        summary: `Messages do not reach all members, so ${consequence}`,
         repair: 'Start those members, or repair the network between the members',
       },
     ];

@@ -47,6 +47,7 @@ export class LocksOperations {
         severity: 'warning',
         scope: 'cluster',
         problem: `The singleton "${name}" is not running. Its last error was: ${reason}`,
+        summary: `The singleton "${name}" is not running`,
         repair: 'Fix the cause. The task restarts by itself within 30 s',
       }));
   }

@@ -176,6 +176,7 @@ export function diagnoseQueue({
     findings.push({
       severity: 'warning',
       problem: `The queue "${name}" has ${jobs(failed)} that failed`,
+      summary: `The queue "${name}" has failed jobs`,
       repair: `Read the errors with: microctl queue list ${word} --state failed; then run: microctl queue retry ${word}`,
     });
   }
@@ -183,12 +184,14 @@ export function diagnoseQueue({
     findings.push({
       severity: 'info',
       problem: `The queue "${name}" is paused, with ${jobs(waiting)} waiting`,
+      summary: `The queue "${name}" is paused`,
       repair: `To resume it, run: microctl queue resume ${word}`,
     });
   } else if (active === 0 && longestWaitMs > STALLED_MS) {
     findings.push({
       severity: 'warning',
       problem: `No member is processing the queue "${name}", which has ${jobs(waiting)} waiting`,
+      summary: `No member is processing the queue "${name}"`,
       repair: `Start a member with a handler for it, or run: microctl queue clear ${word} waiting`,
     });
   }

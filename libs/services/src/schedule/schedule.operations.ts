@@ -128,6 +128,7 @@ function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFin
     return {
       severity: 'info',
       problem: `${job} is paused`,
+      summary: `${job} is paused`,
       repair: `To resume it, run: microctl jobs resume ${word}`,
     };
   }
@@ -136,6 +137,7 @@ function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFin
     return {
       severity: 'warning',
       problem: `${job} waits for ${Math.round(aheadMs / 60_000)} min, because a leader's clock was ahead of the current leader's`,
+      summary: `${job} is delayed, because a leader's clock was ahead of the current leader's`,
       repair: `Correct the clocks of all members, then run: microctl jobs reset ${word}`,
     };
   }
@@ -144,6 +146,7 @@ function diagnoseJob({ name, state, aheadMs, last }: ScheduledJobInfo): CheckFin
   return {
     severity: 'warning',
     problem: `${job} did not finish its last run (${last.outcome}: ${last.detail})`,
+    summary: `${job} did not finish its last run`,
     repair: `To run it now: microctl jobs run ${word}`,
   };
 }
