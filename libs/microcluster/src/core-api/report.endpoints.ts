@@ -7,6 +7,7 @@ import { PRESENCE_PATH, presenceSchema, type Presence } from '../operations/doct
 import { DATABASE_TIMEOUT_MS, ReportBuilder } from '../operations/doctor/report-builder.js';
 import { memberReportSchema, REPORT_PATH } from '../operations/doctor/report.js';
 import { MemberSurvey } from '../operations/status/member-survey.js';
+import { StatusMemory } from '../operations/status/status-memory.js';
 import { encodeValue } from '../protocol/parse-body.js';
 
 const HOUR_MS = 3_600_000;
@@ -17,6 +18,7 @@ export class ReportEndpoints {
   constructor(
     private readonly reports: ReportBuilder,
     private readonly survey: MemberSurvey,
+    private readonly memory: StatusMemory,
   ) {}
 
   /** The findings of libraries may contain application data, so the scope `status` is not enough. */
@@ -41,7 +43,12 @@ export class ReportEndpoints {
       this.reports.build(limit),
       names && this.survey.reach(names, { signal, timeoutMs: timeoutMs ?? DATABASE_TIMEOUT_MS }),
     ]);
-    return encodeValue(memberReportSchema, { ...report, ...(reached && { reached }) });
+    const ages = this.memory.problemAgesAt(report.time);
+    return encodeValue(memberReportSchema, {
+      ...report,
+      ...(ages && { problem_ages_ms: ages }),
+      ...(reached && { reached }),
+    });
   }
 
   @CoreRoute('GET', PRESENCE_PATH, {

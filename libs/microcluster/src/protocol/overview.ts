@@ -75,7 +75,7 @@ export interface Problem {
   readonly problem: string;
   /** What to do, as text for the operator. */
   readonly repair: string;
-  /** When the serving member first saw the problem. */
+  /** When a member first saw the problem, by the serving member's clock. */
   readonly since: string;
   /** The automatic repair, which `POST /core/1.0/doctor/repairs/{id}` applies. */
   readonly fix: ProblemFix | null;

@@ -27,22 +27,26 @@ export async function localPresence(
   member: {
     readonly version: string;
     readonly daemon: Pick<Daemon, 'databaseStatus'>;
-    readonly runtime: Pick<MemberRuntime, 'isOpen' | 'opened'>;
+    readonly runtime: Pick<MemberRuntime, 'opened'>;
   },
   timeoutMs: number,
 ): Promise<Presence> {
   const { version, daemon, runtime } = member;
-  const leader = runtime.isOpen
-    ? await runtime.opened.knownLeader(timeLimit(timeoutMs)).catch(() => null)
-    : null;
+  const node = await askLocalNode(runtime, timeLimit(timeoutMs));
   const { open, text } = daemon.databaseStatus();
-  return {
-    version,
-    database_open: open,
-    database_status: text,
-    node_responds: leader !== null,
-    leader: leader ?? '',
-  };
+  return { version, database_open: open, database_status: text, ...node };
+}
+
+/** Never rejects. */
+export async function askLocalNode(
+  runtime: Pick<MemberRuntime, 'opened'>,
+  signal: AbortSignal,
+): Promise<Pick<Presence, 'node_responds' | 'leader'>> {
+  try {
+    return { node_responds: true, leader: (await runtime.opened.knownLeader(signal)) ?? '' };
+  } catch {
+    return { node_responds: false, leader: '' };
+  }
 }
 
 /** Requests a member's presence. For a member without that endpoint, it is derived from `GET /core/1.0`. */

@@ -21,6 +21,7 @@ import { publicKeyIdOf } from '../../state/certificates/inspect.js';
 import type { MemberIdentity } from '../../state/member-identity.js';
 import type { StateDirectory } from '../../state/state-directory.js';
 import type { TrustStore } from '../../state/trust/trust-store.js';
+import { askLocalNode } from './presence.js';
 import type { MemberReport, ReportedFinding } from './report.js';
 import { SharedCall } from './shared-call.js';
 
@@ -68,10 +69,11 @@ export class ReportBuilder {
 
   /** @param signal ends the wait for the database, and the report is built from what is known by then */
   async build(signal: AbortSignal): Promise<MemberReport> {
-    const [disk, { exposures, findings, ...database }, lostAddress] = await Promise.all([
+    const [disk, { exposures, findings, ...database }, lostAddress, node] = await Promise.all([
       this.disk(),
       this.clusterPart(signal),
       this.addresses.check(),
+      askLocalNode(this.runtime, signal),
     ]);
     const exposed = await this.exposedKeys(exposures);
     const formation = [...this.formation.findings];
@@ -93,6 +95,7 @@ export class ReportBuilder {
       database_status: status.text,
       engine: this.runtime.isOpen ? this.runtime.opened.name : '',
       ...this.databaseProcess(),
+      node_responds: node.node_responds,
       schema_internal_version: this.schema.versions.internal,
       schema_external_version: this.schema.versions.external,
       extensions: [...this.schema.extensions],

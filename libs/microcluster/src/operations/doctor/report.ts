@@ -53,6 +53,9 @@ const databaseProcessSchema = goObject({
   seconds_since_stall_restart: countSchema,
 });
 
+/** The summary of the finding that replaces the results of a check that has thrown or timed out. */
+export const CHECK_FAILED = 'The check could not be completed';
+
 /** What a library's doctor check has found. */
 export const reportedFindingSchema = z.object({
   check: z.string(),
@@ -85,6 +88,8 @@ export const memberReportSchema = goObject({
   engine: textSchema,
   /** Absent on the embedded engine, and in the reports of earlier releases. */
   database_process: databaseProcessSchema.optional(),
+  /** Whether the database node has responded while the report was built. Earlier releases omit this field. */
+  node_responds: z.boolean().optional(),
   schema_internal_version: countSchema,
   schema_external_version: countSchema,
   extensions: extensionsSchema,
@@ -111,6 +116,8 @@ export const memberReportSchema = goObject({
     .optional(),
   /** The destinations of scheduled backups. Absent if the member has none. */
   backups: z.array(backupStatusSchema).optional(),
+  /** How long ago this member first saw each current problem of the overview, by its ID. Absent if there are none. */
+  problem_ages_ms: z.record(z.string(), countSchema).optional(),
   /** Which of the members in the request's `reach` parameter this member reaches. Absent without that parameter. */
   reached: z.array(textSchema).optional(),
 });

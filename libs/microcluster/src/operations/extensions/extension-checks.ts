@@ -4,7 +4,7 @@ import { untilAbort } from '@microcluster/dqlite/until-abort';
 import { Injectable } from '@nestjs/common';
 import { z } from 'zod';
 import { errorMessage } from '../../errors/causes.js';
-import { reportedFindingSchema, type ReportedFinding } from '../doctor/report.js';
+import { CHECK_FAILED, reportedFindingSchema, type ReportedFinding } from '../doctor/report.js';
 import type { HealthCheck } from '../health/health-report.js';
 import { ExtensionMethods, type ExtensionMethod } from './extension-methods.js';
 
@@ -25,9 +25,11 @@ export class ExtensionChecks {
       } catch (error) {
         const reason =
           error instanceof z.ZodError ? 'it returned no findings array' : errorMessage(error);
-        const problem = `The check could not be completed: ${reason}`;
+        const problem = `${CHECK_FAILED}: ${reason}`;
         const repair = 'Fix the other problems first, then run the doctor again';
-        return [{ check, severity: 'warning', problem, repair, scope: 'member' }];
+        return [
+          { check, severity: 'warning', problem, repair, summary: CHECK_FAILED, scope: 'member' },
+        ];
       }
     });
     return (await Promise.all(results)).flat();

@@ -7,6 +7,7 @@ import {
   type OnModuleInit,
 } from '@nestjs/common';
 import { Daemon } from '../../cluster/member/daemon.js';
+import { isMicroclusterError } from '../../errors/microcluster-error.js';
 import { ManagementServer } from '../../http/servers/management-server.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { EventLog } from '../events/event-log.js';
@@ -64,6 +65,7 @@ export class BackgroundDiagnosis implements OnModuleInit, BeforeApplicationShutd
     this.schedule(INTERVAL_MS);
     if (this.daemon.isShuttingDown()) return;
     this.status.current('background').catch((error: unknown) => {
+      if (isMicroclusterError(error, 'UNAVAILABLE')) return;
       this.args.logger.warn({ event: 'diagnosis-failed', error });
     });
   }

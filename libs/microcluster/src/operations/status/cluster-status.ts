@@ -63,7 +63,7 @@ export class ClusterStatus {
 
   /** A diagnosis whose facts were all collected after this call. */
   async fresh(): Promise<Snapshot> {
-    await this.running;
+    await this.running?.catch(() => undefined);
     this.invalidate();
     return this.current();
   }

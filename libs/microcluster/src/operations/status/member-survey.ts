@@ -11,6 +11,7 @@ import { clusterMemberOf } from '../../cluster/records/member-list.js';
 import type { MemberRow } from '../../database/tables/members-table.js';
 import { errorMessage } from '../../errors/causes.js';
 import { isClientError } from '../../errors/client-error.js';
+import { MicroclusterError } from '../../errors/microcluster-error.js';
 import { sameAddress } from '../../protocol/address.js';
 import { DAEMON_ARGS, type ParsedDaemonArgs } from '../../settings/parse-daemon-args.js';
 import { MemberIdentity } from '../../state/member-identity.js';
@@ -63,11 +64,17 @@ export class MemberSurvey {
     return answers.filter((answer) => !('error' in answer)).map(({ member }) => member.name);
   }
 
-  /** Reads the member table, and asks every trusted member for its presence. Never rejects. */
+  /**
+   * Reads the member table, and asks every trusted member for its presence.
+   *
+   * @throws MicroclusterError 503 at the beginning of a start or a join, until the daemon has its member's identity
+   */
   async rollCall(): Promise<RollCall> {
     const { name, address } = this.identity;
-    if (!this.daemon.isMember || address === '') {
-      return { self: undefined, rows: undefined, members: [] };
+    if (!this.daemon.isMember) return { self: undefined, rows: undefined, members: [] };
+    if (!this.identity.hasCluster) {
+      const { text, reason } = this.daemon.databaseStatus();
+      throw new MicroclusterError('UNAVAILABLE', { reason: text }, { reason });
     }
     const signal = this.limit('presence');
     const [rows, presence, answers] = await Promise.all([

@@ -5,6 +5,7 @@ import { isZeroTime } from '../../protocol/time.js';
 import {
   formatList,
   isReachedByOthers,
+  isResponding,
   nameAt,
   nodesOf,
   quorumStatus,
@@ -23,6 +24,7 @@ export type KnownMembers = Readonly<
 export type ClusterSummary = Omit<Overview, 'member' | 'problems'>;
 
 const UNKNOWN = { version: null, engine: null, management_url: null };
+const ALONE = '. No other member responds that could confirm this';
 
 /** Takes the values from each member's response, keeps those of silent members, and forgets removed members. */
 export function updateKnownMembers(previous: KnownMembers, facts: Facts): KnownMembers {
@@ -112,6 +114,8 @@ function quorumOf(
 
 /** A member that waits for an upgrade votes. A daemon whose database process hangs does not. */
 function canVote({ response, presence }: MemberFacts): boolean {
+  // On a busy machine, one of the two checks may time out.
+  if (response.kind === 'report' && response.report.node_responds === true) return true;
   const responds = response.kind === 'report' || response.kind === 'no-report';
   return responds && presence?.node_responds === true;
 }
@@ -131,7 +135,7 @@ function describeMember(
     name,
     address,
     role: node?.role ?? row?.role ?? '',
-    ...statusOf(member),
+    ...statusOf(facts, member),
     ...known,
     schema_version: (report ?? row)?.schema_external_version ?? null,
     last_heartbeat:
@@ -141,7 +145,7 @@ function describeMember(
   };
 }
 
-function statusOf(member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'> {
+function statusOf(facts: Facts, member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'> {
   const { response, presence, reachedBy = [] } = member;
   if (response.kind === 'forbidden') {
     return { status: 'unreachable', detail: 'It is running, but does not trust this member' };
@@ -152,7 +156,7 @@ function statusOf(member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'
           status: 'unreachable',
           detail: `This member cannot reach it, but ${formatList(reachedBy)} can`,
         }
-      : { status: 'offline', detail: response.reason };
+      : { status: 'offline', detail: `${response.reason}${isAlone(facts) ? ALONE : ''}` };
   }
   const database = response.kind === 'report' ? response.report : presence;
   if (database?.database_open !== true) {
@@ -160,9 +164,14 @@ function statusOf(member: MemberFacts): Pick<OverviewMember, 'status' | 'detail'
     const isWaiting = ['waiting', 'failed'].includes(activityIn(detail));
     return { status: isWaiting ? 'waiting' : 'starting', detail };
   }
-  return presence?.node_responds === false
-    ? { status: 'starting', detail: 'Its database process does not respond' }
-    : { status: 'online', detail: '' };
+  return canVote(member)
+    ? { status: 'online', detail: '' }
+    : { status: 'starting', detail: 'Its database process does not respond' };
+}
+
+/** Whether no other member responds. The local member then cannot tell their failure from its own isolation. */
+function isAlone({ members }: Facts): boolean {
+  return members.filter(isResponding).length === 1;
 }
 
 function earliestExpiry(certificates: MemberReport['certificates']): string | null {

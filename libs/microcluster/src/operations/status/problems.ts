@@ -6,6 +6,7 @@ import { diagnose } from '../doctor/diagnose.js';
 import { nodesOf, reportersOf } from '../doctor/fact-queries.js';
 import type { Facts } from '../doctor/facts.js';
 import type { Finding, Fix } from '../doctor/finding.js';
+import { CHECK_FAILED } from '../doctor/report.js';
 
 /** A finding with an ID that does not change while the problem lasts. */
 export interface IdentifiedFinding extends Finding {
@@ -57,11 +58,13 @@ export function updateStarts(
   const hasLeader = nodesOf(facts) !== undefined;
   const isSilent = (name: string) =>
     facts.members.some((member) => member.name === name && member.response.kind !== 'report');
+  const hasFailed = (check: string) =>
+    findings.some((finding) => finding.check === check && finding.summary === CHECK_FAILED);
   const unchecked = Object.entries(previous).filter(
     ([, { check, member }]) =>
       facts.self !== undefined &&
       !CHECKS_WITHOUT_REPORT.has(check) &&
-      (!hasLeader || isSilent(member)),
+      (!hasLeader || isSilent(member) || hasFailed(check)),
   );
   const current = findings.map(({ id, member, check }) => {
     const known = previous[id];
@@ -70,6 +73,20 @@ export function updateStarts(
     return [id, isValid ? known : { since: facts.now.toISOString(), member, check }] as const;
   });
   return Object.fromEntries([...unchecked, ...current]);
+}
+
+/** The starts according to the other members, for a member that has just started or joined. Ages need no common clock. */
+export function startsKnownToOthers(
+  findings: readonly IdentifiedFinding[],
+  facts: Facts,
+): ProblemStarts {
+  const entries = findings.flatMap(({ id, member, check }) => {
+    const ages = reportersOf(facts).flatMap(({ report }) => report.problem_ages_ms?.[id] ?? []);
+    if (ages.length === 0) return [];
+    const since = new Date(facts.now.getTime() - Math.max(...ages)).toISOString();
+    return [[id, { since, member, check }] as const];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** @param mayReadData whether the caller may read application data */

@@ -10,7 +10,12 @@ import { StateDirectory } from '../../state/state-directory.js';
 import { jsonFormat, StateFile } from '../../state/state-file.js';
 import type { Facts } from '../doctor/facts.js';
 import { updateKnownMembers, type KnownMembers } from './overview.js';
-import { updateStarts, type IdentifiedFinding, type ProblemStarts } from './problems.js';
+import {
+  startsKnownToOthers,
+  updateStarts,
+  type IdentifiedFinding,
+  type ProblemStarts,
+} from './problems.js';
 
 export interface Remembered {
   readonly members: KnownMembers;
@@ -52,15 +57,28 @@ export class StatusMemory {
   /** Adds a diagnosis. The file is written only after a change, and a slow disk does not delay the caller. */
   async update(facts: Facts, findings: readonly IdentifiedFinding[]): Promise<Remembered> {
     const previous = this.current ?? (await statusFile.read(this.state.path)) ?? NOTHING;
+    const isFirst = this.current === undefined || Object.keys(previous.members).length === 0;
+    const starts = isFirst
+      ? { ...previous.problems, ...startsKnownToOthers(findings, facts) }
+      : previous.problems;
     const updated = {
       members: updateKnownMembers(previous.members, facts),
-      problems: updateStarts(previous.problems, findings, facts),
+      problems: updateStarts(starts, findings, facts),
     };
     this.current = updated;
     if (this.management.isEnabled && !isDeepStrictEqual(previous, updated)) {
       this.saving = this.saving.then(() => this.save(updated));
     }
     return updated;
+  }
+
+  /** The age of each problem in milliseconds. Without background diagnoses, this member does not know them. */
+  problemAgesAt(now: Date): Record<string, number> | undefined {
+    const starts = Object.entries(this.current?.problems ?? {});
+    if (!this.management.isEnabled || starts.length === 0) return undefined;
+    return Object.fromEntries(
+      starts.map(([id, { since }]) => [id, Math.max(0, now.getTime() - Date.parse(since))]),
+    );
   }
 
   /** Resolves when no write is in progress. */

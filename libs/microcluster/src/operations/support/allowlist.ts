@@ -21,6 +21,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'database_status',
   'engine',
   'database_process',
+  'node_responds',
   'schema_internal_version',
   'schema_external_version',
   'extensions',
@@ -35,6 +36,7 @@ export const REPORT_FIELDS: readonly string[] = [
   'waiting_for',
   'formation',
   'backups',
+  'problem_ages_ms',
   'reached',
 ];
 

@@ -1,0 +1,153 @@
+import { describe, expect, it } from 'vitest';
+import {
+  healthy,
+  machine,
+  NOW,
+  report,
+  reported,
+  row,
+  unreachable,
+} from '../doctor/facts.fixture.js';
+import type { Facts, MemberFacts } from '../doctor/facts.js';
+import type { MemberReport } from '../doctor/report.js';
+import { summarize, updateKnownMembers, type KnownMembers } from './overview.js';
+
+const presence = {
+  version: '1.0.0',
+  database_open: true,
+  database_status: 'Database is online',
+  node_responds: true,
+  leader: '10.0.0.1:8443',
+};
+const LEADERLESS = { leader: '', nodes: [] };
+const lastNodes = report(1).nodes;
+
+const up = (number: number, changes: Partial<MemberReport> = {}): MemberFacts => ({
+  ...machine(number, reported(report(number, changes))),
+  presence,
+});
+const down = (number: number) => machine(number, unreachable);
+const overviewOf = (changes: Partial<Facts>, known: KnownMembers = {}) => {
+  const facts = healthy(changes);
+  return summarize(facts, updateKnownMembers(known, facts));
+};
+const statuses = (changes: Partial<Facts>) => overviewOf(changes).members.map((m) => m.status);
+
+describe('the quorum', () => {
+  it('tolerates one failure of three voters', () => {
+    expect(overviewOf({ members: [up(1), up(2), up(3)] })).toMatchObject({
+      leader: 'c1',
+      quorum: {
+        members: 3,
+        online: 3,
+        voters_online: 3,
+        needed: 2,
+        has_quorum: true,
+        tolerated: 1,
+      },
+      upgrade: null,
+    });
+  });
+
+  it.each<[string, MemberFacts]>([
+    ['is down', down(3)],
+    ['only another member reaches', { ...down(3), reachedBy: ['c2'] }],
+    ['does not trust this member', machine(3, { kind: 'forbidden', reason: 'not authorized' })],
+    ['has a hung database process', { ...up(3), presence: { ...presence, node_responds: false } }],
+  ])('does not count a voter that %s', (_, third) => {
+    expect(overviewOf({ members: [up(1), up(2), third] }).quorum).toMatchObject({
+      online: 2,
+      voters_online: 2,
+      has_quorum: true,
+      tolerated: 0,
+    });
+  });
+
+  it('counts a voter that missed the roll call, if its report shows that its node responds', () => {
+    const slow = machine(3, reported(report(3, { node_responds: true })));
+    expect(overviewOf({ members: [up(1), up(2), slow] }).quorum.tolerated).toBe(1);
+  });
+
+  it.each<[string, MemberFacts[]]>([
+    ['a leader has not noticed that it is alone', [up(1), down(2), down(3)]],
+    ['the reported leader has died', [down(1), up(2), up(3)]],
+    ['the voters have no leader', [1, 2, 3].map((number) => up(number, LEADERLESS))],
+  ])('is lost if %s', (_, members) => {
+    expect(overviewOf({ members, lastNodes })).toMatchObject({
+      leader: null,
+      quorum: { voters: 3, has_quorum: false, tolerated: 0 },
+    });
+  });
+});
+
+describe('the members', () => {
+  it('tells a member that is down from one that only this member cannot reach', () => {
+    const { members } = overviewOf({
+      members: [up(1), { ...down(2), reachedBy: ['c4'] }, down(3)],
+    });
+    expect(members.map(({ status, detail }) => [status, detail])).toEqual([
+      ['online', ''],
+      ['unreachable', 'This member cannot reach it, but c4 can'],
+      ['offline', 'nothing listens there'],
+    ]);
+  });
+
+  it('keeps the version and the URL of an offline member, and forgets a removed one', () => {
+    const url = 'https://10.0.0.3:8444/';
+    const members = [up(1), up(2), up(3, { management_url: url })];
+    const known = updateKnownMembers({}, healthy({ members }));
+    expect(overviewOf({ members: [up(1), up(2), down(3)] }, known).members[2]).toMatchObject({
+      version: '1.0.0',
+      management_url: url,
+      schema_version: 1,
+      last_heartbeat: NOW.toISOString(),
+      disk: null,
+    });
+    const removed = healthy({ members, table: [row(1), row(2)] });
+    expect(Object.keys(updateKnownMembers(known, removed))).toEqual(['c1', 'c2']);
+  });
+
+  it('shows a Go member as online, with null for what it does not report', () => {
+    const go = { ...machine(3, { kind: 'no-report', version: '3.1' }), presence };
+    const { members, quorum } = overviewOf({ members: [up(1), up(2), go] });
+    expect(members[2]).toMatchObject({
+      status: 'online',
+      version: '3.1',
+      engine: null,
+      disk: null,
+      certificate_expires_at: null,
+      management_url: null,
+    });
+    expect(quorum.tolerated).toBe(1);
+  });
+
+  it('lists the trusted members after a restart without a quorum', () => {
+    const closed = { database_open: false, database_status: 'Database is still starting' };
+    const members = [up(1, { ...closed, ...LEADERLESS }), down(2), down(3)];
+    expect(statuses({ members, table: undefined, lastNodes })).toEqual([
+      'starting',
+      'offline',
+      'offline',
+    ]);
+  });
+
+  it('shows the progress of an upgrade, in which a waiting member still votes', () => {
+    const waiting = up(2, {
+      schema_external_version: 2,
+      database_open: false,
+      database_status: 'Database is waiting for an upgrade: 2 cluster members',
+    });
+    const facts = { members: [up(1), waiting, up(3)] };
+    expect(statuses(facts)).toEqual(['online', 'waiting', 'online']);
+    expect(overviewOf(facts)).toMatchObject({
+      quorum: { online: 2, tolerated: 1 },
+      upgrade: {
+        members: [
+          { name: 'c1', upgraded: false, activity: 'serving' },
+          { name: 'c2', upgraded: true, activity: 'waiting' },
+          { name: 'c3', upgraded: false, activity: 'serving' },
+        ],
+      },
+    });
+  });
+});
