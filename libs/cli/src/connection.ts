@@ -102,9 +102,14 @@ export async function withDaemon<T>(
           throw withHint(error);
         }
       },
-      events(options) {
+      async *events(options) {
         if (verbose) terminal.err('GET /core/1.0/events\n');
-        return client.events(options);
+        yield* client.events(options);
+        if (settings.remote === undefined) return;
+        // The daemon also ends the stream if the token expires or is revoked. That must not look like a shutdown.
+        await client.ready({ signal }).catch((error: unknown) => {
+          if (isClientError(error) && error.status === 401) throw error;
+        });
       },
     }),
   );

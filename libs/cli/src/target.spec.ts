@@ -66,6 +66,7 @@ it.each([
 it.each([
   ['waitready', 401, 'The API token is unknown', '--api-token-file'],
   ['jobs list', 401, 'The API token is unknown', '--api-token-file'],
+  ['backups list', 401, 'The API token is unknown', '--api-token-file'],
   ['cluster list', 403, 'not authorized', '--management-address'],
   ['audit', 404, 'not found', 'path of the URL'],
   ['shutdown', 504, 'Gateway Timeout', 'may still have taken effect'],
@@ -75,6 +76,17 @@ it.each([
   expect(code).toBe(1);
   expect(err).toMatch(new RegExp(`^Error: ${error}\\. .*${text}.*\\n$`));
 });
+
+it.each([
+  [401, 1],
+  [503, 0],
+])(
+  'after an event stream, reports a revoked token but not a shutdown (%i)',
+  async (status, code) => {
+    const { url } = await fakeManagementServer({ events: [] }, { status, error: 'rejected' });
+    expect(await microctl(['--url', url, 'events'])).toMatchObject({ code });
+  },
+);
 
 it("sends an application's request to the URL, and stops a command that reads the state directory", async () => {
   const { url, requests } = await fakeManagementServer(OK);

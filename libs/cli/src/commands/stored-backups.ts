@@ -1,5 +1,6 @@
 /** `microctl backups list` and `microctl backups verify`, and the selection of a backup, which `restore` shares. */
 import {
+  isClientError,
   listBackups,
   verifyStoredBackup,
   type BackupHeader,
@@ -104,11 +105,14 @@ export function describeBackup({ created, member, application, schema }: BackupH
   );
 }
 
-/** `undefined` if there is no daemon, or if it is of an earlier release. */
+/** `undefined` if there is no daemon, if it is of an earlier release, or if the API token lacks the scope. */
 async function daemonSettings(settings: Settings): Promise<DaemonBackupSettings | undefined> {
   if (settings.stateDir === '' && settings.remote === undefined) return undefined;
   const options = { timeoutMs: DAEMON_TIMEOUT_MS, signal: settings.signal };
-  const daemon = await (await appOf(settings)).backupSettings(options).catch(() => undefined);
+  const daemon = await (await appOf(settings)).backupSettings(options).catch((error: unknown) => {
+    if (isClientError(error) && (error.code === 'UNTRUSTED' || error.status === 401)) throw error;
+    return undefined;
+  });
   if (daemon === undefined || settings.remote === undefined) return daemon;
   // The directory and the credentials file are on the member's machine.
   return {
