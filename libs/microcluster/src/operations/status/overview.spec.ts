@@ -81,16 +81,29 @@ describe('the quorum', () => {
 });
 
 describe('the members', () => {
-  it('tells a member that is down from one that only this member cannot reach', () => {
-    const { members } = overviewOf({
-      members: [up(1), { ...down(2), reachedBy: ['c4'] }, down(3)],
-    });
-    expect(members.map(({ status, detail }) => [status, detail])).toEqual([
-      ['online', ''],
-      ['unreachable', 'This member cannot reach it, but c4 can'],
-      ['offline', 'nothing listens there'],
-    ]);
-  });
+  it.each<[MemberFacts, MemberFacts, string, string]>([
+    [up(2), down(3), 'offline', 'nothing listens there'],
+    [
+      up(2),
+      { ...down(3), reachedBy: ['c2'] },
+      'unreachable',
+      'This member cannot reach it, but c2 can',
+    ],
+    [
+      down(2),
+      down(3),
+      'offline',
+      'nothing listens there. No other member responds that could confirm this',
+    ],
+  ])(
+    'tells a member that is down from one that this member cannot reach (%#)',
+    (second, third, status, detail) => {
+      expect(overviewOf({ members: [up(1), second, third] }).members[2]).toMatchObject({
+        status,
+        detail,
+      });
+    },
+  );
 
   it('keeps the version and the URL of an offline member, and forgets a removed one', () => {
     const url = 'https://10.0.0.3:8444/';
