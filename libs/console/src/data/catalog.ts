@@ -26,9 +26,12 @@ export class Catalog {
     private readonly rootPages: ReadonlySet<number>,
   ) {}
 
-  /** @param manager the entity manager of a transaction, so that the schema cannot change after a check */
-  static async load(manager: Manager): Promise<Catalog> {
-    const tables = await applicationTables(manager);
+  /**
+   * @param manager the entity manager of a transaction, so that the schema cannot change after a check
+   * @param features whether the tables of features count as the application's
+   */
+  static async load(manager: Manager, features: boolean): Promise<Catalog> {
+    const tables = await applicationTables(manager, { features });
     const names = new Set(tables.map(({ name }) => name));
     const trees = await manager.query<{ tbl_name: string; rootpage: number }[]>(
       'SELECT tbl_name, rootpage FROM sqlite_master WHERE rootpage > 0',

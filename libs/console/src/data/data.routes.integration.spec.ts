@@ -55,9 +55,18 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
   });
   afterAll(() => database.close());
 
-  function get(route: string, query = {}, signal = AbortSignal.timeout(60_000)) {
+  function get(
+    route: string,
+    query = {},
+    signal = AbortSignal.timeout(60_000),
+    scopes = ['data:read'],
+  ) {
     const routes = new DataRoutes(database.dataSource);
-    return routes[route]({ query: new URLSearchParams(query), signal });
+    return routes[route]({
+      query: new URLSearchParams(query),
+      signal,
+      hasScope: (scope) => scopes.includes(scope),
+    });
   }
   const column = (page, at: number) => page.rows.map(({ values }) => values[at]?.value);
 
@@ -99,6 +108,14 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
       }
     },
   );
+
+  it('also show the tables of features with the scope sql, but not those of the framework', async () => {
+    const rows = (table) => get('rows', { table }, undefined, ['data:read', 'sql']);
+
+    expect(await rows('sessions')).toMatchObject({ rows: [] });
+    await expect(rows('core_token_records')).rejects.toMatchObject({ status: 404 });
+    await expect(rows('direct')).rejects.toMatchObject({ status: 403 });
+  });
 
   it('describe columns, keys and indexes', async () => {
     const schema = await get('schema', { table: 'large' });

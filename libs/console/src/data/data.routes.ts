@@ -20,50 +20,51 @@ const querySchema = z.object({
   key: z.string().optional(),
 });
 
-type Request = Pick<ManagementRequest, 'query' | 'signal'>;
+type Request = Pick<ManagementRequest, 'query' | 'signal' | 'hasScope'>;
 
 @Injectable()
 export class DataRoutes {
   constructor(private readonly dataSource: DqliteDataSource) {}
 
   @ManagementRoute('GET', 'console/tables', READ)
-  tables({ signal }: Request): Promise<TableSummary[]> {
-    return this.withCatalog(signal, async ({ tables }) =>
+  tables(request: Request): Promise<TableSummary[]> {
+    return this.withCatalog(request, async ({ tables }) =>
       tables.map(({ name, type }) => ({ name, type })),
     );
   }
 
   @ManagementRoute('GET', 'console/tables/schema', READ)
-  async schema({ query, signal }: Request): Promise<TableSchema> {
-    const { table } = parseQuery(query);
-    return this.withCatalog(signal, (catalog) => readSchema(catalog, catalog.find(table)));
+  async schema(request: Request): Promise<TableSchema> {
+    const { table } = parseQuery(request.query);
+    return this.withCatalog(request, (catalog) => readSchema(catalog, catalog.find(table)));
   }
 
   @ManagementRoute('GET', 'console/tables/rows', READ)
-  async rows({ query, signal }: Request): Promise<TablePage> {
-    const { table, ...position } = parseQuery(query);
-    return this.withCatalog(signal, async (catalog) => {
+  async rows(request: Request): Promise<TablePage> {
+    const { table, ...position } = parseQuery(request.query);
+    return this.withCatalog(request, async (catalog) => {
       const rows = await TableRows.open(catalog, catalog.find(table));
       return rows.page(position);
     });
   }
 
   @ManagementRoute('GET', 'console/tables/row', READ)
-  async row({ query, signal }: Request): Promise<RowDetail> {
-    const { table, key, ...position } = parseQuery(query);
-    return this.withCatalog(signal, async (catalog) => {
+  async row(request: Request): Promise<RowDetail> {
+    const { table, key, ...position } = parseQuery(request.query);
+    return this.withCatalog(request, async (catalog) => {
       const rows = await TableRows.open(catalog, catalog.find(table));
       return key === undefined ? rows.rowAt(position) : rows.rowByKey(key);
     });
   }
 
+  /** A feature's tables can hold credentials, so they need the scope that could read them anyway. */
   private async withCatalog<T>(
-    signal: AbortSignal,
+    { signal, hasScope }: Request,
     work: (catalog: Catalog) => Promise<T>,
   ): Promise<T> {
     try {
       return await this.dataSource.readTransaction(
-        async (manager) => work(await Catalog.load(manager)),
+        async (manager) => work(await Catalog.load(manager, hasScope('sql'))),
         { signal, deadlineMs: DEADLINE_MS },
       );
     } catch (error) {

@@ -26,8 +26,12 @@ const objectRow = z.object({ type: z.enum(['table', 'view']), name: z.string(), 
  * framework table that this release does not know.
  *
  * @param manager the entity manager of a transaction
+ * @param options.features also lists the tables of features
  */
-export async function applicationTables(manager: EntityManager): Promise<ApplicationTable[]> {
+export async function applicationTables(
+  manager: EntityManager,
+  { features = false }: { readonly features?: boolean } = {},
+): Promise<ApplicationTable[]> {
   const executor = executorOf(manager);
   const rows = await executor.query(
     `SELECT type, name, sql FROM sqlite_master WHERE type IN ('table', 'view') ORDER BY name COLLATE NOCASE`,
@@ -37,7 +41,7 @@ export async function applicationTables(manager: EntityManager): Promise<Applica
     return { kind: 'object', table: object.name, ...object };
   });
   const shadows = new Set(objects.flatMap((object) => shadowTablesOf(object, objects)));
-  const registry = TABLE_REGISTRY.with(await new FeaturesTable(executor).schemas());
+  const registry = TABLE_REGISTRY.with(features ? [] : await new FeaturesTable(executor).schemas());
   return objects
     .filter((object) => !shadows.has(object))
     .filter(({ name }) => registry.isApplicationTable(name) && !foldName(name).startsWith('core_'))
