@@ -1,8 +1,15 @@
+import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { Injectable } from '@nestjs/common';
 import { expect, it } from 'vitest';
 import { ManagementServer } from '../http/servers/management-server.js';
-import { CliCommand, CliGroup, ManagementRoute } from '../operations/extensions/decorators.js';
+import {
+  CliCommand,
+  CliGroup,
+  ManagementRoute,
+  type ManagementRequest,
+} from '../operations/extensions/decorators.js';
 import { TestApplication } from './application.fixture.js';
 import { MicroclusterModule } from './microcluster.module.js';
 
@@ -24,6 +31,27 @@ it('serves before initialization, and trusts no client on loopback', async () =>
 
   const taken = { management: { address: url ?? '' } };
   await expect(TestApplication.start(taken)).rejects.toThrow('--management-address');
+});
+
+it('leaves no request running when a client that pipelines requests disconnects', async () => {
+  const signals: AbortSignal[] = [];
+  @Injectable()
+  class Waiting {
+    @ManagementRoute('GET', 'wait', { scope: 'public', needsDatabase: false })
+    async wait({ signal }: ManagementRequest): Promise<void> {
+      signals.push(signal);
+      if (signals.length > 1) await once(signal, 'abort');
+    }
+  }
+  const management = { address: 'http://127.0.0.1:0' };
+  await using started = await TestApplication.start({ management }, { providers: [Waiting] });
+  const { hostname, port } = new URL(started.app.get(ManagementServer).url ?? '');
+  const client = connect(Number(port), hostname).resume();
+  client.write('GET /core/features/wait HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(4));
+  await expect.poll(() => signals.length).toBeGreaterThan(1);
+  client.destroy();
+  await expect.poll(() => signals.slice(1).some(({ aborted }) => aborted)).toBe(true);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
 });
 
 @Injectable()
