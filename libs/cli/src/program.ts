@@ -1,5 +1,5 @@
 /** Declares the commands, flags and help of `microctl`. Their actions are loaded on demand. */
-import { explainCommandError, visible } from '@microcluster/nest/operator-input';
+import { visible } from '@microcluster/nest/operator-input';
 import { Command, CommanderError } from 'commander';
 import { programNameRewriter } from './program-name.js';
 import type { ApplicationCommand, CommandLineOptions } from './application-command.js';
@@ -76,6 +76,8 @@ export async function run(
       terminal.err(`Interrupted${about}\n`);
       return INTERRUPTED;
     }
+    // The catalog of hints is large, and only a failure needs it.
+    const { explainCommandError } = await import('@microcluster/nest/operator-input');
     terminal.err(`Error: ${visible(explainCommandError(error, terminal.isInteractive))}\n`);
     if (isDebugging && error instanceof Error) terminal.err(`${error.stack ?? ''}\n`);
     return FAILURE;

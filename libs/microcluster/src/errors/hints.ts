@@ -1,4 +1,4 @@
-/** Looks up advice in the catalog of problems. The CLI loads this file at startup, so keep its imports light. */
+/** Looks up advice in the catalog of problems. The CLI loads this file, so keep its imports light. */
 import { causesOf, errorMessage, toError } from './causes.js';
 import {
   PROBLEMS,
