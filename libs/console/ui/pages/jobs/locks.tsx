@@ -1,13 +1,12 @@
 /** The locks that are held. */
 import { LockOpen } from 'lucide-preact';
 import type { JSX } from 'preact';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn } from './parts.js';
+import { actionsColumn, NamedRows } from './parts.js';
 
 /** A row of `microctl locks list`. */
 interface Lock {
@@ -41,18 +40,12 @@ export function Locks(): JSX.Element {
     </Empty>
   );
   return (
-    <Panel title="Locks" description="The locks that members hold now.">
-      <Loaded resource={locks}>
-        {(rows) => (
-          <Table
-            label="Locks"
-            columns={columns}
-            rows={rows}
-            rowKey={({ name }) => name}
-            empty={empty}
-          />
-        )}
-      </Loaded>
-    </Panel>
+    <NamedRows
+      title="Locks"
+      description="The locks that members hold now."
+      resource={locks}
+      columns={columns}
+      empty={empty}
+    />
   );
 }

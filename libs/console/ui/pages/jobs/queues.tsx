@@ -2,12 +2,11 @@
 import { ListTodo } from 'lucide-preact';
 import type { JSX } from 'preact';
 import { Badge } from '../../components/badge.js';
-import { Panel } from '../../components/panel.js';
-import { Empty, Loaded } from '../../components/states.js';
-import { Table, type Column } from '../../components/table.js';
+import { Empty } from '../../components/states.js';
+import type { Column } from '../../components/table.js';
 import { capitalize, formatDuration, formatNumber } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn, NameLink, selectedOf, State } from './parts.js';
+import { actionsColumn, NamedRows, NameLink, selectedOf, State } from './parts.js';
 import { JOB_STATES, QueueJobs, type Queue } from './queue-jobs.js';
 
 const COUNT_COLUMNS = JOB_STATES.map((state): Column<Queue> => ({
@@ -56,19 +55,13 @@ export function Queues(props: { readonly name: string | undefined }): JSX.Elemen
   );
   return (
     <>
-      <Panel title="Queues" description="The stored jobs of each queue, by state.">
-        <Loaded resource={queues}>
-          {(rows) => (
-            <Table
-              label="Queues"
-              columns={columns}
-              rows={rows}
-              rowKey={({ name }) => name}
-              empty={empty}
-            />
-          )}
-        </Loaded>
-      </Panel>
+      <NamedRows
+        title="Queues"
+        description="The stored jobs of each queue, by state."
+        resource={queues}
+        columns={columns}
+        empty={empty}
+      />
       {selected !== undefined && <QueueJobs key={selected.name} queue={selected} />}
     </>
   );

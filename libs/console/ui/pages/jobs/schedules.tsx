@@ -7,7 +7,7 @@ import { Missing, Table, type Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { formatDuration } from '../../format.js';
 import { CommandButton, useRows } from './commands.js';
-import { actionsColumn, NameLink, selectedOf, State, TimeOrNone } from './parts.js';
+import { actionsColumn, NamedRows, NameLink, selectedOf, State, TimeOrNone } from './parts.js';
 
 const MAX_RUNS = 20;
 /** The doctor's tolerance for the clocks of successive leaders. */
@@ -85,19 +85,13 @@ export function Schedules(props: { readonly name: string | undefined }): JSX.Ele
   );
   return (
     <>
-      <Panel title="Schedules" description="One member runs each job at its planned time.">
-        <Loaded resource={schedules}>
-          {(rows) => (
-            <Table
-              label="Schedules"
-              columns={columns}
-              rows={rows}
-              rowKey={({ name }) => name}
-              empty={empty}
-            />
-          )}
-        </Loaded>
-      </Panel>
+      <NamedRows
+        title="Schedules"
+        description="One member runs each job at its planned time."
+        resource={schedules}
+        columns={columns}
+        empty={empty}
+      />
       {selected !== undefined && <Runs name={selected} />}
     </>
   );
