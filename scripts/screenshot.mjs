@@ -1,7 +1,7 @@
 /**
  * Takes the README's screenshot of the console, on three real members under load: `npm run screenshot`.
  *
- *   --seconds N     how long the load runs before the screenshot. Default: 300
+ *   --seconds N     how long the load runs before the screenshot. Default: 900, which fills the charts
  *   --output FILE   default: docs/images/console.png
  */
 import { randomUUID } from 'node:crypto';
@@ -15,14 +15,14 @@ import { optionsOf } from './options.mjs';
 import { openScratch } from './scratch.mjs';
 import { root, setUp } from './setup.mjs';
 
-const VIEWPORT = { width: 1200, height: 760 };
+const VIEWPORT = { width: 1200, height: 680 };
 /** The pause between two writes on one member varies within these limits, so that the charts are not flat. */
 const PAUSE_MS = { min: 10, max: 40 };
-const WAVE_MS = 100_000;
+const WAVE_MS = 180_000;
 
 async function main() {
   const flags = optionsOf(import.meta.filename, {
-    seconds: { type: 'string', default: '300' },
+    seconds: { type: 'string', default: '900' },
     output: { type: 'string', default: join(root, 'docs/images/console.png') },
   });
   if (!/^[1-9]\d{0,3}$/.test(flags.seconds)) {
