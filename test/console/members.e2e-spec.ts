@@ -1,4 +1,5 @@
 /** The cases that stop members or change the membership. They share one cluster. */
+import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readLogHistory } from '@microcluster/dqlite/internal';
 import type { Locator, Page } from 'playwright-core';
@@ -43,6 +44,21 @@ it('shows a member die and return', async ({ cluster, page, logIn }) => {
   await expect(tile).toShow('Online');
   await visit(page, 'Events');
   await expect(page.getByRole('region', { name: 'Timeline' })).toShow('c3 is online again');
+});
+
+it("shows a problem with the doctor's repair, and runs it", async ({ cluster, page, logIn }) => {
+  const key = join(cluster.member(1).stateDir, 'server.key');
+  await chmod(key, 0o640);
+  await logIn();
+
+  const problem = page.getByRole('listitem').filter({ hasText: 'server.key' });
+  await problem.getByRole('button', { name: 'Repair' }).click();
+  await expect(page.getByRole('dialog')).toShow('microctl doctor --fix');
+  await expectUsable(page);
+  await page.getByRole('dialog').getByRole('button', { name: 'Repair' }).click();
+
+  await expect(problem).not.toBeVisible();
+  expect((await stat(key)).mode & 0o777).toBe(0o600);
 });
 
 it('transfers leadership, and records who did', async ({ cluster, page, logIn }) => {

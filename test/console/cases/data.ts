@@ -60,6 +60,7 @@ describe('Data', () => {
     await expect(content.getByRole('row').nth(1)).toShow(`9007199254740993${MARKUP}`);
     await button(page, 'Open row 1').click();
     await expect(page.getByRole('dialog')).toShow('the end');
+    await expect(page).toBeAccessible();
     expect(await page.locator('img[src=x]').count()).toBe(0);
 
     await page.keyboard.press('Escape');
@@ -91,6 +92,8 @@ describe('Data', () => {
     await expect(results).toShow('You canceled the query');
 
     await run(page, `UPDATE edited SET value = 'hunter2'`);
+    await expect(page.getByRole('dialog')).toBeVisible();
+    await expect(page).toBeAccessible();
     await page.getByRole('dialog').getByRole('button', { name: 'Cancel' }).click();
     await expect(results).toShow('Nothing was changed');
     expect(await valueIn(member, 'edited')).toContain('old');

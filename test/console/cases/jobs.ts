@@ -23,6 +23,7 @@ async function openTab(page: Page, name: string): Promise<void> {
 async function confirm(page: Page, verb: string, subject: string, command: string): Promise<void> {
   await button(page, `${verb} ${subject}`).click();
   await expect(page.getByRole('dialog')).toShow(command);
+  await expect(page).toBeAccessible();
   await button(page, verb).click();
   await expect(page.getByRole('dialog')).not.toBeVisible();
 }
