@@ -73,7 +73,7 @@ it('transfers leadership, and records who did', async ({ cluster, page, logIn })
   await expectUsable(page);
   await dialog.getByRole('button', { name: 'Transfer leadership' }).click();
 
-  await expect(rowOf(page, next.name)).toShow('Leader');
+  await expect(rowOf(page, next.name)).toShow(/Leader/);
   expect((await cluster.leader()).name).toBe(next.name);
   await visit(page, 'Events');
   await page.getByRole('link', { name: 'Audit log' }).click();

@@ -25,6 +25,7 @@ async function chooseBackup(page: Page, file: string): Promise<void> {
 async function restore(page: Page, file: string): Promise<void> {
   await chooseBackup(page, file);
   await page.getByRole('checkbox', { name: 'Replace all data' }).check();
+  await expect(page).toBeAccessible();
   await button(page, 'Restore').click();
 }
 
