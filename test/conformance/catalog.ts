@@ -285,15 +285,15 @@ export const catalog: readonly Row[] = [
   }),
   row('GET',    '/core/internal/report',                  internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/presence',                internal, true,  false, { reached: { closed: ok, open: ok } }),
-  row('GET',    '/core/1.0/overview',                     internal, true,  false, { reached: { closed: ok, open: ok } }),
-  row('GET',    '/core/1.0/doctor',                       internal, true,  false, { reached: { closed: ok, open: ok } }),
+  row('GET',    '/core/1.0/overview',                     internal, true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),
+  row('GET',    '/core/1.0/doctor',                       internal, true,  false, { reached: { fresh: ok, closed: closedDatabase, open: ok } }),
   row('POST',   '/core/1.0/doctor/repairs/{id}',          internal, true,  false, {
     sent: '/core/1.0/doctor/repairs/0',
     reached: { open: { status: 404, error: /^The doctor does not offer this repair/ } },
   }),
   row('GET',    '/core/1.0/cluster/{name}/removal-plan',  internal, true,  false, {
     sent: '/core/1.0/cluster/c1/removal-plan',
-    reached: { closed: { status: 503, error: /^The removal cannot be planned/ }, open: ok },
+    reached: { fresh: { status: 503, error: /^The removal cannot be planned/ }, closed: closedDatabase, open: ok },
   }),
   row('GET',    '/core/1.0/events/recent',                internal, true,  false, { reached: { closed: ok, open: ok } }),
   row('GET',    '/core/internal/host-names',              internal, true,  false, { reached: { closed: ok, open: ok } }),
