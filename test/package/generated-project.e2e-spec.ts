@@ -37,7 +37,7 @@ it('locks our packages to the tarballs in its own folder, and does not need sqli
   };
 
   const ours = Object.entries(packages).filter(([path]) => /@microcluster\/[^/]+$/.test(path));
-  expect(ours).toHaveLength(7);
+  expect(ours).toHaveLength(8);
   for (const [, { resolved }] of ours) expect(resolved).toMatch(/^file:vendor\/[^/]+\.tgz$/);
   expect(packages).not.toHaveProperty(['node_modules/sqlite3']);
 });
