@@ -131,6 +131,11 @@ export const WARNING_EVENTS = {
     description: 'Clients were still connected when the drain timeout of a listener expired.',
     hint: 'If they need more time, raise `drainConnectionsTimeout`.',
   },
+  'credentials-not-saved': {
+    description:
+      '`management-credentials.json` could not be written. Revocations that are not yet in the database do not survive a restart of this member.',
+    hint: 'Fix the cause that the line names, such as a full disk. The next change retries the write.',
+  },
   'database-close-hook-failed': {
     description: 'A `databaseClose` hook failed or timed out. The database closed anyway.',
     hint: 'Fix the hook.',

@@ -111,8 +111,8 @@ describe('a member', () => {
 });
 
 it.each([
-  [false, ['unix']],
-  [true, ['unix', 'core']],
+  [false, ['unix', 'core:management']],
+  [true, ['unix', 'core', 'core:management']],
 ])(
   'with coreApi %j, metrics are served on the listeners %j, to trusted clients only',
   (coreApi, listeners) => {
