@@ -1,10 +1,12 @@
 /** The management servers of several members: forwarding, a shared certificate, and a removal. */
-import { readFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ManagementServer } from '@microcluster/nest';
 import { TestCluster } from '@microcluster/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { generateKeyPair } from '../../libs/microcluster/dist/state/certificates/generate.js';
+import { runProgram } from '../support/programs.js';
 import { ManagedApplication, ManagementClient } from './support.js';
 
 let cluster: TestCluster;
@@ -66,4 +68,17 @@ it("presents the vendor's certificate on all members, and the machine's own afte
     'ENOENT',
   );
   client.close();
+});
+
+it("reports a mistake in a library's address without a stack trace", async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), 'microcluster-address-'));
+  onTestFinished(() => rm(stateDir, { recursive: true }));
+  const { code, err } = await runProgram('microd', [
+    '--state-dir',
+    stateDir,
+    '--console-address',
+    'banana',
+  ]);
+  expect(code).toBe(1);
+  expect(err).toMatch(/^Error: The management address is "banana"; use ip:port.*\n$/);
 });

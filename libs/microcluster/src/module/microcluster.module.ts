@@ -3,10 +3,7 @@ import { Module, type DynamicModule, type Provider, type Type } from '@nestjs/co
 import { ConfigurationError } from '../errors/expected-failure.js';
 import type { ServerArgs, ServerSettings, StaticDaemonArgs } from '../settings/daemon-settings.js';
 import { parseFeature, type FeatureOptions } from '../settings/features.js';
-import {
-  parseManagementDefaults,
-  type ManagementOptions,
-} from '../settings/management-settings.js';
+import { type ManagementOptions } from '../settings/management-settings.js';
 import {
   parseDaemonArgs,
   type ParsedDaemonArgs,
@@ -99,14 +96,13 @@ export class MicroclusterModule {
   }
 
   /**
-   * Declares scopes, and supplies defaults for the management server's settings.
+   * Declares scopes, and supplies defaults for the management server's settings. An invalid option fails the startup.
    *
    * @example
    * MicroclusterModule.forManagement({ scopes: { 'volumes:read': { description: 'List volumes', preset: 'viewer' } } })
-   * @throws TypeError that lists every invalid option
    */
   static forManagement(options: ManagementOptions): DynamicModule {
-    return MicroclusterManagementModule.with(parseManagementDefaults(options));
+    return MicroclusterManagementModule.with(options);
   }
 
   private static register(
