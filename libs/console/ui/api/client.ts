@@ -111,6 +111,7 @@ export function errorOfResponse(status: number, body: string, reason: string | n
 
 /** The text to show for an error. */
 export function messageOf(error: unknown): string {
-  const message = withCommandName(error instanceof Error ? error.message : String(error));
+  const text = error instanceof Error ? error.message : String(error);
+  const message = withCommandName(text.replace(/`(microctl [^`]*)`/g, '“$1”'));
   return /[.!?]$/.test(message) ? message : `${message}.`;
 }

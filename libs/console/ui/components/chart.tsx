@@ -113,7 +113,8 @@ function optionsFor(
   return {
     width: element.clientWidth,
     height: HEIGHT_PX,
-    padding: [10, 4, 0, 0],
+    // The last label of the time axis extends beyond the plot.
+    padding: [10, 26, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
     scales: { y: { range: (_plot, _min, max) => [0, Math.max(1, (max ?? 0) * 1.15)] } },
