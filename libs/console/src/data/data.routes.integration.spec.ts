@@ -112,6 +112,8 @@ describe.each(ENGINES)('the data routes on $name', (engineCase) => {
   it('also show the tables of features with the scope sql, but not those of the framework', async () => {
     const rows = (table) => get('rows', { table }, undefined, ['data:read', 'sql']);
 
+    const tables = await get('tables', {}, undefined, ['data:read', 'sql']);
+    expect(tables.at(-1)).toEqual({ name: 'sessions', type: 'table' });
     expect(await rows('sessions')).toMatchObject({ rows: [] });
     await expect(rows('core_token_records')).rejects.toMatchObject({ status: 404 });
     await expect(rows('direct')).rejects.toMatchObject({ status: 403 });

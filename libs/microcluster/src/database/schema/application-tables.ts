@@ -26,7 +26,7 @@ const objectRow = z.object({ type: z.enum(['table', 'view']), name: z.string(), 
  * framework table that this release does not know.
  *
  * @param manager the entity manager of a transaction
- * @param options.features also lists the tables of features
+ * @param options.features also lists the tables of features, after the application's own
  */
 export async function applicationTables(
   manager: EntityManager,
@@ -41,11 +41,15 @@ export async function applicationTables(
     return { kind: 'object', table: object.name, ...object };
   });
   const shadows = new Set(objects.flatMap((object) => shadowTablesOf(object, objects)));
-  const registry = TABLE_REGISTRY.with(features ? [] : await new FeaturesTable(executor).schemas());
-  return objects
+  const tables = objects
     .filter((object) => !shadows.has(object))
-    .filter(({ name }) => registry.isApplicationTable(name) && !foldName(name).startsWith('core_'))
+    .filter(
+      ({ name }) => TABLE_REGISTRY.isApplicationTable(name) && !foldName(name).startsWith('core_'),
+    )
     .map((object) => ({ name: object.name, type: typeOf(object), sql: object.sql }));
+  const registry = TABLE_REGISTRY.with(await new FeaturesTable(executor).schemas());
+  const own = tables.filter(({ name }) => registry.isApplicationTable(name));
+  return features ? [...own, ...tables.filter((table) => !own.includes(table))] : own;
 }
 
 function typeOf(object: SchemaObject): ApplicationTable['type'] {
