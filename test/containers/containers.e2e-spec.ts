@@ -142,8 +142,11 @@ describe.skipIf(!canRun)('a generated project', () => {
       expect(await notesOn(1, 'POST', { text: NOTE.text })).toMatchObject({ status: 201 });
       const list = await members.get('n2')?.exec('notesctl', 'cluster', 'list');
       expect(list?.match(/ONLINE/g), list).toHaveLength(3);
-      const metrics = await hosts.host(2).request('GET', 'http://127.0.0.1:9464/metrics');
-      expect(metrics.text).toContain('microcluster_members{role="voter"} 3');
+      // A member learns the roles in its next round, which can come after it is healthy.
+      const scrape = () => hosts.host(2).request('GET', 'http://127.0.0.1:9464/metrics');
+      await expect
+        .poll(async () => (await scrape()).text)
+        .toContain('microcluster_members{role="voter"} 3');
     });
 
     it.sequential('the members shut down cleanly on SIGTERM, and come back with other IPs', async () => {
