@@ -5,14 +5,14 @@ import { Daemon } from '../../cluster/member/daemon.js';
 import { nodesOf } from '../doctor/fact-queries.js';
 import type { Facts } from '../doctor/facts.js';
 import { EventLog } from '../events/event-log.js';
-import { MemberSurvey, tableOf, type RollCall } from './member-survey.js';
+import { MemberSurvey, tableOf, type PresenceCheck } from './member-survey.js';
 import { identifiedFindings, type IdentifiedFinding } from './problems.js';
 import { StatusMemory, type Remembered } from './status-memory.js';
 
-/** Requests that follow a roll call within this time get the same result. */
+/** Requests that follow a presence check within this time get the same result. */
 const REUSE_MS = 1_000;
 
-/** How long a diagnosis stays valid while the roll call shows no change. Its cost grows with the number of members. */
+/** How long a diagnosis stays valid while the presence check shows no change. Its cost grows with the number of members. */
 const MAX_AGE = {
   request: { minMs: 5_000, msPerMember: 300 },
   background: { minMs: 30_000, msPerMember: 5_000 },
@@ -27,7 +27,7 @@ export interface Snapshot extends Remembered {
 interface Latest {
   readonly snapshot: Snapshot;
   readonly signature: string;
-  /** When the reports were requested, and when the last roll call ended. Monotonic, in milliseconds. */
+  /** When the reports were requested, and when the last presence check ended. Monotonic, in milliseconds. */
   readonly collectedAt: number;
   readonly confirmedAt: number;
 }
@@ -36,7 +36,7 @@ interface Latest {
 export class ClusterStatus {
   private latest: Latest | undefined;
   private running: Promise<Snapshot> | undefined;
-  /** Counts the changes that a roll call may not show. */
+  /** Counts the changes that a presence check may not show. */
   private changes = 0;
 
   constructor(
@@ -76,32 +76,32 @@ export class ClusterStatus {
 
   private async renew(purpose: keyof typeof MAX_AGE): Promise<Snapshot> {
     const { changes } = this;
-    const roll = await this.survey.rollCall();
-    const signature = signatureOf(roll);
+    const presence = await this.survey.checkPresence();
+    const signature = signatureOf(presence);
     const { minMs, msPerMember } = MAX_AGE[purpose];
-    const maxAgeMs = Math.max(minMs, msPerMember * roll.members.length);
+    const maxAgeMs = Math.max(minMs, msPerMember * presence.members.length);
     const { latest } = this;
     const isValid =
       latest?.signature === signature &&
       performance.now() - latest.collectedAt < maxAgeMs &&
-      isSettled(latest.snapshot.facts, roll);
+      isSettled(latest.snapshot.facts, presence);
     const collectedAt = isValid ? latest.collectedAt : performance.now();
-    const snapshot = isValid ? confirmed(latest.snapshot, roll) : await this.diagnose(roll);
+    const snapshot = isValid ? confirmed(latest.snapshot, presence) : await this.diagnose(presence);
     if (changes === this.changes) {
       this.latest = { snapshot, signature, collectedAt, confirmedAt: performance.now() };
     }
     return snapshot;
   }
 
-  private async diagnose(roll: RollCall): Promise<Snapshot> {
-    const facts = await this.survey.collect(roll);
+  private async diagnose(presence: PresenceCheck): Promise<Snapshot> {
+    const facts = await this.survey.collect(presence);
     const findings = identifiedFindings(facts);
     return { facts, findings, ...(await this.memory.update(facts, findings)) };
   }
 }
 
-/** Everything in a roll call that can change a diagnosis. Heartbeat times change all the time, and do not. */
-function signatureOf({ rows, members }: RollCall): string {
+/** Everything in a presence check that can change a diagnosis. Heartbeat times change all the time, and do not. */
+function signatureOf({ rows, members }: PresenceCheck): string {
   const table = rows?.map(({ name, address, role, schemaInternal, schemaExternal }) => [
     name,
     address,
@@ -113,12 +113,12 @@ function signatureOf({ rows, members }: RollCall): string {
 }
 
 /** A diagnosis that found no leader although a node follows one was made during an election, or was too slow. */
-function isSettled(facts: Facts, { members }: RollCall): boolean {
+function isSettled(facts: Facts, { members }: PresenceCheck): boolean {
   return nodesOf(facts) !== undefined || members.every(({ presence }) => !presence?.leader);
 }
 
-/** The snapshot with the time and the heartbeats of a later roll call. */
-function confirmed(snapshot: Snapshot, { rows }: RollCall): Snapshot {
+/** The snapshot with the time and the heartbeats of a later presence check. */
+function confirmed(snapshot: Snapshot, { rows }: PresenceCheck): Snapshot {
   const { facts } = snapshot;
   return {
     ...snapshot,

@@ -27,7 +27,7 @@ const LIMITS = { localNode: 0.4, presence: 0.6, reportQueries: 0.5, report: 0.8 
 const WITNESSES = 3;
 
 /** The result of the first, cheap step. */
-export interface RollCall {
+export interface PresenceCheck {
   /** The local member; `undefined` before initialization. */
   readonly self: Endpoint | undefined;
   /** The member table. Without a leader, it has the rows that this process read last, if any. */
@@ -69,7 +69,7 @@ export class MemberSurvey {
    *
    * @throws MicroclusterError 503 at the beginning of a start or a join, until the daemon has its member's identity
    */
-  async rollCall(): Promise<RollCall> {
+  async checkPresence(): Promise<PresenceCheck> {
     const { name, address } = this.identity;
     if (!this.daemon.isMember) return { self: undefined, rows: undefined, members: [] };
     if (!this.identity.hasCluster) {
@@ -90,8 +90,8 @@ export class MemberSurvey {
     return { self: { name, address }, rows, members: [{ name, address, presence }, ...others] };
   }
 
-  /** Asks every member for its report. A member that missed the roll call gets a second chance. */
-  async collect({ self, rows, members: called }: RollCall): Promise<Facts> {
+  /** Asks every member for its report. A member that failed the presence check is queried too. */
+  async collect({ self, rows, members: called }: PresenceCheck): Promise<Facts> {
     const files = await readFileFacts({
       stateDir: this.state.path,
       socketPath: this.state.controlSocketPath,
@@ -156,7 +156,7 @@ export class MemberSurvey {
     return { ...member, response };
   }
 
-  private async readRows(signal: AbortSignal): Promise<RollCall['rows']> {
+  private async readRows(signal: AbortSignal): Promise<PresenceCheck['rows']> {
     const rows = await this.records
       .read(({ members }) => members.list(), { signal })
       .catch(() => undefined);
@@ -174,7 +174,10 @@ export class MemberSurvey {
 }
 
 /** The member table, with each member's status as `microctl cluster list` would show it. */
-export function tableOf(rows: RollCall['rows'], members: readonly MemberFacts[]): Facts['table'] {
+export function tableOf(
+  rows: PresenceCheck['rows'],
+  members: readonly MemberFacts[],
+): Facts['table'] {
   return rows?.map((row) => {
     const isOnline = members.find(isAt(row))?.presence?.database_open === true;
     return clusterMemberOf(row, isOnline ? 'ONLINE' : 'UNREACHABLE');

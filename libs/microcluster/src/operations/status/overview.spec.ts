@@ -63,7 +63,7 @@ describe('the quorum', () => {
     });
   });
 
-  it('counts a voter that missed the roll call, if its report shows that its node responds', () => {
+  it('counts a voter that failed the presence check, if its report shows that its node responds', () => {
     const slow = machine(3, reported(report(3, { node_responds: true })));
     expect(overviewOf({ members: [up(1), up(2), slow] }).quorum.tolerated).toBe(1);
   });
