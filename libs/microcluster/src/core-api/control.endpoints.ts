@@ -1,4 +1,4 @@
-/** Initializes and stops this daemon: `/core/control`, on the control socket only (protocol.md, "Endpoints"). */
+/** Initializes and stops this daemon: `/core/control` (protocol.md, "Endpoints"). */
 import { Injectable } from '@nestjs/common';
 import { IdentityRotation } from '../cluster/certificates/identity-rotation.js';
 import { Membership } from '../cluster/join/membership.js';

@@ -1,4 +1,4 @@
-/** Imports SQL scripts and SQLite databases, on the control socket only (protocol.md, "Imports"). */
+/** Imports SQL scripts and SQLite databases (protocol.md, "Imports"). */
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { Readable } from 'node:stream';

@@ -1,5 +1,6 @@
 /**
- * Issues and lists join tokens on the control socket. Any trusted client can revoke one (protocol.md, "Join token").
+ * Issues and lists join tokens on the control socket and the management server. Any trusted client can revoke one
+ * (protocol.md, "Join token").
  */
 import { currentDate } from '@microcluster/dqlite/internal/timers';
 import { Injectable } from '@nestjs/common';

@@ -217,8 +217,8 @@ function listenersOf(path: string, { listeners, scope }: CoreRouteOptions): read
 }
 
 /**
- * Control endpoints are served only on the control socket, internal ones also on the Core API listener, and all others
- * also on the pre-init listener (protocol.md, "Listeners").
+ * Control endpoints are served on the control socket, internal ones also on the Core API listener, and all others also
+ * on the pre-init listener (protocol.md, "Listeners"). A scope adds the management server.
  */
 function defaultListeners(path: string): readonly string[] {
   if (path.startsWith('/core/control')) return [UNIX_LISTENER];
