@@ -11,7 +11,7 @@
  *                     d: Debian's dqlite-benchmark
  *                     e: save() with each number of workers on one cluster, compared with the first
  *                     f: HTTP on every kind of listener, compared with Fastify and Nest
- *                     g: items created over HTTP, compared with Debian's etcd
+ *                     g: items created over HTTP, compared with etcd
  *                     h: 100,000 rows read and 10,000 inserted, compared with better-sqlite3
  *                     i: a heartbeat round to 50 members, compared with plain undici requests
  *                     j: writes to a database of 1 GB, compared with one of 10 MB
@@ -66,10 +66,6 @@ if (flags.setup) {
 if (cases.has('d') && !(await hasProgram(GO))) {
   log(`${GO} is not installed (apt-get install go-dqlite): skipping case d`);
   cases.delete('d');
-}
-const hasEtcd = cases.has('g') && (await hasProgram('etcd'));
-if (cases.has('g') && !hasEtcd) {
-  log('etcd is not installed (apt-get install etcd-server): case g runs without a baseline');
 }
 const library = await describeLibrary();
 const { directory } = openScratch('bench');
@@ -140,7 +136,7 @@ async function measureDatabase() {
   }
   if (cases.has('g')) {
     const { measureItems } = await import('./bench/items.mjs');
-    const options = { workerCounts, rounds, durationMs, hasEtcd, log };
+    const options = { workerCounts, rounds, durationMs, log };
     results.push(...(await measureItems(directory, options)));
   }
 }

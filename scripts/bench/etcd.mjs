@@ -1,9 +1,12 @@
-/** Runs three members of Debian's etcd on loopback, and calls them through their JSON gateway. */
+/** Runs three members of etcd on loopback, and calls them through their JSON gateway. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { findProgram, installTools } from '../ci-tools/cache.mjs';
 import { freeAddresses } from '../demo/ports.mjs';
 import { waitFor } from '../demo/wait.mjs';
+import { root } from '../setup.mjs';
+import { hasProgram } from '../setup/system-packages.mjs';
 import { letters } from './load.mjs';
 
 const START_TIMEOUT_MS = 60_000;
@@ -11,12 +14,25 @@ const QUERY_TIMEOUT_MS = 2_000;
 const KEY_BYTES = 32;
 
 /**
+ * Finds etcd on the `PATH`, or else installs it into the cache.
+ *
+ * @param {(text: string) => void} log
+ * @returns {Promise<string | undefined>} the program, or undefined if the installation fails
+ */
+export async function obtainEtcd(log) {
+  if (await hasProgram('etcd')) return 'etcd';
+  for (const failure of await installTools(root, ['etcd'], log)) log(failure);
+  return findProgram(root, 'etcd');
+}
+
+/**
  * @param {string} directory an existing directory
+ * @param {string} program see {@link obtainEtcd}
  * @param {() => string} value generates the value of each new key
  * @returns {Promise<{subject: import('./http-subjects.mjs').Subject, close: () => Promise<void>}>}
  *   `subject` is the leader
  */
-export async function startEtcd(directory, value) {
+export async function startEtcd(directory, program, value) {
   const addresses = await freeAddresses(6);
   const members = [0, 1, 2].map((at) => ({
     name: `e${at + 1}`,
@@ -36,7 +52,7 @@ export async function startEtcd(directory, value) {
       'initial-cluster': cluster,
     };
     const flags = Object.entries(settings).map(([flag, set]) => `--${flag}=${set}`);
-    return spawn('etcd', flags, { stdio: 'ignore' });
+    return spawn(program, flags, { stdio: 'ignore' });
   });
   const close = async () => {
     await Promise.all(processes.map(end));

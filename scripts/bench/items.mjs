@@ -4,7 +4,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startDaemonCluster } from './daemon-cluster.mjs';
-import { startEtcd } from './etcd.mjs';
+import { obtainEtcd, startEtcd } from './etcd.mjs';
 import { underRequests } from './http-load.mjs';
 import { letters } from './load.mjs';
 import { measureInRounds } from './rounds.mjs';
@@ -15,16 +15,19 @@ const WARM_UP_REQUESTS = 1_000;
 
 /**
  * @param {string} directory an existing directory
- * @param {{workerCounts: number[], rounds: number, durationMs: number, hasEtcd: boolean,
- *   log: (text: string) => void}} options
+ * @param {{workerCounts: number[], rounds: number, durationMs: number, log: (text: string) => void}} options
  */
-export async function measureItems(directory, { workerCounts, rounds, durationMs, hasEtcd, log }) {
+export async function measureItems(directory, { workerCounts, rounds, durationMs, log }) {
+  const program = await obtainEtcd(log);
+  if (program === undefined) {
+    log('etcd is not installed (apt-get install etcd-server): case g runs without a baseline');
+  }
   const folder = join(directory, 'items');
   await mkdir(folder);
   const cluster = await startDaemonCluster(folder);
   let etcd;
   try {
-    if (hasEtcd) etcd = await startEtcd(folder, () => letters(VALUE_BYTES));
+    if (program !== undefined) etcd = await startEtcd(folder, program, () => letters(VALUE_BYTES));
     const items = {
       path: '/1.0/items',
       body: () => ({ name: letters(VALUE_BYTES) }),
